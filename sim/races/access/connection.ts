@@ -1,4 +1,7 @@
 // Collects the bytes of one connection to a database, and turns them into calls: decoded requests with their replies and times.
+//
+// A `Transfer` is one socket write or read, with its moment and the offset after its last byte. The decoder gives the
+// offsets of each request and reply, and `callOf` looks up the transfers that carried them to get the times.
 import { required } from '../../../runtime/assert.js';
 import type { Moment } from './access.js';
 import type { Call, Transfer } from './call.js';
@@ -9,7 +12,9 @@ import { PostgresDecoder } from './wire/postgres-decoder.js';
 import { RedisDecoder } from './wire/redis-decoder.js';
 
 interface LockWait {
-  /** How much the server had written when the wait started. */
+  /**
+   * How many bytes the server had written when the wait started. The wait belongs to the first reply that ends later.
+   */
   readonly written: number;
   /** The session that held the lock. */
   holder?: string | undefined;
@@ -99,7 +104,7 @@ export class Connection {
     return calls;
   }
 
-  /** @param waits Those that no earlier call had, latest first. */
+  /** @param waits The lock waits that no earlier call has claimed, latest first. This call removes its own. */
   private callOf(exchange: Call['exchange'], waits: LockWait[]): Call {
     const { client, server } = this;
     const { request, reply: span } = exchange;

@@ -1,5 +1,10 @@
 // Builds the access log of a run from its narration records. It collects the traffic of each database connection and the
 // requests that servers received. Then it decodes the statements, gives each an owner, and groups them into transactions.
+//
+// *Narration records* are the events that simulated processes report, such as a socket write or the start of a request
+// (`records.ts`). `add` files each one. `take` then assembles the log: `Connection` decodes the bytes into calls,
+// `Works` finds their owners, and `addTransactions` groups them. One recorder can serve many trials, so open
+// connections and unanswered requests carry over to the next `take`.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
@@ -27,28 +32,34 @@ interface Request {
   response?: Origin | undefined;
 }
 
-/** A connection between two processes. */
+/** A connection on which one process sends requests to another, as opposed to a connection to a database. */
 interface Inbound {
   /** The id of the client's first write since the last response. It becomes `Request.issued`. */
   issued?: number | undefined;
-  /** A request that is pipelined behind another gets the same value, because it has no such write of its own. */
+  /** `issued` of the latest request. A request that is pipelined behind it has no write of its own, and reuses this. */
   lastIssued?: number;
   /** The request that the server's writes respond to. */
   request?: Request | undefined;
 }
 
 export class AccessRecorder {
+  /** The last `Moment.order` that was assigned. */
   private order = 0;
   private connections: Connection[] = [];
-  /** A restarted node can reuse a name, so each side finds the connection that it opened last. */
+  /**
+   * By connection name, for each side. A restarted node can reuse a name, so each side keeps the one it opened last.
+   */
   private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
   private readonly batches: Batch[] = [];
-  // These four are keyed by `recordKey`. `Works` explains `settled` and `queued`.
+  // These four are keyed by `recordKey`, which is a node and a record's id.
   private readonly requests = new Map<string, Request>();
+  /** For each promise that a driver settled: the origin of the code that created it. */
   private readonly settled = new Map<string, Origin>();
+  /** For each result that a queue in memory delivered: the request whose task the queue ran next. */
   private readonly queued = new Map<string, number>();
+  /** The callers that are still waiting for a connection from a pool. */
   private readonly poolWaits = new Map<string, { node: string; origin: Origin; since: Moment }>();
 
   /** @param databases The ids of the database nodes. */
@@ -62,6 +73,7 @@ export class AccessRecorder {
     const works = new Works(requests, this.settled, this.queued);
     const statements = this.takeStatements(works, footprintOf);
     const sent = statements.map(({ owned }) => owned);
+    // Wrappers are the application's query helpers. A report names the line that called the helper instead.
     const wrappers = findWrappers(sent);
     const responses = new Map([...this.requests].map(([key, { response }]) => [workOf(key), response]));
     const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
@@ -76,6 +88,7 @@ export class AccessRecorder {
     });
     addTransactions(entries);
     const accesses = entries.map(({ access }) => access);
+    // Code that is stuck on a pool may have sent no statement. Its work is listed anyway, so that a report can name it.
     const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
       Object.assign(works.waiting(node, origin, since), {
         waitsForPool: { since, ...callerOf(node, origin.stack, '', wrappers) },
@@ -172,6 +185,9 @@ export class AccessRecorder {
     if (request !== undefined) request.work.ended = moment;
   }
 
+  /**
+   * Records the start of a request. A record without a connection stands for a job. `numberRequests` fills in the id.
+   */
   private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
     if (connection === undefined) {
       const work: Work = {
@@ -189,6 +205,7 @@ export class AccessRecorder {
     );
     const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
     const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
+    // Streams share their connection, so a write may be for any of them. A `process-response` record ends them instead.
     inbound.request = isStream ? undefined : request;
     inbound.lastIssued = request.issued;
     this.requests.set(recordKey(node, id), request);
@@ -219,7 +236,10 @@ export class AccessRecorder {
   }
 }
 
-/** Applies each `process-origin` record to the earlier record that it corrects. */
+/**
+ * The tracer may learn only later for which request a queue in memory sent a statement. It then emits a
+ * `process-origin` record with the id of the earlier record. This applies those corrections.
+ */
 function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly ObservedRecord[] {
   const origins = new Map<string, Origin>();
   for (const { node, observation } of records) {

@@ -63,7 +63,7 @@ export type QueueRecord =
   | { readonly type: 'process-queued'; readonly delivered: number; readonly request: number }
   /** Replaces the origin of a write, or of a wait for a pool. */
   | { readonly type: 'process-origin'; readonly id: number; readonly origin: Origin }
-  /** The statements that led to the reply `after` have served several requests, from the id `since` on. */
+  /** A queue served several requests together. The owners of its replies from id `since` to `after` are unknown. */
   | { readonly type: 'process-batch'; readonly after: number; readonly since: number };
 
 export type AccessRecord =

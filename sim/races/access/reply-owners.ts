@@ -3,6 +3,10 @@
 //
 // The rule: a driver settles its callers' promises in the order of the replies. If one read holds the replies to GET and
 // SET, and the driver then settles a promise of request A and one of request B, then A sent GET and B sent SET.
+//
+// Each call has two results. Its `origin` says who asked. Its `replyIds` are the ids of the read and of the settled
+// promise that delivered its reply, by which later code says "I awaited this statement". Promises, reads and writes get
+// their ids from one counter, so a lower id is earlier.
 import { itemAt } from '../../../runtime/collections/lists.js';
 import type { Call, Transfer } from './call.js';
 import type { SettledRecord } from './records.js';
@@ -14,7 +18,10 @@ type Answered = Call & { readonly exchange: Required<Pick<Exchange, 'reply'>> };
 const EARLY_BYTES = 3;
 /** How many exchanges can come between an error and the driver's check of it. */
 const RETRY_DISTANCE = 100;
-/** If a read has fewer promises than replies, a PostgreSQL driver has kept some replies to itself. Lower ranks get a promise first. */
+/**
+ * A PostgreSQL driver keeps some replies to itself, so a read can have fewer promises than replies. Lower ranks get a
+ * promise first: a result almost always has a caller, and the driver's own routine request rarely does.
+ */
 const RANK = Object.freeze({ result: 0, error: 1, unfinished: 2, routine: 3 });
 
 /**
@@ -67,12 +74,14 @@ function assignPromises(
   const promiseIds = [...new Set(settled.map(({ promise }) => promise))].filter((id) => id < lastWriteId);
   const chosen = new Set(waiting.toSorted((a, b) => rankInRead(a) - rankInRead(b)).slice(0, promiseIds.length));
   const calls = waiting.filter((call) => chosen.has(call));
-  // A surplus promise is that of a later caller, to which a pool has passed the connection.
+  // If there are more promises than calls, keep the oldest. The others belong to later callers, to which a pool has
+  // just passed the connection.
   const lastPromiseId = promiseIds.sort((a, b) => a - b)[calls.length - 1] ?? 0;
   const records = settled.filter(({ promise }) => promise <= lastPromiseId);
   for (const [index, call] of calls.entries()) {
     const { id, origin } = itemAt(records, index);
     call.replyIds.push(id);
+    // An exact write already has its caller's origin.
     if (!call.write.isExact) call.origin = origin;
   }
   return calls;

@@ -21,7 +21,7 @@ export interface Footprint extends Pick<Access, 'touches' | 'expiry'> {
   readonly isCheckedAtCommit?: boolean;
 }
 
-/** `findHolder` reads the whole run, so only this many of the last waits get it. */
+/** `findHolder` scans the whole run, so it runs only for this many of the last waits. */
 const HOLDER_SEARCHES_MAX = 50;
 
 export type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
@@ -120,7 +120,10 @@ function outcomeOf(last: Entry | undefined, { connection }: Call): Transaction['
   return last?.footprint.control === 'rollback' || reply.errorCode || reply.isAborted ? 'rolled-back' : 'committed';
 }
 
-/** The server names the holder only when a wait succeeds. Otherwise it is known if just one session can have had the lock. */
+/**
+ * Fills in which session held the lock that `waiter` waited for. The server reports that only for a wait that succeeds.
+ * For other waits, this replays the other sessions' locks, and names the holder if exactly one session remains.
+ */
 function findHolder(waiter: Mutable<Access>, entries: readonly Entry[]): void {
   const waitEnd = waiter.reply?.sent.order ?? Infinity;
   /** The sessions that have a conflicting lock, and whether it lasts for their transaction or for the whole session. */

@@ -1,15 +1,27 @@
 // Marks the statements whose owner may be wrong, so that a report says "work started by POST /a" and not "POST /a".
 //
-// The rule: a statement is certainly a request's own if the response waited for it. Otherwise, if another request has run on
-// the same node, it may be that request's task in a queue. A queue that returns nothing leaves no other trace.
+// Code counts for the request that started it, which is wrong for a queue in memory. If request A starts the queue's
+// loop and request B adds a task, the task's statements count for A. The tracer corrects that if the queue returns the
+// task's result to B (`isDelivered`). Two cases remain uncertain:
+//
+// 1. The queue returns nothing. So any statement is suspect if A's response did not wait for it, and another request
+// has run on the same node and could have added a task.
+//
+// 2. The queue serves several requests together, as a loader does that answers A and B with one SELECT. See `Batch`.
 import type { Work } from './access.js';
 import type { Origin } from './records.js';
 import type { Owned, Works } from './works.js';
 
-/** The statements that led to the reply `after` have served several requests, from the reply `since` on. Both are ids. */
+/**
+ * The tracer saw a queue pass results to several requests in one callback, or out of order. It cannot tell for which
+ * request the queue's latest statements ran. A node numbers its promises and replies with one counter, so ids give an
+ * order: with `since` 10 and `after` 25, the queue's statements with replies 11 to 25 are uncertain.
+ */
 export interface Batch {
   readonly node: string;
+  /** The id of the last reply that the queue's code had awaited. */
   readonly after: number;
+  /** The id of the promise on which the served request waited. Earlier replies cannot have been for that caller. */
   readonly since: number;
 }
 
@@ -23,29 +35,42 @@ export function findUncertain(
   responses: ReadonlyMap<Work, Origin | undefined>,
   batches: readonly Batch[],
 ): ReadonlySet<Owned> {
-  const awaited = new Set<Owned>();
+  const awaitedByResponse = new Set<Owned>();
   const uncertain = new Set<Owned>();
-  // Each statement links to the one that its code awaited before, so these loops follow a chain backwards.
+  // `one.awaited` is the statement that the code had awaited before it sent `one`. Following these links back from a
+  // response gives the statements that are certainly the request's own.
   for (const [work, origin = {}] of responses)
-    for (let one = works.awaitedBy(work.node, origin); one?.work === work; one = one.awaited) awaited.add(one);
+    for (let one = works.awaitedBy(work.node, origin); one?.work === work; one = one.awaited)
+      awaitedByResponse.add(one);
+  // Case 2: follow the same links back from the batch's last reply.
   for (const { node, after, since } of batches) {
-    const isNew = (one: Owned): boolean => !uncertain.has(one) && one.call.replyIds.some((id) => id > since);
-    for (let one = works.awaitedBy(node, { after }); one && isNew(one); one = one.awaited) uncertain.add(one);
+    const isUnmarkedInBatch = (one: Owned): boolean =>
+      !uncertain.has(one) && one.call.replyIds.some((id) => id > since);
+    for (let one = works.awaitedBy(node, { after }); one && isUnmarkedInBatch(one); one = one.awaited)
+      uncertain.add(one);
   }
+  // Case 1.
   const aloneUntil = findAloneUntil(responses.keys());
   for (const one of statements) {
     const { work, call, isDelivered } = one;
-    // A transaction does not change hands, even if a lost connection hides who awaited its statement.
-    if (one.awaited?.call.exchange.isInTransaction && awaited.has(one.awaited)) awaited.add(one);
+    // If the response awaited a statement of an open transaction, the next statement is the request's too. This matters
+    // when a lost connection leaves that next one without a reply to link to.
+    if (one.awaited?.call.exchange.isInTransaction && awaitedByResponse.has(one.awaited)) awaitedByResponse.add(one);
     // If the origin of the response is unknown, assume that it awaited every statement that was sent before it.
-    const isUnawaited = responses.get(work) ? !awaited.has(one) : call.sent.order > (work.ended?.order ?? Infinity);
+    const isUnawaited = responses.get(work)
+      ? !awaitedByResponse.has(one)
+      : call.sent.order > (work.ended?.order ?? Infinity);
     const hasCompany = call.sent.order > (aloneUntil.get(work) ?? Infinity);
     if (isUnawaited && !isDelivered && hasCompany) uncertain.add(one);
   }
   return uncertain;
 }
 
-/** For each request, the `order` from which another request on its node could have added a task to its queue. */
+/**
+ * For each request, the `order` of the moment at which it stopped being the only request on its node. That is its own
+ * start if an earlier request was still running, and otherwise the next request's start. Without either, it has no
+ * entry.
+ */
 function findAloneUntil(requests: Iterable<Work>): ReadonlyMap<Work, number> {
   const orders = new Map<Work, number>();
   const nodes = new Map<string, { readonly last: Work; readonly busyUntil: number }>();

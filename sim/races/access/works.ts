@@ -3,6 +3,12 @@
 // The rule: a statement belongs to the request that started its code. Without a request, it continues the work of the
 // statement that its code awaited last. So a poller's `SELECT; UPDATE; SELECT` is one piece of background work. A statement
 // that takes something from a queue, such as `BRPOP`, starts a job, which lasts until the loop asks the queue again.
+//
+// The evidence is each statement's `Origin`: `request` started the code, `after` is the last reply that the code
+// awaited, and `wokenBy` is a reply that other code awaited before it woke this code. All three are ids from one
+// counter for each node, so a higher id is later. A *delivery* happens when a queue in memory, such as p-queue, settles
+// a caller's promise with a task's result. The task then belongs to that caller, and not to the request that started
+// the queue.
 import type { Moment, Work } from './access.js';
 import type { Call } from './call.js';
 import { recordKey, type Origin } from './records.js';
@@ -30,7 +36,7 @@ export class Numbering {
   }
 }
 
-/** Maps with a string as their key are keyed by `recordKey`, unless stated otherwise. */
+/** Assigns the owners. Maps with string keys use `recordKey` (a node and an id), unless stated otherwise. */
 export class Works {
   private readonly numbering = new Numbering();
   /** The statement that each reply answered. */
@@ -56,6 +62,9 @@ export class Works {
     private readonly queued: ReadonlyMap<string, number>,
   ) {}
 
+  /**
+   * Records a driver's own request, such as a login. It gets no owner, but code that awaited it must be traced past it.
+   */
   addRoutine({ connection: { node }, origin, replyIds }: Call): void {
     for (const id of replyIds) this.routine.set(recordKey(node, id), this.resolved(node, origin));
   }
@@ -80,6 +89,7 @@ export class Works {
     return known ?? this.start('background', 'background work', node, 'pool', since);
   }
 
+  /** The last statement that the code with this origin has awaited. */
   awaitedBy(node: string, origin: Origin): Owned | undefined {
     return this.replies.get(recordKey(node, this.resolved(node, origin).after));
   }
@@ -102,11 +112,15 @@ export class Works {
     }
   }
 
-  /** The statement whose work this code continues. That is the one that it awaited, with one exception. */
+  /**
+   * The statement whose work this code continues. Usually that is the one that it awaited. The exception is a worker
+   * that takes a job and passes it to an idle handler through a queue in memory. The handler then continues the
+   * statement that took the job (`waker`), and not its own older one.
+   */
   private previous(node: string, { after = 0, wokenBy = 0 }: Origin): Owned | undefined {
     const awaited = this.replies.get(recordKey(node, after));
     const waker = this.replies.get(recordKey(node, wokenBy));
-    // A worker may pass a job to its handler through a queue in memory.
+    // The handler is idle unless it is in the middle of a job.
     const isIdle = awaited?.work.kind !== 'job' || awaited.queue !== undefined;
     return isIdle && wokenBy > after && waker?.queue !== undefined ? waker : awaited;
   }
@@ -123,9 +137,11 @@ export class Works {
     if (request !== undefined) {
       // A statement is plainly the request's until the response, and until the end of the request's transaction.
       if (transaction === request || (request.ended?.order ?? Infinity) > sent.order) return request;
-      // A request can start a worker or a periodic task that outlives it.
+      // A request can start a worker or a periodic task that outlives it. After the response, a statement that asks a
+      // queue or repeats a shape reveals such a loop, which becomes background work.
       const isLoop = queue !== undefined || this.afterResponse.has(`${request.id} ${shape}`);
       this.afterResponse.add(`${request.id} ${shape}`);
+      // If the code continues a job or background work, it has already left the request, and the rules below apply.
       if (inherited !== undefined || previous === undefined) return isLoop ? newBackground() : request;
     }
     if (transaction !== undefined) return transaction;
@@ -136,7 +152,7 @@ export class Works {
     if (queue === undefined && hasTakenJob(previous)) {
       const job = this.start('job', `job from ${previous.queue}`, node, previous.shape, previous.call.sent);
       this.workers.set(job, worker ?? previous.work);
-      // The other jobs of a batch start without the statement that took them.
+      // The statement that took the job moves into it. If it took several, it has already moved into the first one.
       if (worker === undefined) previous.work = job;
       return job;
     }

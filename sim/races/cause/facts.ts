@@ -1,4 +1,8 @@
 // Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
+//
+// Each `describe…` function looks for one pattern, and returns its sentences or nothing. `table` holds the statements
+// that the report prints. `table.mention` names a statement and adds it there. Some patterns are common in harmless
+// work, so they count only for work that the table already has (`table.has`, `table.works`, `table.keys`).
 import type { Access, Moment } from '../access/access.js';
 import { endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
@@ -70,7 +74,10 @@ export function describeSharedWatch({ log: { accesses } }: Order, table: Table):
   return [];
 }
 
-/** Two transactions that used `now()` in the same write, and committed in the opposite order of those times. */
+/**
+ * `now()` is the time at which the transaction started. So if A begins first, but writes after B has committed, the
+ * later write gets the earlier time. This finds two such writes of the same shape.
+ */
 export function describeTimestamps(order: Order, table: Table): readonly string[] {
   const isInKeyTransaction = ({ transaction }: Access): boolean =>
     transaction !== undefined && [...table.keys].some((key) => key.transaction?.first === transaction.first);
@@ -104,12 +111,14 @@ export function describeExpiry(order: Order, table: Table): readonly string[] {
     const next = uses.find((one) => one.started.atUs >= expiredUs || endsLifetime(one));
     // The key did not expire if it was deleted or replaced in time.
     if (next === undefined || next.started.atUs < expiredUs) continue;
+    // First case, as for a lock: the key was next used after it had expired, while the setter's work was still running.
     const workEndUs = lastOf(order.accessesOf(work)).reply?.sent.atUs ?? Infinity;
     if (table.has(work) && next.started.atUs <= workEndUs) {
       return [
         `The key ${expiry.key} expired ${durationText(expiry.afterMs * 1000)} after ${table.mention(setter)}, while ${table.nameOf(work)} was still running and before ${table.mention(next)}.`,
       ];
     }
+    // Second case, as for a cache: one work used the key both before and after it expired.
     const before = uses.findLast((one) => one.work.id === next.work.id && one.started.atUs < expiredUs);
     const isAboutOtherWork = table.works.length > 0 && !table.has(next.work);
     if (before === undefined || isAboutOtherWork) continue;
@@ -170,6 +179,8 @@ function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
     const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
     return [...new Set(all.map(({ work }) => work.node))].flatMap((node) => {
       const listeners = all.filter(({ work }) => work.node === node);
+      // Notifications are not accesses. One counts as heard if a connection that was already listening read anything
+      // later.
       const isHeard = listeners.some(
         ({ started, connection }) => started.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
       );

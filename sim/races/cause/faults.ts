@@ -1,5 +1,9 @@
 // Finds out which injected faults a failure needs, by rerunning without each, and describes what they did to the statements.
 // An example is "A's INSERT took effect, but the connection was lost before the reply arrived."
+//
+// A `Trial` is one run with its outcome. `plan.faults` lists the planned faults, and `trial.faults` has those that
+// really started. An access keeps its id between runs, so `passing.find(access)` gives its counterpart in the passing
+// run. `table.mention` names a statement, and also adds it to the report's table.
 import type { Access } from '../access/access.js';
 import { endsTransaction, isWrite } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
@@ -11,7 +15,7 @@ import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
 import { periodOf, type Trial, type Trials } from './trials.js';
 
-/** If a failure seems to need more faults than this, it needs their timing. */
+/** If more faults than this seem necessary, they probably matter only by shifting the timing, so none is blamed. */
 const FAULTS_MAX = 3;
 const MENTIONS_MAX = 2;
 const STATEMENT_LENGTH_MAX = 160;
@@ -127,6 +131,7 @@ function findRepeatedWrites(
   interrupted: readonly Access[],
 ): readonly { readonly first: Access; readonly again: Access }[] {
   const passingWrites = writesByShape(passing);
+  // A shape that the passing run never commits is a different path, and not a repeat.
   return [...writesByShape(failing)]
     .filter(([shape, writes]) => writes.length > (passingWrites.get(shape)?.length ?? Infinity))
     .flatMap(([, writes]) => {
@@ -155,7 +160,8 @@ function findMissingWrites(failing: Order, passing: Order, interrupted: readonly
   return [...writesByShape(passing)]
     .filter(([shape, writes]) => writes.length > (failingWrites.get(shape)?.length ?? 0))
     .flatMap(([shape, writes]) => {
-      // Jobs are numbered as they come, so their text identifies them better than their id.
+      // Choose which write of this shape is the missing one. Ids of jobs depend on the order in which they ran, so
+      // compare texts first. If that does not single one out, take the first whose counterpart did not commit.
       const texts = new Set(failingWrites.get(shape)?.map(({ text }) => text));
       const absent = writes.filter(({ text }) => !texts.has(text));
       return absent.length === 1 ? absent : (writes.find((write) => !hasCommitted(failing.find(write))) ?? []);

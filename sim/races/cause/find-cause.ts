@@ -2,6 +2,11 @@
 //
 // The first of these that holds is the cause: a deadlock or another wait that never ends (`waits.ts`), a race
 // (`race-search.ts`), or an injected fault (`faults.ts`). Otherwise the result lists facts, and says that nothing was proven.
+//
+// `investigate` decides, and the rest of the file writes the sentences. Here a `Trial` is one rerun with its outcome,
+// and `Trials` runs and remembers them within a budget. `Table` collects the statements that the report prints.
+// `table.mention(access)` returns a name such as "A's SELECT (api.js:5)", and also adds the statement to the table as a
+// key statement. `nameOf` gives each work its letter on first use. So the order of the `describe…` calls matters.
 import type { Access } from '../access/access.js';
 import { conflicts, isWrite, sharedNames } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
@@ -61,7 +66,7 @@ export function findCause(
   const table = new Table(original.order.log, trials.settleMs * 1000);
   const finding = investigate(trials, original, table);
   addContext(table, original.order, { showsWrites: finding.kind === 'fault' });
-  // Without a server, which cuts the experiments short, the schema is always unknown.
+  // The experiments are cut short if no database server is available. No schema can be read then, so omit that note.
   const unread = trials.isCutShort ? [] : (original.order.log.unreadSchemas ?? []);
   const notes = [...finding.notes, ...unread.map((node) => `${describeUnreadSchema(node)}.`)];
   return {
@@ -134,7 +139,8 @@ function describeFaults(
   const interrupted = interruptedAccesses(original, faults, settleMs * 1000);
   const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
   const needs = describeNeed(faults, original);
-  // A fault that ends several connections also hits statements that do not matter.
+  // Lead with the lost statement only if a single reset lost exactly one. A fault that ends several connections also
+  // hits statements that do not matter, so the fault itself leads then.
   const isExact = direct.length === 1 && faults.length === 1 && faults[0]?.fault === resetConnection.name;
   // If the fault hit a routine statement, such as logging, any other statement would probably have served as well.
   const routine = lostAccesses(order).find((access) => access.transaction === undefined && order.isRoutine(access));
@@ -163,7 +169,7 @@ function unprovenFinding(
 ): Finding {
   const { original } = trials;
   const { order } = original;
-  // The facts are about the work that these sentences put into the table.
+  // This must come first. It adds work to the table, and `describeFacts` looks at the work in the table.
   const experiments = [...describeControls(trials, original, table), ...describeRemaining(order, remaining, table)];
   const facts = [...describeFacts(original, passing, table), ...describeResentWrite(order, table)];
   // If no run passes, nothing suggests that a fact matters.
@@ -211,6 +217,7 @@ function findSerialPass(trials: Trials, { plan }: Trial): Trial | undefined {
 function describeControls({ all }: Trials, original: Trial, table: Table): readonly string[] {
   const started = original.plan.faults.filter(({ name }) => original.faults.has(name));
   if (all.find(({ plan }) => plan.faults.length === 0)?.outcome === 'passes') {
+    // With a single fault, the table can point at the statement that it delayed.
     if (started.length === 1) table.markDelayed();
     return [describeNeed(started, original)];
   }
@@ -247,6 +254,7 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   // An SQL write that started first was missed only because it had not been committed yet.
   const wasUncommitted =
     !pair.sees && !order.isRedis(write.database) && (order.find(write)?.started?.order ?? Infinity) < accessStart;
+  // The leader is the statement that fixed what `access` sees. If it was sent in an earlier step, it took the snapshot.
   const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
   const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
   const committed = write !== commit || wasUncommitted ? ' was committed' : '';

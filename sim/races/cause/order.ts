@@ -1,5 +1,9 @@
 // Describes the order of a run as *pairs*, so that two runs can be compared. In a lost update, one pair is A's SELECT and B's
 // UPDATE. In the failing run, the SELECT does not see the UPDATE. In a passing run, it does.
+//
+// An access keeps its id from run to run, so a pair from one run can be looked up in another. Some accesses cannot be
+// reordered separately: the commands of one pipeline, and the statements that share a transaction's snapshot. The first
+// of such a group is its *leader*, and the leader's start decides what all of them see.
 import type { Access, AccessLog, Work } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
@@ -17,7 +21,7 @@ export interface Pair {
   readonly sees: boolean;
 }
 
-/** A statement is routine if nearly as many kinds of work send it as send the most widespread statement. */
+/** A shape is routine if more than 70% as many kinds of work send it as send the commonest shape. */
 const ROUTINE_SHARE = 0.7;
 const KEEPS_SNAPSHOT = /^(begin|start|set) .*\b(repeatable read|serializable)\b/i;
 
@@ -128,7 +132,8 @@ export class Order {
 
   /** The pairs that the other run has in the opposite order, with the order that they have here. */
   reversedIn(other: Order): readonly Pair[] {
-    // A failure can end this run before a request has reached its commit.
+    // A failure can end this run before a request has reached its commit. Then only the other run lists the pair. It
+    // counts as reversed if the access saw the commit there, because here it cannot have.
     const unreached = other.pairs((pair) => pair.sees && !this.find(pair.commit) && this.sees(pair) === false);
     return [
       ...this.pairs((pair) => other.sees(pair) === !pair.sees),
@@ -142,7 +147,8 @@ export class Order {
       a !== undefined && this.leaderOf(this.find(a) ?? a).id === this.leaderOf(this.find(b) ?? b).id;
     if (isSame(pair.access, other.access) && isSame(pair.commit, other.commit)) return true;
     if (!isWrite(pair.access)) return false;
-    // Two writes form up to four pairs: each write, and each commit, with the other's commit.
+    // If A and B both write a row in a transaction, one conflict gives up to four pairs: A's UPDATE and A's COMMIT each
+    // with B's COMMIT, and the two mirror images with A's COMMIT.
     const ownCommit = this.commitOf(pair.access);
     if (isSame(ownCommit, other.access) && isSame(pair.commit, other.commit)) return true;
     const isMirror = isSame(ownCommit, other.commit) && isSame(this.commitOf(other.access), pair.commit);

@@ -4,6 +4,10 @@
 // UPDATE", an experiment holds the SELECT until the UPDATE has run. If that run still fails, the pair is *cleared*. If it
 // passes, further holds *repair* any other pair that has moved too. Finally a *control* delays only the SELECT's reply. If
 // that alone makes the run pass, the delay was what mattered, and not the order.
+//
+// A `Pair` is an `access`, a conflicting `commit` of other work, and whether the access `sees` that commit.
+// `trial.order.sees(pair)` gives the same answer for another run, or undefined if that run lacks the pair. So `===
+// pair.sees` means "in the same order", and `=== !pair.sees` means "reversed".
 import type { Access } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { lastOf, uniqueBy, getOrInsert } from '../../../runtime/collections/lists.js';
@@ -24,11 +28,17 @@ export interface Proof {
 const ACCESSES_MAX = 3000;
 /** How many other pairs one experiment may put back in order. */
 const REPAIRS_MAX = 8;
-/** Background work counts as concurrent with a request for this many statement times around each of its statements. */
+/**
+ * Background work has no request and response to bound it. It counts as running for this many round trips (`settleMs`)
+ * before and after each of its statements.
+ */
 const REACH = 4;
 
 export class RaceSearch {
-  /** The failing run that the next experiment changes. An experiment that fails replaces it, which reduces a race among three to two. */
+  /**
+   * The failing run that the next experiment changes. An experiment that still fails replaces it, so harmless reversals
+   * accumulate. That reduces a race among three requests to one between two.
+   */
   private base: Trial;
   /** By pair id: a control that failed. */
   private readonly controls = new Map<string, Trial>();
@@ -46,6 +56,7 @@ export class RaceSearch {
   findProof(): Proof | undefined {
     const { original, trials } = this;
     if (original.order.log.accesses.length > ACCESSES_MAX) {
+      // Using up the budget makes the report say that not every order was tried.
       trials.limitTo(0);
       return undefined;
     }
@@ -94,6 +105,7 @@ export class RaceSearch {
     ];
     let open = pairs.filter((pair) => this.isOpen(pair));
     for (const isPreferred of preferences) if (open.some(isPreferred)) open = open.filter(isPreferred);
+    // Among equals, take the latest pair.
     return open.sort((a, b) => startOf(b) - startOf(a))[0];
   }
 
@@ -101,17 +113,22 @@ export class RaceSearch {
   private test(pair: Pair): Proof | undefined {
     const { trials } = this;
     this.tried.add(pair.id);
+    // Earlier experiments may have led to a run without this pair.
     if (this.base.order.sees(pair) === undefined) this.base = this.original;
     let trial = trials.which('passes').find((one) => this.proofFrom(pair, one)) ?? reverse(trials, this.base, pair);
+    // `trial` has the pair reversed. Each round removes one other difference between it and the failing `base`.
     for (let repairs = 0; repairs <= REPAIRS_MAX && trial?.order.sees(pair) === !pair.sees; repairs++) {
       if (trial.outcome === 'fails') this.base = trial;
       if (trial.outcome !== 'passes' || this.isCleared(pair)) break;
-      // The control moves everything but the pair, so it often differs from the passing run in nothing else.
+      // The hold also delayed the work's later statements, which may have reversed other pairs. The control delays them
+      // equally, but keeps this pair's order. If it still fails, it is a closer match for `trial` than `base` is.
       if (repairs === 0 && this.proofFrom(pair, trial) === undefined) this.rebaseOnControl(pair);
       const proof = this.proofFrom(pair, trial);
       if (proof !== undefined) return this.confirm(proof);
       const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => startOf(a) - startOf(b));
-      // A pair that lies between the two accesses cannot keep its order, so the failing run has to give it up first.
+      // Usually the repair puts the earliest other pair back, in the passing run. That is impossible for an inner pair:
+      // in `A1 A2 B1 B2`, moving A1 behind B2 also moves A2 behind B1. So the inner pair is reversed in the failing run
+      // instead, by testing it first if it is still open.
       const inner = others.find((other) => this.isInside(other, pair));
       if (inner === undefined) trial = others[0] && reverse(trials, trial, others[0]);
       else if (this.isOpen(inner)) {
@@ -146,13 +163,15 @@ export class RaceSearch {
 
   /** Checks a proof against its control, because a delay can also hide a timeout, or a race in memory. */
   private confirm({ pair: tested, failing, passing }: Proof): Proof | undefined {
-    // Several pairs can be views of one conflict. Name one that the original run has, and whose reversal was noticed.
+    // One reversal can show as several pairs, as when two writes each miss the other's commit. Name a pair that the
+    // original run has in this order, and whose reversal the application could notice.
     const pair = [tested, ...this.reversed(failing, passing)]
       .filter((one) => this.original.order.sees(one) === one.sees)
       .find((one) => hasEffect({ pair: one, failing, passing }));
     if (pair === undefined) return undefined;
     const control = this.controls.get(pair.id) ?? delayReply(this.trials, failing, pair);
     if (control === undefined || control.outcome === 'inconclusive') return undefined;
+    // The control passed without reversing any pair that might matter, so the delay alone removed the failure.
     const isRefuted =
       control.outcome === 'passes' && this.reversed(failing, control).every((one) => this.isCleared(one));
     return isRefuted || this.isCleared(pair) ? undefined : { pair, failing, passing };
@@ -203,7 +222,8 @@ export class RaceSearch {
     };
     return original.order.pairs((pair) => {
       const [first, second] = inOrder(pair);
-      // Work that sleeps between a read and its write is still exposed.
+      // The spans miss background work that sleeps between a read and its write. So also keep the pair if the second
+      // work had started before the first work's read, and the first work later writes the same data.
       const isInterleaved =
         !pair.sees &&
         original.order.accessesOf(second.work).some((one) => one.sent.order < first.sent.order) &&
@@ -240,6 +260,7 @@ function hasEffect({ pair: { access, commit }, failing, passing }: Proof): boole
   // A property that runs at the end can query the data.
   const { kind, foundAtEnd } = violationOf(failing);
   if (foundAtEnd !== undefined && kind === 'always') return true;
+  // Otherwise the order of two writes matters only if a later statement on that data gets another reply.
   const fromOrder = failing.order.get(access).sent.order;
   return failing.order.log.accesses.some(
     (later) =>

@@ -1,5 +1,10 @@
 // Builds the experiments of `race-search.ts`. To reverse "A's SELECT ran before B's UPDATE", it repeats the run with one more
 // fault, which holds the SELECT on the wire until the UPDATE has its reply.
+//
+// A hold ends at a *trigger* (`until`), such as "the 2nd reply to `UPDATE items`", or else after `forMs`. A new hold
+// shifts the later messages, so triggers must be renumbered (`replyTrigger`), and the plan's other holds adjusted
+// (`withHold`). `settleMs` is about one round trip. An access's *leader* is the first statement of its pipeline or
+// snapshot, which is the one that has to be held.
 import type { Access, Work } from '../access/access.js';
 import { holdMessage, slowStatement } from '../../faults/kinds/database.js';
 import { holdFault, type HoldParams, type Message } from '../ordering/messages.js';
@@ -29,7 +34,8 @@ export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undef
       const next = trials.run(withHold(trial, hold, delivery));
       if (next === undefined || next.order.sees(pair) === !sees) return next;
       const held = next.faults.get(hold.name);
-      // The next way to hold helps only if this hold ended early.
+      // If the hold ended early, its trigger fired too soon, so try the hold by the clock. Otherwise try another
+      // message.
       const plannedUs = required(hold.forMs, 'the length of a hold') * 1000;
       if (held === undefined || held.endUs - held.startUs >= plannedUs) break;
     }
@@ -63,10 +69,11 @@ function holdsUntil(
   const settleUs = trials.settleMs * 1000;
   const doneUs = second?.reply?.sent.atUs ?? trial.endUs + UNREACHED_STATEMENTS * settleUs;
   const between = others.filter(({ sent }) => sent.atUs > message.atUs && sent.atUs < doneUs);
-  // Latencies are drawn anew, and their sum varies with the root of their number. A pool may also open another connection.
+  // The rerun draws new latencies. Allow two round trips, as for a pool that opens a connection, plus the spread of the
+  // statements in between, which grows with the square root of their number.
   const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
   const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
-  // Where requests take turns, a hold would otherwise let a third one in.
+  // If the other work has already started, it needs no turn. `aloneMs` then keeps a third request from taking one.
   const alone = firstOf(others).work.started.atUs <= message.atUs && { aloneMs: forMs };
   const until = second && replyTrigger(trial, second, first.work, delivery);
   const endings: HoldParams[] = until === undefined ? [{}] : [{ until, ...(lingerMs > 0 && { lingerMs }) }, {}];
@@ -117,8 +124,8 @@ function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly D
 }
 
 /**
- * A trigger for the reply to an access. A trigger counts its node's messages of one subject, and the replies to the delayed
- * work will now come after this one, so they are subtracted.
+ * A trigger for the reply to an access. A trigger counts a node's messages of one subject. If the reply was the 2nd to
+ * `UPDATE items`, and the 1st went to the work that is now delayed, it will be the 1st in the new run.
  */
 function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: Delivery): HoldParams['until'] {
   const awaited = replyTo(trial, access)?.message;

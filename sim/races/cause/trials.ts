@@ -116,6 +116,7 @@ export class Trials {
     const place = placeOfFailure(result.failures ?? [], this.target.property);
     if (this.all.length === 0) this.place = place;
     const violation = place === this.place ? findTarget(result.violations, this.target) : undefined;
+    // A liveness property is not checked if the run owed no progress, so such a pass proves nothing.
     const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
     const outcome = violation ? 'fails' : result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
     const endUs = Math.round(result.simulatedMs * 1000);
@@ -132,8 +133,9 @@ export class Trials {
   }
 
   /**
-   * An experiment runs to the end. As a shortcut, one whose client threw first runs only as far as the original did. If the
-   * client has exited by then, it cannot throw any more, and the servers' timers need not be simulated.
+   * Runs an experiment, normally to the end of the scenario. There is a shortcut if the original failure was an error
+   * that a client threw, and the original run was cut short (`cutAtMs`). Then a run of the same length is tried first.
+   * It is enough if it fails again, or if the client exits normally and so can no longer throw.
    */
   private runUntilDecided(
     plan: FaultPlan,
@@ -153,6 +155,7 @@ export class Trials {
           one.record.observation['code'] === 0,
       );
       if (result === undefined || hasExited === true || findTarget(result.violations, this.target)) return result;
+      // The short run is discarded, and the full one reports its activities again.
       activities.length = 0;
     }
     return this.execute(this.wholeRun(plan), options);

@@ -27,7 +27,8 @@ export function findWait(trials: Trials): Wait | undefined {
   const passing = trials.which('passes').map(waitsOf);
   const failing = trials.which('fails').map(waitsOf);
   const { setup } = trials.runCase;
-  // A client's own background work is awaited too, if the failure is that the run made no progress.
+  // Without a passing run to compare with, a wait counts only if it is a deadlock, or if the test waits for that work.
+  // That is so for a request or a job, and for a client's background work if the run failed for lack of progress.
   const isAwaited = ({ kind, node }: Work): boolean =>
     kind !== 'background' ||
     (violationOf(trials.original).kind === 'eventually' &&
@@ -93,6 +94,7 @@ function describeChain(order: Order, start: Access, table: Table): string {
     const isOwn = locker.work.id === waiter.work.id;
     parts.push(`${name} waits for a lock that ${holder}${isOwn ? ' itself holds on another connection' : ' holds'}`);
     table.mark(locker);
+    // The chain is back at its first statement, which is a deadlock.
     if (last === start) break;
     const hasFinished = last.reply !== undefined && last.reply.sent.atUs < (start.reply?.sent.atUs ?? Infinity);
     if (last.wait === undefined || hasFinished) {
@@ -112,6 +114,7 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
   if (first?.waitsForPool === undefined) return undefined;
   // Describe the node's SQL connections at the time when the first waiter became stuck.
   const atUs = first.waitsForPool.since.atUs + STUCK_US;
+  // The last statement on each of those connections.
   const lastUses = sessions
     .filter(({ ended }) => (ended?.atUs ?? Infinity) > atUs)
     .flatMap(({ id }) => accesses.findLast(({ session, sent }) => session === id && sent.atUs < atUs) ?? [])

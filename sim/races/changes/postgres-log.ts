@@ -1,5 +1,8 @@
 // The change log of PostgreSQL. A trigger on every table copies each old row into `orrery.log` with the sign -1, and each new
 // row with +1. Summing the signs gives a trial's changes. Undoing deletes the added rows, and inserts the removed ones again.
+//
+// The methods are generators, because the log does no I/O itself: `yield* query(…)` passes a query to the caller, and
+// resumes with the rows.
 import { message, repliesIn, resultOf, startUp } from '../../database/engines/postgres-client.js';
 import type { DatabaseParams } from '../../database/params.js';
 import { parseJson, type Calls, type ChangeLog, type Row } from './change-log.js';
@@ -75,8 +78,9 @@ const READ = `select coalesce(pg_partition_root(rel), rel::regclass)::text as na
   from orrery.log where rel is not null group by rel, shown having sum(sign) <> 0 order by 1, 2`;
 
 /**
- * Moves each sequence on by `skippedIds`. Each sequence of an id column also gets a range of 10,000 of its own, so that
- * equal numbers in two tables are the same id. A sequence with a low maximum is too short for that.
+ * Advances the sequences, so that new ids can be recognised. Each skips `skippedIds` values, so that a varied boot gets
+ * other ids. Each id column's sequence also moves to its own range: new users may start at 10,001, and new orders at
+ * 20,001. Equal numbers in two tables are then the same id. A sequence with a low maximum gets no range.
  */
 function spreadSequences(skippedIds: number): string {
   return `select setval(seqrelid, next::bigint) from (

@@ -1,6 +1,10 @@
 // The change log of Redis. It saves all keys at the start, and learns from client-side caching which keys are written later,
 // also by scripts. A trial's changes are the differences in those keys, and undoing restores their saved dumps.
 // Keys and values are Latin-1 strings, because they may be binary.
+//
+// The methods are generators, because the log does no I/O itself: `yield* command(…)` passes a command to the caller,
+// and resumes with the reply. To compare keys like tables, each *member* of a value, such as an item of a list, is a
+// row.
 import { Buffer, isUtf8 } from 'node:buffer';
 import { parseReply, encodeCommand } from '../../database/engines/redis-client.js';
 import type { DatabaseParams } from '../../database/params.js';
@@ -68,6 +72,7 @@ export class RedisLog implements ChangeLog {
     this.noteExpiries(entries);
   }
 
+  /** Takes the bytes of the `events` session, and notes the written keys. Returns how many bytes it has consumed. */
   notify(received: Buffer): number {
     let used = 0;
     for (let reply; (reply = parseReply(received, used, 'latin1')); used = reply.end) {
@@ -111,11 +116,12 @@ export class RedisLog implements ChangeLog {
     const keys = [...this.changed.keys()];
     this.noteExpiries(saved);
     yield* command(['EVAL', WRITE, '0', ...deletions, ...writes].map(String));
-    // The script's own notifications arrive before this reply.
+    // The restore counts as a write too. Its notifications arrive before this reply, so they are cleared below.
     yield* command(['PING']);
     for (const key of keys) this.changed.delete(key);
   }
 
+  /** Makes `undo` restore the saved keys that expire soon, which gives them their original lifetime again. */
   private markExpiringAsChanged(): void {
     const soonMs = this.wallMs() + RENEWAL_MS;
     if (this.nextExpiryMs >= soonMs) return;

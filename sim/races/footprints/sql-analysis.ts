@@ -3,6 +3,11 @@
 // Each query gets a `Scope`, with one `Source` for each table in its FROM clause. Conditions narrow a source to rows, and
 // references to columns mark those as read. So `SELECT name FROM users WHERE id = 7` reads `name` and `id` in the rows whose
 // `id` is 7. Writes go through `addChange`. Views and functions are analysed as if they were written out.
+//
+// When in doubt, the analysis claims more: a needless conflict costs a trial, but a missing one hides a race. `Values`
+// lists the possible values of an expression, and undefined means any value. `Bindings` maps columns or variables to
+// their `Values`. `addChange` adds a write together with its constraint checks, cascades and triggers, and calls back
+// into this class for their SQL.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
@@ -34,14 +39,18 @@ const ACCESS_EXCLUSIVE = 8;
 /** No variable or column has a known value. As the rows of a touch, it stands for all rows. */
 const NOTHING: Bindings = new Map();
 
-/** `Analysis` describes the members that `addChange` uses. */
+/** Call `visit` with a statement's tree, and then read the public fields. */
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
+  /** Set by a deferrable constraint or trigger, which can make the commit fail. */
   isCheckedAtCommit = false;
+  /**
+   * Whether a new row may have met an existing one with the same key. Assumed without a `result`, or with DO NOTHING.
+   */
   mayClash: boolean;
   /** The names of the functions that it calls. */
   readonly calls = new Set<string>();
-  /** The first table that is read with `SKIP LOCKED`. */
+  /** The first table that is read with `SKIP LOCKED`, which is how workers take jobs from a queue. */
   queue: string | undefined;
   private readonly visited = new Set<string>();
   /** The locking clauses of the queries whose `FROM` clause is being analysed. */
@@ -58,6 +67,7 @@ export class SqlAnalysis implements Analysis {
     this.touches.push(...touches);
   }
 
+  /** Returns true only the first time for each key, so that recursive functions, views and triggers end. */
   isNew(...key: unknown[]): boolean {
     if (this.visited.size >= VISITS_MAX) {
       this.add(anything('write'));
@@ -69,6 +79,7 @@ export class SqlAnalysis implements Analysis {
     return true;
   }
 
+  /** Analyses expressions over a table, such as a CHECK constraint, and returns the columns that they use. */
   expressions(table: Table, list: string): readonly string[] {
     const scope = new Scope(NOTHING);
     const source = new Source(table.relation.name, table);
@@ -78,12 +89,15 @@ export class SqlAnalysis implements Analysis {
     return [...source.columns];
   }
 
+  /** Analyses the body of a function or trigger. `given` has the known values of its arguments, such as `$1`. */
   run(routine: Pick<Routine, 'language' | 'definition' | 'isVolatile'>, given: Bindings): void {
     if (!this.isNew(routine.definition, [...given])) return;
     const body = bodyOf(routine);
     if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
-    // A variable keeps its given value only if the body never assigns to it. Arguments match parameters up to the first OUT.
+    // A variable keeps its given value only if the body never assigns to it. Assigning to `new` also voids `new.id`.
     const variables = new Map([...given].filter(([name]) => !body.assigned.has(firstOf(name.split('.')))));
+    // A parameter is known by name and as `$n`. From the first OUT or VARIADIC one on, positions may not match the
+    // call's.
     let isPositional = true;
     for (const [index, { name = '', mode, defexpr }] of body.parameters.entries()) {
       isPositional &&= mode === 'FUNC_PARAM_DEFAULT' || mode === 'FUNC_PARAM_IN';
@@ -95,6 +109,7 @@ export class SqlAnalysis implements Analysis {
     this.visit(body.statements, new Scope(variables));
   }
 
+  /** Analyses the column references, calls and statements anywhere in a tree. */
   visit(tree: unknown, scope: Scope): void {
     walk(tree, (type, node) => {
       if (type === 'ColumnRef') scope.read(namesOf((node as Sql.ColumnRef).fields));
@@ -140,18 +155,22 @@ export class SqlAnalysis implements Analysis {
   private select(node: Sql.SelectStmt, outer: Scope): readonly Values[] {
     const { withClause, fromClause, larg, rarg, lockingClause = [], targetList = [], ...rest } = node;
     const scope = this.scopeWith(withClause, outer);
+    // `FOR UPDATE` also locks the rows of the subqueries and views in FROM, so they inherit the locking clauses.
     const outerLocks = this.locks;
     const locks = [...outerLocks, ...lockingClause];
     this.locks = locks;
     this.from(fromClause, node.whereClause, scope);
     this.locks = outerLocks;
+    // The two sides of a UNION, INTERSECT or EXCEPT.
     for (const side of [larg, rarg]) if (side) this.select(side, scope);
     if (node.intoClause) this.add(anything('write'));
     this.visit(rest, scope);
     this.lock(locks, scope);
     const targets = targetsOf(targetList);
     if (this.result?.statement === node && isPlain(node) && scope.sources.length === 1) {
-      // The conditions and the sort keys are read in all candidates, but the other columns only in the returned rows.
+      // The reply narrows the read. `SELECT id, body FROM jobs WHERE state = 'new' LIMIT 1` reads `state` in all new
+      // jobs, but `body` only in the job that it returned. So `finish` runs twice: here for the conditions and sort
+      // keys, and below for the result columns, with the source narrowed to the returned keys.
       const source = firstOf(scope.sources);
       this.visit(sortedTargets(node, targets), scope);
       this.finish(scope);
@@ -182,6 +201,7 @@ export class SqlAnalysis implements Analysis {
     this.mayClash ||= conflict?.action === 'ONCONFLICT_NOTHING';
     const around = this.scopeWith(withClause, outer);
     const query = selectStmt && 'SelectStmt' in selectStmt ? selectStmt.SelectStmt : undefined;
+    // The possible values of each listed column, by position. `VALUES (…)` is a SelectStmt too.
     const given = query ? this.select(query, around) : [];
     const rows = query && valueRowsOf(query);
     for (const table of this.tables(relation, 'write')) {
@@ -201,6 +221,7 @@ export class SqlAnalysis implements Analysis {
         assigned.set(column.name, isDefault ? fallback : listed);
         if (isDefault && FRESH_DEFAULT.test(column.default ?? '')) fresh.push(column.name);
       }
+      // RETURNING reveals generated keys. After ON CONFLICT, it may return an existing row or omit an attempted one.
       if (!conflict) for (const [name, values] of this.returnedKeys(node, table)) assigned.set(name, values);
       addChange(this, { table, kind: 'insert', before: NOTHING, assigned, fresh });
       const scope = new Scope(around.variables, around);
@@ -223,6 +244,7 @@ export class SqlAnalysis implements Analysis {
     }
   }
 
+  /** Returns the possible values of a column's default, and adds the touches of the functions that it calls. */
   private defaultOf(expression: string): Values {
     // Which of two new rows gets the lower id is not a conflict.
     if (FRESH_DEFAULT.test(expression)) return undefined;
@@ -254,6 +276,7 @@ export class SqlAnalysis implements Analysis {
       this.from(sourceRelation && [sourceRelation], undefined, scope);
       this.visit(rest, scope);
       this.finish(scope);
+      // The values are not needed, but a default may call a function that touches data.
       for (const column of table.relation.columns) this.defaultOf(column.default ?? '');
       const assigned = new Map(table.relation.columns.map(({ name }) => [name, undefined]));
       for (const kind of ['insert', 'update', 'delete'] as const)
@@ -261,6 +284,7 @@ export class SqlAnalysis implements Analysis {
     }
   }
 
+  /** Analyses a SET list. Two increments (`n = n + 1`) commute, so an increment does not count as reading `n`. */
   private assignments(
     list: readonly Sql.Node[] | undefined,
     scope: Scope,
@@ -289,6 +313,7 @@ export class SqlAnalysis implements Analysis {
   /** Adds a source for each item of a FROM clause, and narrows the sources by the conditions of WHERE and of the joins. */
   private from(items: readonly Sql.Node[] = [], where: Sql.Node | undefined, scope: Scope): void {
     const { sources } = scope;
+    // Each condition with the sources that it narrows. WHERE narrows all, including those that are added below.
     const conditions: [Sql.Node | undefined, readonly Source[]][] = [[where, sources]];
     const add = (item: Sql.Node | undefined): void => {
       if (item === undefined) return;
@@ -308,10 +333,11 @@ export class SqlAnalysis implements Analysis {
       if (isNatural || alias) for (const source of sources.slice(first)) source.readAll();
       scope.hasOuterJoin ||= jointype !== 'JOIN_INNER';
       if (jointype === 'JOIN_INNER') conditions.push([quals, sources.slice(first)]);
+      // A left join keeps every left row, so its condition narrows only the right side.
       if (jointype === 'JOIN_LEFT') conditions.push([quals, sources.slice(firstRight)]);
     };
     items.forEach(add);
-    // The second round carries values across joins.
+    // Apply the conditions twice. In `a.id = b.a_id AND b.a_id = 7`, only the second pass learns that `a.id` is 7.
     for (const [condition, affected] of [...conditions, ...conditions]) scope.restrict(condition, affected);
   }
 
@@ -324,7 +350,7 @@ export class SqlAnalysis implements Analysis {
       if (query === null) this.addSource(scope, range, table);
       else if (this.isNew(query, this.locks)) this.text(query, new Scope(NOTHING));
     }
-    // With other names for the columns, conditions say nothing about the table's own.
+    // `FROM t AS x(a, b)` renames the columns, so conditions cannot be matched to them. Count the whole table as read.
     const renamed = range.alias?.colnames ? scope.sources.splice(count) : [];
     for (const { table } of renamed) if (table) this.add(touchOf(table, 'read', NOTHING));
     if (scope.sources.length === count) scope.sources.push(new Source(range.alias?.aliasname ?? range.relname));
@@ -332,6 +358,7 @@ export class SqlAnalysis implements Analysis {
 
   private addSource(scope: Scope, range: Sql.RangeVar | undefined, table: Table): Source {
     const source = new Source(range?.alias?.aliasname ?? range?.relname, table);
+    // A row-level security policy may read any column of the row, and other tables too.
     for (const policy of table.relation.policies) {
       source.readAll();
       if (this.isNew(table.name, policy)) this.expressions(table, policy);

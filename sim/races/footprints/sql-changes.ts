@@ -1,5 +1,9 @@
 // What follows from changing the rows of a table: checks of constraints, cascades and triggers. For example,
 // `DELETE FROM users WHERE id = 7` writes that row. With ON DELETE CASCADE, it also writes the orders whose `user_id` is 7.
+//
+// `addChange` is the entry point. `Bindings` maps each column to its possible values, where undefined means any value.
+// A table's `family` includes its partitions, each of which can have its own constraints and triggers. A check of a key
+// becomes a `share` touch (a shared lock), which conflicts with writes to that row, but not with other checks.
 import type { Touch } from '../access/access.js';
 import { itemAt } from '../../../runtime/collections/lists.js';
 import { columnNames, type Relation, type Routine, type Schema, type Table } from './catalog.js';
@@ -64,6 +68,7 @@ export function addChange(analysis: Analysis, asked: Change): void {
   const assigned = new Map([...asked.assigned].map(([name, values]) => [name, storedValues(table, name, values)]));
   const change = { ...asked, assigned };
   for (const { name, isGenerated } of table.relation.columns) if (isGenerated) assigned.set(name, undefined);
+  // This also changes `assigned`, because a BEFORE trigger may overwrite columns.
   const hasTriggers = addTriggers(analysis, change, assigned);
   const after = new Map([...before, ...assigned]);
   const isMove = mayMove(change);
@@ -123,11 +128,14 @@ function addConstraints(analysis: Analysis, change: Change, member: Relation, af
     if (kind === 'update' && isChanged(columns)) analysis.add(touchOf(table, 'read', before, columns));
   }
   for (const key of member.keys) {
+    // A unique key compares the plain columns in `equal`, and perhaps the expressions in `others`. The check is
+    // needless if the key is unchanged, or has a value that no other row can have.
     const equal = columnNames(member, key.equal);
     const columns = [...equal, ...analysis.expressions(table, key.others)];
     if (!isChanged(columns) || equal.some((name) => fresh.includes(name))) continue;
     analysis.isCheckedAtCommit ||= key.isDeferrable;
-    // A duplicate waits for any change to the existing row.
+    // The check depends on the key columns of any row with the same key. If such a row may exist, the statement also
+    // waits for a change to any of its other columns.
     analysis.add(touchOf(table, 'share', renamed(after, equal, equal), analysis.mayClash ? undefined : columns));
   }
   for (const key of member.foreignKeys) {
@@ -162,6 +170,9 @@ export function keyColumns({ relation }: Table): readonly string[] {
   return [...new Set(relation.keys.flatMap(({ equal }) => columnNames(relation, equal)))];
 }
 
+/**
+ * Carries values across a key. From `user_id` to `id`, `{ user_id: [7] }` becomes `{ id: [7] }`. Drops other columns.
+ */
 function renamed(values: Bindings, from: readonly string[], to: readonly string[]): Bindings {
   return new Map(from.map((name, index) => [itemAt(to, index), values.get(name)]));
 }

@@ -1,5 +1,10 @@
 // Resolves the names in a query, and finds the values that its conditions allow for each column. For example,
 // `WHERE id IN (1, 2) AND n > 0` restricts `id` to 1 and 2, and leaves `n` open. Only equality restricts a column.
+//
+// A `Scope` is one level of a query, and has a `Source` for each item of its FROM clause. The analysis calls `read` for
+// each column reference and `restrict` for each condition, and both record their result in the sources. The functions
+// at the end convert values to comparable strings. Whatever is in doubt becomes "any value", which can only add
+// conflicts.
 import type { A_Const, A_Expr, Node, TypeCast } from 'libpg-query';
 import type { Rows } from '../access/access.js';
 import type { SqlValue } from '../access/wire/exchange.js';
@@ -62,7 +67,7 @@ export class Scope {
     this.commonTables = new Set(outer?.commonTables);
   }
 
-  /** Marks all that a reference can mean as read. */
+  /** Marks as read every column that a reference may mean. `names` is `['users', 'id']` for `users.id`. */
   read(names: readonly string[]): void {
     const column = lastOf(names);
     const alias = names.at(-2);
@@ -77,12 +82,16 @@ export class Scope {
     if (mayBeOuter) this.outer?.read(names);
   }
 
-  /** Applies a condition that each used row of these sources must meet. */
+  /**
+   * Narrows these sources by a condition that their rows must meet. The first restriction of a column stays. Ignoring
+   * later ones only leaves too many rows.
+   */
   restrict(condition: Node | undefined, sources: readonly Source[] = this.sources): void {
     for (const { source, column, values } of condition ? this.constraintsOf(condition) : [])
       if (sources.includes(source) && !source.values.has(column)) source.values.set(column, values);
   }
 
+  /** The possible values of a constant, a parameter, a cast, a variable or an already restricted column. */
   valuesOf(node: Node | undefined): Values {
     if (node === undefined) return undefined;
     if ('A_Const' in node) return constantOf(node.A_Const);
@@ -172,6 +181,7 @@ export function storedValues({ relation }: Table, column: string, values: Values
   return values && union(values.map((value) => converted(value, type)));
 }
 
+/** Converts known column values to the `rows` of a touch. Without any, the touch covers all rows. */
 export function rowsOf(table: Table, bindings: Bindings): { rows?: Rows } {
   const entries = [...bindings].flatMap(([column, values]) => {
     const stored = storedValues(table, column, values);

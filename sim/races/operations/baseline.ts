@@ -1,6 +1,11 @@
 // Learns what the servers do without concurrency, so that a later difference can be blamed on a race. It watches the idle
 // servers for polls and periodic jobs. Then it runs each operation alone, more than once: whatever differs between those runs
 // is noise, such as a new id. All trials go through `run`, which goes on learning.
+//
+// Trials run on a `used` boot, whose databases are restored but whose servers remember earlier trials, or on a slow
+// `fresh` one. A *varied* trial runs later, more slowly and with other random values, to bring out the noise. A trial
+// that `waitsFully` waits the longest time for background work. Other trials wait only as long as the operation's
+// writes have lagged so far. Data that matches an entry in `accepted` (a table, column or key) is not compared.
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf, itemAt, lastOf, type NonEmpty } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
@@ -35,7 +40,10 @@ export class Baseline {
   readonly comparison: Comparison;
   /** The shapes of the statements that idle servers send. */
   readonly polls = new Set<string>();
-  /** The tables and columns that idle servers change, as entries of `accept`. An entry that changes rarely maps to its table. */
+  /**
+   * The `accepted` entries that were added because idle servers change that data. A rarely changed entry maps to its
+   * table, so that `watchAlone` can compare it again if an operation writes there. The others map to undefined.
+   */
   readonly periodic = new Map<string, string | undefined>();
   /** The runs of each operation by itself. */
   private readonly alone = new Map<string, Repetition>();
@@ -57,6 +65,7 @@ export class Baseline {
     this.comparison = new Comparison(new Noise(), this.accepted);
   }
 
+  /** Runs a trial, or returns the cached run of the same serial order on a fresh boot. */
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     const { lab, comparison, freshRuns } = this;
     const { operations, isAcross = false, isVaried = false, isOnTime } = trial;
@@ -78,6 +87,7 @@ export class Baseline {
     return required(this.alone.get(name), 'the run of an operation by itself');
   }
 
+  /** Tells `Lab` when the run's writes happened, from which it learns how long to wait for background work. */
   private noteWrites(run: TrialRun): void {
     if (run.results.length === 0 || run.failure !== undefined) return;
     const rows = this.comparison.differences(run.rows, []).map(({ row }) => row);
@@ -98,6 +108,7 @@ export class Baseline {
     const trial = { operations: [], waitsFully: true };
     const first = await this.run(trial, 'used');
     const runs = [first];
+    // Keep watching until it is clear when a trial of `lengthMs` can start without meeting a rare job.
     let quiet = { startMs: 0, isCertain: false };
     while (!quiet.isCertain && runs.length <= IDLE_ROUNDS_MAX && lastOf(runs).failure === undefined) {
       runs.push(await this.run({ ...trial, leastMs: Math.max(IDLE_MS, 2 * lengthMs) }, 'used'));
@@ -114,13 +125,16 @@ export class Baseline {
     const { periodic, accepted, comparison } = this;
     for (const { shape, sent } of runs.flatMap(({ accesses }) => accesses))
       if (sent.atUs >= startMs * 1000) this.polls.add(shape);
+    // This runs again when the trials get longer, so forget the previous result.
     for (const entry of periodic.keys()) accepted.delete(entry);
     periodic.clear();
     comparison.noise.learn(firstOf(runs).rows, itemAt(runs, 1).rows, { isSameBoot: true });
     // The first run is the shortest, so what changes in it changes often.
     const frequent = new Set(firstOf(runs).rows.map(({ name }) => name));
     for (const [name, rows] of runs.slice(1).flatMap((run) => [...byName(comparison.differences(run.rows, []))])) {
-      // Neither a sweeper, which only deletes, nor a key without a prefix, whose whole name is masked, may exempt other data.
+      // Exempting data hides its races, so exempt little. Skip a table if the servers only deleted from it (`count <
+      // 0`), as a sweeper does, or wrote it before the trials start. Also skip a key whose name starts with a
+      // placeholder for noise (`<…>`), because its entry would match unrelated keys.
       const isHarmless = ({ count, row: { writtenMs = Infinity } }: Difference): boolean =>
         count < 0 || writtenMs < EPOCH_MS + startMs;
       if (rows.every(isHarmless) || name.startsWith('<')) continue;
@@ -155,7 +169,10 @@ export class Baseline {
     return repetition;
   }
 
-  /** A rare job during one trial can look like an effect of the servers' memory. Unlike that, it is gone in two more trials. */
+  /**
+   * Checks whether an operation really needs fresh boots. A rare periodic job may have disturbed one trial by chance.
+   * If two more trials on a used boot match the fresh run, the servers' memory was not the reason.
+   */
   private async recheck(name: string, repetition: Repetition): Promise<Repetition> {
     const { runs, unstable } = repetition;
     this.lab.forgetWrites(name);
@@ -186,7 +203,8 @@ export class Baseline {
     const used: NonEmpty<TrialRun> = [first];
     if (kind === 'used') {
       used.push(await this.run(varied, kind));
-      // A new boot repeats the random values of the previous one, which would then look like constants.
+      // If that trial happened to start a new boot, it drew the same random values as the previous boot, and they would
+      // look like constants. Noise needs two runs on one boot, so add another.
       if (this.lab.trialsOfBoot === 1) used.push(await this.run(varied, kind));
       if (this.lab.trialsOfBoot > 1)
         noise.learn(allRows(itemAt(used, used.length - 2)), allRows(lastOf(used)), { isSameBoot: true });
@@ -214,6 +232,9 @@ export class Baseline {
     return true;
   }
 
+  /**
+   * Whether the same operations give the same outcome on a used boot. Tries the short wait first, then the full one.
+   */
   private async repeats(first: TrialRun): Promise<boolean> {
     const { operations } = first.trial;
     for (const waitsFully of [false, true])

@@ -3,6 +3,11 @@
 // The rule: two concurrent operations must leave what one of their serial orders leaves. For `pay` and `refund`, the search
 // runs both serial orders, and then one *trial* for each place at which one can be interrupted by the other. A trial with any
 // other outcome is a *suspect*. It becomes a *finding* if it repeats on a fresh boot of the servers.
+//
+// A *check* is one group of trials, such as `pay + refund`, with its serial orders. `complete` takes it through two
+// steps: `examine` collects the suspects, and `confirm` repeats them. Booting is slow, so trials share a `used` boot
+// where they can: the databases are restored between trials, but the servers' memory is not. A `fresh` boot runs one
+// trial. A `recorded` boot is a fresh one whose run can be saved. `Baseline` runs the trials and knows the noise.
 import type { Cause } from '../access/cause.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { RunResult } from '../../run.js';
@@ -29,6 +34,7 @@ export interface SearchHost {
   keep(name: string, result: RunResult, cause: Cause | undefined): Promise<readonly string[]>;
 }
 
+/** How long a trial waits for background work at most, unless the test sets `healMs`. */
 const HEAL_MS = 10_000;
 const USED_BOOTS_MAX = 2;
 const ERROR: Problem = { kind: 'error', differences: [] };
@@ -38,8 +44,10 @@ export class OperationSearch implements SearchResult {
   readonly operations: readonly Operation[];
   readonly findings: Finding[] = [];
   readonly warnings: string[] = [];
+  /** By operation or check: why it could not be checked. */
   readonly unchecked = new Map<string, string>();
   readonly coverage = new Map<string, Coverage>();
+  /** The checks whose findings the test's `accept` list suppressed. */
   readonly acceptedFindings = new Set<string>();
   readonly hasReplicas: boolean;
   readonly lab: Lab;
@@ -68,7 +76,8 @@ export class OperationSearch implements SearchResult {
       await this.runRemainingChecks();
     } catch (error) {
       if (!(error instanceof TrialsLengthened)) throw error;
-      // Operations time out, so the trials can grow only a few times.
+      // Trials on fresh boots must all last equally long to be comparable. One overran, so `Lab` has raised the length.
+      // Drop the shorter runs and resume. The recursion ends, because operations time out.
       this.baseline.forgetFreshRuns();
       await this.run();
     } finally {
@@ -121,7 +130,11 @@ export class OperationSearch implements SearchResult {
     ];
   }
 
-  /** Tries the current boot, then a new one, and then a fresh boot for each trial. */
+  /**
+   * Runs a check as cheaply as possible. It tries the current boot, and then one new shared boot. It falls back to a
+   * fresh boot for each trial if the servers' memory distorts the results: the operations no longer do what they did at
+   * first, or a suspect does not repeat.
+   */
   private async complete(check: Check): Promise<void> {
     const { baseline } = this;
     const needsFreshBoots = check.operations.some((name) => baseline.aloneOf(name).needsFreshBoots);
@@ -137,7 +150,10 @@ export class OperationSearch implements SearchResult {
     this.lab.retire();
   }
 
-  /** Runs the trials of a check, and returns the suspects. Returns undefined if a serial order has stopped repeating. */
+  /**
+   * Runs the trials of a check, and returns the suspects. Returns undefined if a serial order now gives another outcome
+   * than on a fresh boot, so that the used boot cannot be trusted.
+   */
   private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | undefined> {
     const { baseline, hasReplicas } = this;
     const { name, isAtomic } = check;
@@ -152,6 +168,7 @@ export class OperationSearch implements SearchResult {
       const suspect = suspectOf(check, run, [...allowed]);
       return suspect && !suspects.some((other) => covers(other, suspect)) ? suspect : undefined;
     };
+    // `isAcross` sends the second operation to another replica.
     for (const isAcross of hasReplicas ? [true, false] : [false]) {
       let hasRepeated = false;
       for (const trial of check.trials(serial, isAcross)) {
@@ -159,8 +176,9 @@ export class OperationSearch implements SearchResult {
         coverage.trials++;
         if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
         if (newProblemOf(run) === undefined) continue;
-        // The difference may be noise that only this pair has, or background work that had not finished. So repeat the serial
-        // orders once, with a full wait, and allow their outcomes too.
+        // The trial differs from all serial runs. That may be noise that only this pair has, or unfinished background
+        // work. So at the first such trial, repeat the serial orders with the longest wait, and allow their outcomes
+        // too.
         for (const order of hasRepeated ? [] : check.orders(isAcross)) {
           const first = await baseline.run({ ...order, waitsFully: true }, kind);
           const { runs, needsFreshBoots, unstable } = await baseline.repeat(first, kind);
@@ -176,6 +194,7 @@ export class OperationSearch implements SearchResult {
         if (!hasRepeated && kind === 'fresh')
           for (const each of await this.allowedRuns(check, isAcross)) allowed.add(each);
         hasRepeated = true;
+        // The trial's own background work may have been cut short too. Trials on fresh boots always wait fully.
         if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
         const suspect = newProblemOf(run);
         if (suspect !== undefined) suspects.push(suspect);
@@ -185,7 +204,10 @@ export class OperationSearch implements SearchResult {
     return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
   }
 
-  /** Reports the suspects that fresh boots repeat. Returns false if one that concerns data has gone away. */
+  /**
+   * Repeats each suspect on a fresh boot, and reports it if it is still wrong. Returns false if one did not repeat,
+   * because the used boot then misled the check. A suspect whose only problem was a response may vanish without that.
+   */
   private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
     let isConfirmed = true;
     for (const suspect of suspects) {
@@ -204,7 +226,10 @@ export class OperationSearch implements SearchResult {
     return isConfirmed;
   }
 
-  /** The serial orders on fresh boots, and those that a periodic job adds. Warns if it adds any. */
+  /**
+   * The runs whose outcomes are allowed: the serial orders on fresh boots. If a periodic job ran between the two
+   * operations, the order with that job after both is allowed too, with a warning if it leaves other data.
+   */
   private async allowedRuns(check: Check, isAcross: boolean): Promise<readonly TrialRun[]> {
     const { baseline, warnings } = this;
     const serial = await this.runAll(check.orders(isAcross), 'fresh');
@@ -222,7 +247,11 @@ export class OperationSearch implements SearchResult {
     await this.report(suspect, await this.endRecording(suspect));
   }
 
-  /** The suspect's run must be the latest, on a recorded boot. */
+  /**
+   * Ends the recorded boot with a violation, which makes its run a replayable failure. The violation carries a digest
+   * of the wrong data, and the noise and `accept` entries to leave out of it. The suspect's run must be the boot's
+   * latest.
+   */
   private endRecording(suspect: Suspect): Promise<RunResult> {
     const { comparison, accepted } = this.baseline;
     const rows = allRows(suspect.run);

@@ -3,6 +3,11 @@
 // The rule: the clients' requests take turns, and holding a message ends the current turn. If request A's UPDATE is held,
 // request B gets its turn and runs to its end. Then the UPDATE is released, and A goes on. A hold also ends if B blocks, for
 // example on a lock that A has.
+//
+// The simulator advances in short *windows* of time. During a window, `note` only records what the nodes did. Between
+// windows, `advance` starts and ends holds and gives out turns. A hold's parameters say when it ends: `lingerMs` after
+// the activity `until`, after `requests` other turns, or when the others are blocked, which a silence of `quietMs`
+// shows. The `ledger` lists the active faults, and drops one when its planned time is up.
 import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { FaultLedger } from '../../faults/fault-ledger.js';
@@ -25,8 +30,9 @@ interface Hold {
   readonly suspended: Set<string>;
   /** How many requests have ended or blocked since the hold began. */
   turns: number;
+  /** Infinity until the activity `until` has happened. Then its time plus `lingerMs`. */
   releaseUs: number;
-  /** Whether more data waits behind the message. */
+  /** Whether another request was written behind the message on its connection. Its sender is then blocked too. */
   hasFollower: boolean;
   /** The connections that have started to wait for a lock since the hold began. */
   readonly lockWaits: Set<string>;
@@ -34,13 +40,16 @@ interface Hold {
 
 /** Carries out the faults `hold-message` and `reset-connection`. Call `note` for each activity, and `advance` between windows. */
 export class TrafficControl {
-  /** When `advance` has work. It acts at no other time, because the windows in between depend on how nodes share threads. */
+  /**
+   * When `advance` next has work. It must not act earlier: which windows exist before then depends on how the nodes are
+   * spread over threads, so the run would not be deterministic.
+   */
   dueUs = Infinity;
   /** For how long requests have waited for their turn. */
   waitedUs = 0;
   private readonly queue = new RequestQueue();
   private readonly holds = new Map<DueFault, Hold>();
-  /** The faults that have begun, each with its message once there is one. */
+  /** The faults that have started but are not injected yet. The value is the message to hit, once it has been sent. */
   private readonly armed = new Map<DueFault, Write | undefined>();
   /** By connection. A message is listed once for each reason to withhold it. */
   private readonly withheld = new Map<string, Write[]>();
@@ -55,7 +64,10 @@ export class TrafficControl {
   /** Until then, a hold keeps all waiting requests from their turn. */
   private aloneUntilUs = 0;
 
-  /** @param order See `FaultPlan`. While it is undefined, new requests do not wait. */
+  /**
+   * @param settleUs After a silence of this length, background work counts as done.
+   * @param order Picks the permutation in which waiting requests take turns. If undefined, new requests do not wait.
+   */
   constructor(
     private readonly setup: Setup,
     private readonly ledger: FaultLedger,
@@ -92,6 +104,7 @@ export class TrafficControl {
   advance(nowUs: number): void {
     const { queue, holds, ledger } = this;
     for (const fault of this.armed.keys()) if (!ledger.active.includes(fault)) this.armed.delete(fault);
+    // A hold whose planned time is up must be released now.
     for (const fault of holds.keys()) if (!ledger.active.includes(fault)) this.dueUs = nowUs;
     if (nowUs < this.dueUs) return;
     for (const [fault, message] of this.armed) if (message !== undefined) this.inject(fault, message, nowUs);
@@ -132,7 +145,8 @@ export class TrafficControl {
     const { queue } = this;
     if (activity.isLast === true && queue.end(connection)) {
       this.turnUs = activity.atUs;
-      // A request that does not await the held message can end too. That is no other request's turn.
+      // A response ends a turn, which each hold counts. The exception is the held request itself, which can respond if
+      // it does not await the held message. When requests take no turns (no `order`), every response counts.
       for (const hold of this.holds.values())
         if (!hold.suspended.delete(connection) || this.order === undefined) hold.turns++;
     } else if (activity.call !== undefined && isMessage(activity)) {
@@ -187,7 +201,10 @@ export class TrafficControl {
     return hold.turns >= requests && nowUs >= this.settledUs;
   }
 
-  /** A wait for a pool or a mutex does not show on the wire, so a long silence counts too. */
+  /**
+   * Whether the other work cannot go on. After a visible sign (a lock wait, or data behind the held message), a short
+   * silence is enough. A wait for a pool or a mutex does not show on the wire, so a silence of `quietMs` counts too.
+   */
   private areOthersBlocked({ params: { quietMs }, hasFollower, lockWaits }: Hold, nowUs: number): boolean {
     if (quietMs === undefined) return false;
     const silentUs = nowUs - this.activeUs;

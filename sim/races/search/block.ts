@@ -3,6 +3,10 @@
 // Seeds come in blocks of 40. A block first observes a few runs in which the requests take turns. From their conflicts it
 // derives trials, such as "hold A's UPDATE while B runs", and gives the best ones to its seeds. So a seed's plan depends only
 // on the scenario and the seed, whichever thread runs it.
+//
+// `derive` does the expensive work, once for each block. `search` then looks up one seed's plan. Some seeds keep their
+// random faults, to find what the search does not look for. A *workload* is the requests that a seed's clients send. A
+// *spare* trial is a hold without a known conflict, which only fills seeds that are left over.
 import type { Plain } from '../../../runtime/schema/data.js';
 import { omitsDuration } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
@@ -28,9 +32,15 @@ const BLOCK_SEEDS = 40;
 /** All orders of three requests. */
 const ORDERS_MAX = 6;
 const WORKLOADS_MAX = 3;
-/** A longer wait would make the clients of correct programs time out. With failures, a pause can last 40 s anyway. */
+/**
+ * How long a hold may wait for a key to expire. A longer wait would make the clients of correct programs time out. A
+ * scenario that injects failures can pause a node for 40 s anyway.
+ */
 const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
-/** Which of every five seeds stay random. The search injects one failure at a time, and none of a script's. */
+/**
+ * Which of every five seeds stay random: `[0, 2]` means the first and the third. More stay random if the scenario has
+ * failures or scripted faults, because the search injects only one failure at a time, and no scripted ones.
+ */
 const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [0, 1, 2, 4] });
 /** At most this share of the planned seeds runs the same trials in every block. */
 const FIXED_SHARE_MAX = 0.75;
@@ -102,7 +112,8 @@ export class Block {
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     const assigned = this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank));
     return {
-      // A trial's seed must repeat the observed run, so its plan has the distance to the seed that was observed.
+      // A trial must repeat the observed run, whichever seed runs it. So its plan has a `seedOffset`: if seed 7 runs a
+      // trial that was observed on seed 1, the offset is -6.
       trials: assigned.map((trial, place) =>
         trial?.faults
           ? { plan: planOf(trial.faults, trial.routing, trial.seed - itemAt(seeds, place)), name: trial.name }
@@ -125,6 +136,8 @@ export class Block {
   private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
     const seedCount = this.seeds.length;
     const counted = trials.filter(({ name }) => name !== undefined);
+    // Each block takes the next `size` items, and wraps around. With size 3, block 0 gets 0 to 2, and block 1 gets 3 to
+    // 5.
     const shareOfBlock = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
       list.slice(0, size).map((_, n) => itemAt(list, (Math.abs(this.index) * size + n) % list.length));
     if (counted.length <= seedCount) {
@@ -148,7 +161,7 @@ export class Block {
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
-    // A client that calls `Math.random` draws its own workload.
+    // A client that calls `Math.random` may send other requests on other seeds. This hook only notices such calls.
     const machineRandom: RunHooks['machineRandom'] = (name, own) => {
       if (![...options.clients].some((id) => name === `${id}/machine/Math.random`)) return own;
       const uint32 = (): number => {
@@ -166,10 +179,12 @@ export class Block {
       return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
     const runs = [run(0)];
+    // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.
     const batches = groupBy(requestsOf(firstOf(runs).activities, options.clients), ({ batch }) => batch);
     const concurrency = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
     const orderCount = concurrency > 2 ? ORDERS_MAX : concurrency;
-    // Every block observes the orders 0 and 1. With more than three requests, the further orders differ from block to block.
+    // More than three requests have too many orders. Every block observes orders 0 and 1, and four others: block 0
+    // takes 2 to 5, block 1 takes 6 to 9, and so on.
     const skipped = concurrency > 3 ? (Math.abs(this.index) % concurrency) * (ORDERS_MAX - 2) : 0;
     for (let order = 1; order < orderCount; order++) runs.push(run(order > 1 ? order + skipped : order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
@@ -214,7 +229,7 @@ function planOf(faults: FaultPlan['faults'], routing: Routing, seedOffset: numbe
   return { faults, processes: { ...routing, seedOffset } };
 }
 
-/** The same description means another trial in another workload. */
+/** Gives each trial the name under which the coverage counts it. If workloads differ, the name includes the seed. */
 function named(trials: readonly Trial[], seed: number, isRandom: boolean): readonly SeededTrial[] {
   const counts = new Map<string, number>();
   return trials.map((trial) => {

@@ -1,5 +1,10 @@
 // The orders in which work is held until a lock, a lease or a cached value has expired. For example, A takes a lock with
 // `SET lock NX PX 4000` and reads a row. Its UPDATE is held for 4 s, so B gets the lock too, and changes the row first.
+//
+// There are three patterns: a lock in Redis, a lease in a row, and a key that expires between two uses. Each starts its
+// hold with `aloneMs`, a time in which no other request gets a turn, so that the rivals run only after the expiry.
+// `settleMs`, about one round trip, is added as a margin. A candidate without faults needs too long a wait, and is only
+// reported.
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { holdFault } from '../ordering/messages.js';
 import { lastOf } from '../../../runtime/collections/lists.js';
@@ -33,9 +38,11 @@ function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): rea
     });
   if (lock?.expiry === undefined) return [];
   const { key, afterMs } = lock.expiry;
+  // Nothing can expire if the work has already released the lock, and does not write the key again.
   const sinceLock = earlierConflicts.filter(({ message }) => message.atUs > lock.sent.atUs);
   const isAlreadyReleased = releases(key, sinceLock) && !releases(key, roundOf(statement));
   if (isAlreadyReleased) return [];
+  // Wait for the rest of the lifetime. A lock of 4000 ms that was taken 30 ms before the hold needs 3970 ms more.
   const elapsedMs = (place.messageToHold.atUs - lock.sent.atUs) / 1000;
   const aloneMs = Math.ceil(Math.max(0, afterMs - elapsedMs) + workload.options.settleMs);
   const how = `held before {statement} until a key has expired after ${afterMs} ms, and then`;
@@ -46,7 +53,8 @@ function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): rea
     TIER.first,
     place.hold(place.messageToHold, { aloneMs }),
   );
-  // A late release can free the lock that the rival has taken since. So also stop the rival while it has the lock.
+  // If the held statement is the release, it comes late and can free the lock that the rival has taken since. So a
+  // second candidate also stops the rival between its first and last use of the key, preferably at a conflicting write.
   const usesLock = (one: Statement): boolean => usesKey(one, key);
   const locked = rivals.last.slice(rivals.last.findIndex(usesLock) + 1, rivals.last.findLastIndex(usesLock));
   const inside = locked.find((one) => isWrite(one) && sinceLock.some((own) => conflicts(own, one))) ?? locked[0];
@@ -55,16 +63,20 @@ function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): rea
   return [whole, place.candidate(`${how} in the middle of {rivals}`, TIER.first, faults)];
 }
 
-/** A lease in a row has no lifetime that the search can read, so work that has claimed a row with a time waits as long as it may. */
+/**
+ * Holds work that has claimed a row by writing a time into it, as in `SET locked_at = now()`. The search cannot read
+ * how long such a lease lasts, so the hold is as long as allowed.
+ */
 function leaseExpiries(place: Place, earlierConflicts: readonly Statement[]): readonly Candidate[] {
   const { statement, workload, rivals, timeline } = place;
   const claim = earlierConflicts.find(
     (one) => isWrite(one) && !workload.isRoutine(one) && !foundNothing(one) && storesTime(one),
   );
   if (claim === undefined || workload.isRoutine(statement)) return [];
+  // Others see the claim only once it has been committed.
   if (!earlierConflicts.slice(earlierConflicts.indexOf(claim)).some(isVisible)) return [];
   const { holdMaxMs } = workload.options;
-  // The last request usually checks that the background work is done.
+  // The test's last request usually checks that the background work is done. So use only half of the time until then.
   const lastUs = statement.work.kind === 'request' ? undefined : timeline.requests.at(-1)?.startUs;
   const leftMs = ((lastUs ?? Infinity) - statement.endUs) / 1000;
   const aloneMs = Math.floor(Math.min(holdMaxMs, leftMs > 0 ? leftMs / 2 : Infinity) - rivals.forMs);
@@ -84,7 +96,7 @@ function storesTime({ accesses }: Statement): boolean {
   return accesses.some(({ text }) => /now\(\)|_timestamp\b|\d{4}-\d\d-\d\dT|\b1\d{12}\b/i.test(text));
 }
 
-/** Lets a key expire between two commands of one piece of work that both use it. */
+/** Lets a key expire between a read that found it and the same work's next command on it. This needs no rival. */
 export function expiriesOf({ statements }: Timeline, { options }: Workload): readonly Candidate[] {
   const deadlinesUs = new Map<string, number>();
   return statements.flatMap((statement): Candidate[] => {

@@ -1,5 +1,8 @@
 // The usual order: one piece of work is held at a statement while its rivals run. The most promising place lies between two
 // statements that both conflict with the rivals, as between the SELECT and the UPDATE of a lost update.
+//
+// A `Place` is the statement with its rivals. A lower `TIER` is tried sooner, and a *spare* only gets a seed that is
+// left over. A statement `isVisible` if others see its effect as soon as it replies, because no transaction stays open.
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
@@ -16,24 +19,28 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
     place.hold(statement.message),
     'spare',
   );
-  // State in memory and paths that no observed run took can conflict too.
+  // Even without a known conflict, keep a spare: state in memory, or a path that no observed run took, may conflict.
   const spares = work.kind === 'request' ? [spare] : [];
   if (!place.isConflict) return spares;
   const earlierConflicts = earlier.filter((one) => place.conflictsWithRivals(one));
   // If the last rival touches nothing of the held work, it may as well run afterwards.
   if (!rivals.added.some((one) => place.conflictsWithRest(one))) return spares;
-  // A transaction has already taken its time and perhaps its snapshot, and a write can carry the application's time.
+  // Holding a request's first conflict can still matter if the statement carries something from before the hold: a
+  // transaction's `now()` or snapshot, or a time that the application put into a write.
   const mayBeStale = isWrite(statement) || firstOf(statement.accesses).transaction !== undefined;
-  // A hold before a request's first conflict gives a serial order, which was observed anyway.
+  // Otherwise a hold before the first conflict just lets the rivals go first. If they are requests of the same batch
+  // (sent together), that serial order was observed anyway.
   const isSerial =
     !mayBeStale &&
     earlierConflicts.length === 0 &&
     work.kind === 'request' &&
     rivals.params.requests !== undefined &&
     rivals.requests.every(({ batch }) => batch === request?.batch);
+  // The two conflicts must be alike: a routine session lookup before an UPDATE does not suggest a lost update.
   const isBetweenConflicts = earlierConflicts.some((one) => workload.isRoutine(one) === workload.isRoutine(statement));
   let tier: number = isBetweenConflicts ? TIER.first : TIER.second;
   if (isBehindLock(place)) tier = TIER.third;
+  // Holding a reply is most promising for a read while other requests run, because its result goes stale.
   const replyTier = isWrite(statement) || rivals.params.requests === undefined ? TIER.third : TIER.second;
   return [
     isSerial

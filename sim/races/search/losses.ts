@@ -52,6 +52,7 @@ export function lossesOf(timeline: Timeline, workload: Workload): readonly Candi
     ),
   ];
   return losses.reverse().map(({ statement, what, tier, fault }) => {
+    // A poller's write that changed nothing is unlikely to matter, and neither is a routine statement. Both rank lower.
     const isIdle = statement.work.kind !== 'request' && isWrite(statement) && foundNothing(statement);
     return {
       kind: 'loss',

@@ -1,5 +1,11 @@
 // The orders that need two holds, because the first piece of work must wait until a later one has reached a statement. For
 // example, two `INSERT … WHERE NOT EXISTS` only both insert if they run in the same instant.
+//
+// Each function below proposes candidates for one such pattern, or none if the `Place` (a statement and its rivals)
+// does not fit. They use two tools. `barrier` releases several statements together. `place.handOver(held, later)` stops
+// this work at `held` until the rival sends `later`, and then stops the rival while this work finishes. `rivals.last`
+// is what the last rival sent in this run, and `rivals.added` is what it sent in any observed run. A statement
+// `isShared` if the rivals use the same Redis connection, so that holding it would stop them too.
 import { isWrite, readsWriteOf } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { lastOf } from '../../../runtime/collections/lists.js';
@@ -15,6 +21,7 @@ export function meetingsAt(place: Place): readonly Candidate[] {
 /** Holds each statement until the last one has arrived, and releases them in the same instant. */
 function barrier(place: Place, statements: readonly Statement[]): readonly PlannedFault[] {
   const messages = statements.map((statement, n) => messageWithout(statements.slice(0, n), statement));
+  // The holds end half a round trip after the last statement was sent, so that it has arrived too.
   const lingerMs = Math.ceil(place.workload.options.settleMs / 2);
   const params = { until: lastOf(messages).at, lingerMs };
   return messages
@@ -67,14 +74,17 @@ function betweenCommands(place: Place): readonly Candidate[] {
   if (statement.work.kind === 'request' && !earlier.some((one) => place.isShared(one))) return [];
   const sharesConnection = (one: Statement | undefined): boolean =>
     one?.message.connection === statement.message.connection;
-  // The rival may send the second command only in a run where it goes first.
+  // The shapes of the rival's commands that come just before a conflicting one (the GET before the SET). Look in all
+  // observed runs, because the rival may send the SET only when it goes first.
   const firstShapes = rivals.added
     .filter((second) => second.database === statement.database && place.conflictsWithRest(second))
     .map(({ chain, index }) => chain[index - 1]?.shape);
   return rivals.last
     .filter((one) => sharesConnection(one) && one.work.id !== statement.work.id && firstShapes.includes(one.shape))
     .map((rivalCommand) => {
-      // A hold on the connection would stop the rival at an earlier command. From further back, the two go on in step.
+      // Choose the reply at which this work waits. If the GET is the rival's first command on the connection, the
+      // latest reply will do. Otherwise that hold would block the rival's earlier commands, so prefer a reply on
+      // another connection.
       const isRivalsFirst = !rivalCommand.chain.slice(0, rivalCommand.index).some(sharesConnection);
       const held = earlier.findLast((own) => isRivalsFirst || !sharesConnection(own)) ?? lastOf(earlier);
       const faults = place.handOver(held, rivalCommand);
@@ -94,9 +104,11 @@ function betweenCommands(place: Place): readonly Candidate[] {
 function insideLaterWork(place: Place): readonly Candidate[] {
   const { statement, rivals, workload, earlier } = place;
   const [request] = rivals.requests;
+  // Requests of one batch wait for their turns together, so another order of turns already covers this case.
   if (request !== undefined && statement.work.kind === 'request' && request.batch === statement.request?.batch)
     return [];
   if (workload.isRoutine(statement) || rivals.last[0]?.work.id === statement.work.id) return [];
+  // What this work has sent since it last sent this shape: the current round, if it is a loop.
   const round = earlier.slice(earlier.findLastIndex(({ shape }) => shape === statement.shape) + 1);
   // Only the first conflict of a round is moved, and the rest of the round follows it.
   if (round.some((one) => !workload.isRoutine(one) && place.conflictsWithRivals(one))) return [];

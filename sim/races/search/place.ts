@@ -1,3 +1,10 @@
+// A *place* is a statement at which its work can be held, together with the *rivals*: the work that would run
+// meanwhile. An example is "A's UPDATE, while B runs". `interruptions.ts`, `meetings.ts` and `expiries.ts` decide what
+// to try at each place. This class answers their questions about conflicts, and builds their faults and candidates.
+//
+// `rivals.statements` is all that the rivals sent in any observed run, and `rivals.last` is what the last rival sent in
+// this run. A statement's `chain` is all statements of its work, and its *round* is the rest of that chain up to a
+// pause.
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { countKey, holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
@@ -8,10 +15,7 @@ import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from '
 
 const PENALISED_RIVALS_MAX = 3;
 
-/**
- * A statement at which its work can be held, and the *rivals*: the work that would run meanwhile. An example is "A's UPDATE,
- * while B runs". `interruptions.ts`, `meetings.ts` and `expiries.ts` propose candidates for each place.
- */
+/** One statement of an observed run, with one choice of rivals. */
 export class Place {
   /** Whether the statement conflicts with any statement of the rivals. */
   readonly isConflict: boolean;
@@ -28,6 +32,8 @@ export class Place {
   ) {
     const { chain, index, work, shape } = statement;
     this.isConflict = this.conflictsWithRivals(statement);
+    // `fromUs` is the observed time that corresponds to the start of the hold, so anything after `limitUs` comes too
+    // late.
     const limitUs = rivals.fromUs + workload.options.holdMaxMs * 1000;
     const needed = rivals.last.filter(
       (one) => one.work.id === firstOf(rivals.last).work.id && !workload.isRoutine(one),
@@ -62,14 +68,16 @@ export class Place {
   get messageToHold(): Message {
     const { statement, earlier } = this;
     if (!this.isShared(statement)) return statement.message;
-    // A hold on a shared connection would stop the rivals too. So hold an earlier reply, which the work is waiting for.
+    // A hold on a shared connection would stop the rivals too. So hold the reply to an earlier statement: the latest
+    // one on another connection, but none before the last conflict, which must run before the rivals do.
     const stop = earlier.findLast((one) => !this.isShared(one) || this.conflictsWithRivals(one));
     return stop?.reply ?? statement.message;
   }
 
   /**
+   * Builds a proposal for this place. Candidates of one `group` probably have the same effect, so repeats rank lower.
    * @param how Describes it, as in `held before {statement} while {rivals} can run`.
-   * @param detail Puts it into another group than candidates that are otherwise alike.
+   * @param detail Separates it from the group of candidates that are otherwise alike.
    */
   candidate(how: string, tier: number, faults: Candidate['faults'], detail = ''): Candidate {
     const { statement, rivals, workload } = this;
@@ -82,7 +90,8 @@ export class Place {
       concurrentRequests.size > 0 &&
       ![statement.request, ...rivals.requests].some((one) => concurrentRequests.has(one?.id ?? ''));
     const furtherRivals = Math.min(Math.max(0, rivals.requests.length - 1), PENALISED_RIVALS_MAX);
-    // Half a tier for a place aside, and for each rival after the first.
+    // Rank it half a tier lower if it involves only such other requests, and half a tier for each rival after the
+    // first.
     const penalty = (Number(isAside) + furtherRivals) / 2;
     const text = how.replace(/\{statement\}|\{rivals\}/g, (slot) =>
       slot === '{rivals}' ? rivals.names : shortName(statement),
@@ -102,12 +111,16 @@ export class Place {
     return [holdFault('hold', message, forMs, { ...this.rivals.params, ...params })];
   }
 
-  /** Holds `held` until a rival sends `later`, and then holds `later` while the first work finishes. */
+  /**
+   * Builds two holds that put this place's statement in the middle of a rival. The first stops this work until the
+   * rival sends `later`. The second holds `later` while this work finishes.
+   * @param held This place's statement, or an earlier one of the same work, whose reply is then held.
+   */
   handOver(held: Statement, later: Statement, params: HoldParams = {}): readonly PlannedFault[] {
     const { statement, rivals, workload } = this;
     const message = messageWithout([held], later);
     const restMs = (lastOf(roundOf(statement)).endUs - held.message.atUs) / 1000;
-    // This leaves time for a third request of the same length.
+    // The rest of this work may take half as long again as observed. `rivals.forMs` leaves time for a third request.
     const forMs = Math.ceil(Math.min(workload.options.holdMaxMs, 1.5 * restMs + rivals.forMs));
     return [
       ...this.hold(held === statement ? held.message : (held.reply ?? held.message), { ...params, until: message.at }),
@@ -126,7 +139,10 @@ export function isVisible({ accesses }: Statement): boolean {
   return transaction === undefined || transaction.last === id;
 }
 
-/** A later statement's message in a run where these statements are held, so that their successors are not sent before it. */
+/**
+ * Renumbers a later statement's message for a run in which `held` are held. A fault finds its message by counting, as
+ * in "the 2nd UPDATE that api sends". If A is held before its own UPDATE, then B's UPDATE becomes the 1st.
+ */
 export function messageWithout(held: readonly Statement[], { message }: Statement): Message {
   const unsent = held
     .flatMap(({ chain, index }) => chain.slice(index + 1))

@@ -8,6 +8,7 @@ import type { ProcessPlan } from '../../faults/plan.js';
 import { countUpTo, groupBy, lastOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import { withWorkerTasks } from './worker-tasks.js';
 
+/** How many turns back `requestBehind` looks for a work's own request. */
 const EARLIER_TURNS_MAX = 4;
 
 /** The part of a plan in which the observed runs of a workload differ. */
@@ -62,6 +63,7 @@ export interface Timeline extends ObservedRun {
 export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Timeline {
   const requests = requestsOf(run.activities, clients);
   const writes = groupBy(run.activities.filter(isMessage), ({ type, connection }) => `${type} ${connection}`);
+  /** The socket write that carried the byte at this offset. */
   const messageAt = (type: string, connection: string, offset: number): Message | undefined => {
     const messages = writes.get(`${type} ${connection}`) ?? [];
     return messages[countUpTo(messages, (message) => message.offset, offset) - 1];
@@ -125,6 +127,7 @@ export function requestsOf(activities: readonly LoggedActivity[], clients: Reado
       })),
     )
     .sort((a, b) => a.startUs - b.startUs);
+  // The batch is the number of turns that had started when the client sent the request.
   return requests.map((one) => ({ ...one, batch: countUpTo(requests, ({ startUs }) => startUs, one.message.atUs) }));
 }
 

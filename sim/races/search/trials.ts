@@ -81,7 +81,11 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
   return a.rank - b.rank;
 }
 
-/** Observed runs are identical until their orders first differ, so the routing is part of the key only from then on. */
+/**
+ * Trials with the same key would be the same run. Observed runs are identical until two requests first wait together,
+ * so the `order` counts only for a fault after that. Likewise, the choice of replicas counts only from the first
+ * request on.
+ */
 function keyOf({ routing, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
   return JSON.stringify([

@@ -1,5 +1,9 @@
-// Finds the *rivals* of a statement: the other requests, jobs and pollers that could run while it is held. If a client sends A
-// and B together, B is a rival of each statement of A. If it sends B only after A's response, B is none.
+// Finds the *rivals* of a statement: the other requests, jobs and pollers that could run while it is held. If a client
+// sends A and B together, B is a rival of each statement of A. If it sends B only after A's response, B is not.
+//
+// There are two kinds. A *request rival* waits for its turn, so the hold lasts for a number of turns. A *background
+// rival*, such as a poller, runs by the clock, so the hold lasts until its next *round*: one burst of its statements.
+// Lengths of holds are generous estimates from the observed runs. Too short a hold misses the race.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
@@ -12,7 +16,7 @@ export interface SearchOptions {
   readonly clients: ReadonlySet<NodeId>;
   /** The Redis nodes. An application usually sends the commands of all its requests on one connection. */
   readonly pipelined: ReadonlySet<NodeId>;
-  /** See `settleMsOf`. */
+  /** The longest silence of work that only waits for the network: a round trip, a late read and a disk sync. */
   readonly settleMs: number;
   /** The longest that a message is held for other work, and for a key to expire. */
   readonly holdMaxMs: number;
@@ -23,19 +27,27 @@ export interface SearchOptions {
 
 /** Other work that can run while a statement is held. */
 export interface Rivals {
+  /** For descriptions, such as `POST /a and POST /b`. */
   readonly names: string;
   /** The requests among them, in the order of their turns. */
   readonly requests: readonly ClientRequest[];
   /** What they did in any observed run. */
   readonly statements: readonly Statement[];
-  /** The same, for the last rival alone. */
+  /** What the last rival did in any observed run. The choice "B and C" adds only this to the choice "B". */
   readonly added: readonly Statement[];
   /** The last rival's statements in this run. */
   readonly last: readonly Statement[];
-  /** The times of `last` minus this give their times since the start of the hold. */
+  /**
+   * The time in the observed run that corresponds to the start of the hold. If this is 100 ms, a statement of `last`
+   * that was observed at 130 ms is expected 30 ms into the hold.
+   */
   readonly fromUs: number;
-  /** A hold with these values lasts until they have ended or blocked. */
+  /** How long the hold may have to last until the rivals have ended or blocked. */
   readonly forMs: number;
+  /**
+   * The hold ends early once `requests` other requests have ended or blocked. They count as blocked after a silence of
+   * `quietMs`. For the first `aloneMs`, no request gets a turn.
+   */
   readonly params: { readonly quietMs: number; readonly requests?: number; readonly aloneMs?: number };
 }
 
@@ -44,10 +56,14 @@ const REQUESTS_MAX = 4;
 /** How far the search looks from a statement, so that its cost stays linear. */
 export const NEARBY_STATEMENTS = 100;
 const RIVAL_STATEMENTS_MAX = 4 * NEARBY_STATEMENTS;
-/** A shape is routine if this share of the routes send it, and nearly as many as send the most widespread shape. */
+/** A shape is routine if at least 60% of the routes send it, and at least 80% as many as send the commonest shape. */
 const ROUTINE_SHARE = Object.freeze({ ofRoutes: 0.6, ofMost: 0.8 });
 /** A client that sleeps for longer after a response is waiting for the background work to finish. */
 const SLEEP_MAX_US = 1_000_000;
+/** A rerun draws new latencies, so a rival may take this many times its observed duration. */
+const SLOWDOWN_MAX = 1.5;
+/** Margins in round trips (`settleMs`). A rival's pool may have to open a connection and log in first. */
+const MARGIN_TRIPS = Object.freeze({ perRequest: 6, perRound: 4, silence: 2 });
 
 export function nameOf({ work, request }: Statement): string {
   return work.kind === 'request' ? (request?.route ?? 'a request') : withoutIds(work.label);
@@ -88,6 +104,7 @@ export class Workload {
   /** Whether most routes send it, as they do for sessions and audit logs. Such conflicts are tried later. */
   isRoutine({ shape, work, accesses }: Statement): boolean {
     const { id, transaction } = firstOf(accesses);
+    // Every transaction ends with the same shape, `COMMIT`, but each commit applies its own writes.
     return work.kind === 'request' && transaction?.last !== id && this.routineShapes.has(shape);
   }
 
@@ -112,6 +129,7 @@ export class Workload {
   /** The next request, the next two, and so on, as far as they can start while the statement is held. */
   private requestRivals(statement: Statement, { requests }: Timeline): readonly Rivals[] {
     const { work, request, message } = statement;
+    // How many requests had their turn before the statement. The others follow from this index on.
     const started = countUpTo(requests, ({ startUs }) => startUs, message.atUs);
     const next = requests.slice(started, started + REQUESTS_MAX);
     const prefixes = (list: readonly ClientRequest[]): Rivals[] =>
@@ -119,6 +137,8 @@ export class Workload {
     const isInRequest = work.kind === 'request' && request !== undefined;
     const concurrent = isInRequest ? next.filter((other) => this.overlap(request, other)) : [];
     if (isInRequest && !isUnawaited(statement)) {
+      // A batch is the requests that waited for their turn together. If its first conflicting request lies beyond
+      // `next`, add one choice that runs all requests up to that one.
       const batch = requests.slice(started, started + NEARBY_STATEMENTS).filter((one) => one.batch === request.batch);
       const firstConflict = batch.findIndex(({ id }) => this.footprintOf(id).some((one) => conflicts(statement, one)));
       const distant = firstConflict < REQUESTS_MAX ? [] : [this.turnsOf(statement, batch.slice(0, firstConflict + 1))];
@@ -129,7 +149,10 @@ export class Workload {
     return prefixes(next.slice(0, Math.max(concurrent.length, end < 0 ? next.length : end)));
   }
 
-  /** Whether the client slept before this request for long, or before a request that only reads, as a final check does. */
+  /**
+   * Whether the client paused before this request to let background work finish. That is assumed after a long sleep,
+   * and after any sleep before a request that only reads, such as a test's final check.
+   */
   private waitsForBackground({ message, statements }: ClientRequest): boolean {
     const { sleptUs } = httpCallOf(message);
     return sleptUs > SLEEP_MAX_US || (sleptUs > 0 && statements.every((one) => !isWrite(one) || this.isRoutine(one)));
@@ -144,49 +167,60 @@ export class Workload {
     const { settleMs } = this.options;
     const paces = requests.map(({ route }) => required(this.paces.get(route), 'the pace of an observed route'));
     const lastRequest = lastOf(requests);
+    // The last rival cannot start before its client has sent it, nor before the other rivals have had their turns.
     const untilSentMs = Math.max(0, lastRequest.message.atUs - message.atUs) / 1000;
+    const lastStartsAfterUs = Math.max(untilSentMs * 1000, lastRequest.startUs - firstOf(requests).startUs);
     return {
       names:
         requests.length > 2
           ? `${requests.length - 1} requests and ${lastRequest.route}`
           : requests.map(({ route }) => route).join(' and '),
-      fromUs: lastRequest.startUs - Math.max(untilSentMs * 1000, lastRequest.startUs - firstOf(requests).startUs),
+      fromUs: lastRequest.startUs - lastStartsAfterUs,
       requests,
       statements: requests.flatMap(({ id }) => this.footprintOf(id)),
       added: this.footprintOf(lastRequest.id),
       last: lastRequest.statements,
-      // The margins allow for other latencies, and for a pool that must open a connection.
-      forMs: paces.reduce((sum, { durationMs }) => sum + 1.5 * durationMs + 6 * settleMs, untilSentMs),
+      forMs: paces.reduce(
+        (sum, { durationMs }) => sum + SLOWDOWN_MAX * durationMs + MARGIN_TRIPS.perRequest * settleMs,
+        untilSentMs,
+      ),
       params: {
         requests: requests.length,
-        quietMs: Math.ceil(Math.max(...paces.map(({ silenceMs }) => silenceMs)) + 2 * settleMs),
+        quietMs: Math.ceil(Math.max(...paces.map(({ silenceMs }) => silenceMs)) + MARGIN_TRIPS.silence * settleMs),
       },
     };
   }
 
-  /** The next round of each job, poller or other work that needs no turn, and that conflicts with the statement. */
+  /**
+   * The next round of each job, poller or other work that needs no turn, and that conflicts with the statement.
+   * @param after Requests that run first during the same hold. The round must then come after them.
+   */
   private backgroundRivals(statement: Statement, { statements }: Timeline, after: Rivals | undefined): Rivals[] {
     const { settleMs, holdMaxMs } = this.options;
     const { atUs } = statement.message;
     const fromUs = atUs + (after?.forMs ?? 0) * 1000;
-    // A poll that a request cannot wait for is still listed, so that a pass reports it.
+    // If a request is held, include rounds beyond the longest hold, such as a poll 60 s later. They cannot be tried,
+    // but the coverage report of a passing test then lists them as left out.
     const untilUs = statement.work.kind === 'request' ? Infinity : atUs + holdMaxMs * 1000;
     // The first statement at or after `fromUs`.
     const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
     const needsNoTurn = ({ work, request, index }: Statement): boolean => {
+      // Work can race with itself only if it does not await the held statement.
       if (work.id === statement.work.id) return isUnawaited(statement);
-      // The poll that found a job would also have come without it.
+      // Pollers run without any request. So does a job's first statement, which is the poll that found the job.
       if (request === undefined || (work.kind === 'job' && index === 0)) return true;
+      // The remaining work of a request that has already had its turn.
       return after === undefined && request.startUs <= atUs;
     };
     const others = statements
       .slice(first, first + RIVAL_STATEMENTS_MAX)
       .filter((other) => other !== statement && other.message.atUs < untilUs)
       .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
+    // Keep one rival for each work, and then only one of the works that send the same shape from the same node.
     const firstOfEachWork = uniqueBy(others, ({ work }) => work.id);
     return uniqueBy(firstOfEachWork, ({ work, shape }) => `${work.node} ${shape}`).map((other) => {
       const round = roundOf(other);
-      const forMs = Math.ceil((lastOf(round).endUs - atUs) / 1000 + 4 * settleMs);
+      const forMs = Math.ceil((lastOf(round).endUs - atUs) / 1000 + MARGIN_TRIPS.perRound * settleMs);
       return {
         names: after === undefined ? nameOf(other) : `${after.names} and ${nameOf(other)}`,
         requests: after?.requests ?? [],

@@ -1,6 +1,11 @@
 // Decodes a PostgreSQL connection into exchanges. One exchange is a simple Query, or the messages of the extended protocol up
 // to an Execute (Parse, Bind, Describe, Execute, Sync), together with the server's replies. The letters are the protocol's
 // message types.
+//
+// The decoder splits the client's bytes into requests. The server answers in order, so for each client message it then
+// consumes the server's messages up to the one that ends the reply (`REPLY_ENDS`). For example, the client's `Q` gets
+// `T D D C Z`: the columns, two rows, the *tag* `SELECT 2`, and ReadyForQuery. A *frame* is one message. Its methods,
+// such as `string()`, each consume the next field, so the order of the calls matters.
 import { hashText } from '../../../fate.js';
 import { firstOf, lastOf } from '../../../../runtime/collections/lists.js';
 import {
@@ -17,7 +22,7 @@ import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js
 const CANCEL_REQUEST = 80_877_102;
 const SSL_REQUEST = 80_877_103;
 const GSS_REQUEST = 80_877_104;
-/** A length below 65,536, and then the protocol version 3 or the start of one of the three codes above. */
+/** How a connection starts: 4 bytes of length below 65,536, then protocol version 3 or one of the three codes above. */
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
 /** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
 const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
@@ -64,15 +69,18 @@ interface Draft {
   text: string;
   portal: Portal;
   isExecuted?: true;
+  /** The reply's offsets in the server's bytes. */
   replySpan?: Span;
   /** Set if the server's bytes end before the reply does. */
   isCutOff?: true;
   error?: ReturnType<typeof errorOf>;
-  /** Of the last CommandComplete. */
+  /** The tag of the last CommandComplete, such as `UPDATE 3`. Its last number counts the rows. */
   tag?: string;
   checksum?: number;
   returned?: SqlCommand['returned'];
+  /** The rows of the current result. A Query with several statements has several results. */
   rows: Frame[];
+  /** Each finished result, formatted for display. */
   readonly results: string[];
 }
 
@@ -83,6 +91,7 @@ export class PostgresDecoder implements Decoder {
   private login: SqlCommand['login'] = new Map();
   private readonly statements = new Map<string, Prepared>();
   private readonly portals = new Map<string, Portal>();
+  /** The offset of the first server byte that has not been decoded. */
   private serverAt = 0;
   private isInTransaction = false;
   /** After an error, the server ignores messages up to the next Sync. */
@@ -92,6 +101,7 @@ export class PostgresDecoder implements Decoder {
     return FIRST_MESSAGE.test(client);
   }
 
+  /** The bytes start at the beginning of the connection, or at a point where it was idle (`idleAt`). */
   decode(client: string, server: string): readonly Exchange[] {
     this.client = client;
     this.server = server;
@@ -101,6 +111,8 @@ export class PostgresDecoder implements Decoder {
     this.isSkipping = false;
     const first = PostgresDecoder.isStart(client) ? this.negotiate() : frameAt(client, 0);
     let request: Frame[] = [];
+    // A request is complete once it has a message that does more than prepare. The next request starts at the first
+    // message after that which is not `TRAILING`. So `P B D E S Q` splits into `P B D E S` and `Q`.
     let isComplete = false;
     for (let frame = first; frame !== undefined; frame = frameAt(this.client, frame.end)) {
       if (isComplete && !TRAILING.includes(frame.type)) {
@@ -167,7 +179,8 @@ export class PostgresDecoder implements Decoder {
       request: { start: firstOf(frames).start, end: last.end, text },
       ...(replySpan && (error || !isCutOff) && { reply: { ...replySpan, ...result } }),
       ...((isExecuted || sql !== '') && { command: { shape, sql, parameters: portal.values, login, returned } }),
-      // A statement can already fail or wait for a lock while it is prepared.
+      // A request that executes nothing is the driver's routine, unless it prepared a statement and failed or got no
+      // reply. Preparing can already wait for a lock.
       isRoutine: !isExecuted && (sql === '' || !(error || isCutOff)),
       isInTransaction,
       ...(isIdle && { idleAt: this.serverAt }),
@@ -224,6 +237,7 @@ export class PostgresDecoder implements Decoder {
     return this.portals.get(name) ?? portalOf(unprepared(`FETCH ${name}`));
   }
 
+  /** Consumes the server's messages up to and including the first whose type is in `ends`. */
   private readReplies(ends: string, draft: Draft): void {
     for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply()) {
       // Drivers report an error without waiting for the rest of the reply.
@@ -300,6 +314,7 @@ function completeResult(tag: string, draft: Draft): void {
     shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_SHOWN_MAX ? ', …' : ''}`,
   );
   const values = rows.map((row) => sqlValues(row, types, resultFormats));
+  // Keep the values only if they are the whole result, because the SQL analysis narrows a footprint to these rows.
   if (tag !== '' && count === rows.length)
     draft.returned = new Map(columns.map(({ number }, index) => [number, values.map((row) => row[index])]));
   draft.tag = tag;

@@ -73,10 +73,12 @@ export class RedisDecoder implements Decoder {
     const first = this.next();
     const [, kind, unsubscribes] = SUBSCRIPTION.exec(name) ?? [];
     if (kind === undefined || first?.items === undefined) return first;
-    // The server confirms each channel separately.
+    // The server confirms each channel separately. All count as subscribed until then, even for UNSUBSCRIBE, so that
+    // `isPushed` still recognises their messages.
     const subscribed = required(this.subscriptions.get(kind), 'a kind of subscription');
     const channels = args.length > 0 ? args : [...subscribed];
     for (const channel of channels) subscribed.add(channel);
+    // `first` confirmed the first channel. Consume one more reply for each other channel.
     const last = channels.slice(1).reduce((latest) => this.next() ?? latest, first);
     if (unsubscribes) for (const channel of channels) subscribed.delete(channel);
     return { ...last, start: first.start };

@@ -2,6 +2,10 @@
 //
 // The rule: a field that differs between two runs of the same serial order is noise. If `orders.id` is 17 and then 18, it holds
 // generated ids, which are renamed. If `orders.created_at` differs, it is ignored. `orders.total` stays the same, so it is compared.
+//
+// A *field* is one value in a row, and its *path* is its place, such as `orders.id`. A row's `count` is positive if the
+// trial added it, and negative if the trial removed it. Ids are renamed instead of ignored, so that a comparison still
+// sees which rows refer to each other.
 import type { Row } from '../../changes/change-log.js';
 import { groupBy } from '../../../../runtime/collections/lists.js';
 import { flatten, type Field, type FlatRow } from './fields.js';
@@ -15,7 +19,10 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const SHORT_ID = /^\S{1,64}$/;
 const RECENT_MS = 60_000;
 const DAY_MS = 86_400_000;
-/** A distance is rounded up to the next day from 17.5 hours on. No whole number of hours lies near that boundary. */
+/**
+ * Added to a number of days before it is rounded down, so that 17.5 hours or more count as a day. Lifetimes are usually
+ * whole hours, and none lies near that boundary, so a few seconds of jitter cannot change the result.
+ */
 const ROUNDED_UP_DAYS = 0.27;
 
 export class Noise {
@@ -35,7 +42,7 @@ export class Noise {
     this.constants = new Set(saved?.constants);
   }
 
-  /** Returns the part that matters for these rows. */
+  /** Returns only the knowledge that masking these rows needs, to be stored with a failure. */
   save(rows: readonly Row[]): SavedNoise {
     const fields = this.fieldsOf(rows);
     const among = (known: Set<string>, used: string[]): string[] => [...new Set(used)].filter((one) => known.has(one));
@@ -80,6 +87,8 @@ export class Noise {
       }
     }
     const generated = new Set(varying.filter(looksGenerated).map(({ text }) => text));
+    // A value that looks generated is an id wherever it occurs. Any other difference on one boot may come from the
+    // servers' memory, so it stays compared, unless it is only in an operation's result.
     for (const { path, type, text } of varying) {
       if (type === 'time') this.ignored.add(path);
       else if (generated.has(text)) this.ids.add(path);
@@ -123,6 +132,7 @@ function constantOf({ path, text }: Field): string {
 
 function wordsOf(rows: readonly Row[]): ReadonlySet<string> {
   const words = new Set<string>();
+  // `flatten` serves only as a visitor here. It calls `isWord` for each JSON key and each part of a name.
   const collect = (part: string): boolean => {
     // A part with a digit is probably an id, even if two runs share it.
     if (!/\d/.test(part)) words.add(part);

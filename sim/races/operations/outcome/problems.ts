@@ -3,6 +3,10 @@
 // The rule: a trial must leave the data and give the responses of one serial order. So if two concurrent withdrawals both
 // succeed, and either serial order refuses the second, that is a problem. An operation that is refused may also have no
 // effect at all, as when it loses a race and responds with 409.
+//
+// `raceProblem` applies this rule to two concurrent operations. `effectProblem` checks one operation that was
+// interrupted or repeated. A `Difference` is a row that the trial has and the reference lacks (`count > 0`), or the
+// reverse. A `slot` is an operation's index in the trial, so `1 - slot` is the other operation.
 import { firstOf, groupBy } from '../../../../runtime/collections/lists.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
@@ -52,6 +56,7 @@ export function raceProblem(
   ];
   const partial = withRefusals.map((reference) => match(comparison, outcome, reference));
   const response = { kind: 'response', nearest: (equal[0] ?? firstOf(matches)).nearest, differences: [] } as const;
+  // A refusal explains the data. That is fine, unless the refusal is a 5xx status that no serial order gives.
   if (partial.some(({ differences }) => differences.length === 0)) {
     const hasNewServerError = results.some(({ status = 0 }, slot) => isUnseen[slot] && status >= 500);
     return hasNewServerError ? response : undefined;
@@ -60,8 +65,9 @@ export function raceProblem(
 }
 
 /**
- * Classifies data that matches neither a `serial` order nor a `partial` one, in which an operation was refused. It is a lesser
- * problem if it expires soon, or if a refused request has only left a time behind. A missing cache entry is none.
+ * Classifies data that matches neither a `serial` order nor a `partial` outcome, in which an operation was refused. If
+ * only Redis keys differ that expire soon, it is `expiring`, or no problem if they are merely missing, as after an
+ * eviction from a cache. If a refused request has only left a timestamp behind, it is `half-finished`.
  */
 function dataProblem(outcome: Outcome, serial: readonly Match[], partial: readonly Match[]): Problem | undefined {
   const nearestFirst = [...serial, ...partial].sort((a, b) => a.differences.length - b.differences.length);

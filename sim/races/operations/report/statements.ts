@@ -1,4 +1,8 @@
 // Chooses the statements that explain a finding, and prints them side by side, in one column for each operation.
+//
+// A *finding* is a trial that left wrong rows in some `tables`. `sideBySide`, at the end, is the entry point. It drops
+// the pollers that took no part, splits the statements between the operations (`run.spans` has one span of time for
+// each), selects at most about ten, and formats them. `order` is a statement's position among all moments of the run.
 import type { Access } from '../../access/access.js';
 import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
@@ -60,7 +64,8 @@ function withoutPollers(
   polls: ReadonlySet<string>,
 ): readonly Access[] {
   const faultedAccess = interruptedAccess(run, accesses);
-  // After a race between requests, a poller that sees their rows sends statements that it does not send while idle.
+  // A poller that sees the operations' rows sends statements that are not in `polls`. If a request was interrupted, the
+  // race was between requests, so drop such statements after the operations have ended.
   const endMs =
     faultedAccess && !isBackground(faultedAccess, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
   const isInvolved = (access: Access): boolean =>
@@ -98,7 +103,7 @@ function select(
     return own.filter((access) => rankOf(access) <= RANK.waiting || (isRace ? races(access) : isWrite(access)));
   });
   const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
-  // If not all fit, two reads and two writes of the wrong rows say more by themselves.
+  // If the candidates do not all fit, and enough essential ones exist to show a race, show only the essential ones.
   const count =
     candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS
       ? Math.min(essential, STATEMENTS_MAX)
@@ -121,7 +126,7 @@ function entriesOf(
 ): readonly Entry[] {
   const { wait, reply, transaction, session } = access;
   const comment = [lineOf(access), ...notes].filter(Boolean).join(', ');
-  // The quotes and long lists of columns that an ORM writes would fill the column.
+  // Shorten an ORM's SQL: `"User"."id"` becomes `id` outside of strings, and a long list of columns becomes `…`.
   const text = access.text
     .replace(/('[^']*')|(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1$2')
     .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');

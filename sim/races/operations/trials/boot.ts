@@ -1,3 +1,6 @@
+// The simulated cluster on which trials run. Starting servers is slow, so one boot runs `setup` once, and then logs
+// the databases' changes. After each trial, `readChanges` reports them and `restore` undoes them. Commands reach the
+// simulated processes as messages, and their replies come back as observations, which the `Collector` gathers.
 import { addressOf } from '../../../../runtime/actor/address.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
 import { createCalendar } from '../../../../runtime/node/calendar.js';
@@ -46,6 +49,7 @@ export class Boot {
     this.setup = setup;
     this.collector = new Collector(setup);
     this.databases = setup.nodes.filter((node) => databaseOf(scenario, node)).map(({ id }) => id);
+    // A property sees every observation, so the collector is registered as one. It never fails.
     const collects = () => ({ observe: (record: ObservedRecord) => void this.collector.observe(record) });
     const properties = { always: { ...(isRecorded && scenario.properties.always), collects } };
     const machineRandom = (_name: string, own: Random): Random => {

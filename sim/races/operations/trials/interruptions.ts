@@ -68,6 +68,7 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   const rivalCommits = rival.steps[0].filter(commitsItself);
   // A lock in Redis must not expire during the hold.
   const lifetimesMs = steps.flatMap(({ accesses }) => accesses).flatMap(({ expiry }) => expiry?.afterMs ?? []);
+  // The rival gets twice its observed duration, plus time for a cold start and for its background work.
   const neededMs = COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
   const limitMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
   return withoutMiddleRounds(contested).flatMap((step, index): Interruption[] => {
@@ -77,7 +78,8 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
     const meetings = partner ? [{ ...hold, meeting: partner.place }] : [];
     if (index === 0) return meetings;
     if (isAcross || !usesRedis(step)) return [hold, ...meetings];
-    // The rival's commands would queue behind a held one, because a replica has one connection to Redis.
+    // A replica has one connection to Redis, so the rival's commands would queue behind a held one. Hold the reply to
+    // the previous step instead, so that this command is not sent yet.
     const previous = itemAt(steps, steps.indexOf(step) - 1);
     return [{ ...hold, place: { ...previous.place, isReply: true } }];
   });

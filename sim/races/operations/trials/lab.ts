@@ -39,7 +39,7 @@ export class Lab {
   private boot: Boot | undefined;
   /** Undefined if the current boot must not run another trial. */
   private usableUntilMs: number | undefined;
-  /** The longest time from each operation's return to its last write. */
+  /** By operation: the longest time from its return to its last write, which is how long its background work takes. */
   private readonly lagsMs = new Map<string, number>();
 
   constructor(
@@ -68,7 +68,8 @@ export class Lab {
       }
       const waitsFully = trial.waitsFully || kind !== 'used';
       const waits = {
-        // Without an interruption the pause is short. A long one would outlast a guard against double clicks, and excuse its race.
+        // Keep the pause of a serial order short. An application may reject a double click only for a few seconds.
+        // After a long pause both calls would succeed, and that outcome would then excuse a race in the guard.
         betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
         afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
         leastMs: trial.leastMs ?? (kind === 'used' ? 0 : this.period.lengthMs),

@@ -1,5 +1,10 @@
 // Adds the serial order in which a periodic job runs after both operations. A serial trial pauses between its operations, so a
 // job that sums up new orders every second runs twice. After two concurrent operations it runs once. That difference is no race.
+//
+// The run with the job last must not excuse a real bug, so it is rejected in two cases. The job may have overlapped
+// with conflicting work (`mayHaveRaced`). Or an operation that is sent twice may take effect twice unless the job runs
+// in between (`jobStopsRepeat`). `polls` has the shapes of the statements that idle servers send, and identifies
+// periodic work.
 import type { Access } from '../../access/access.js';
 import { isWrite } from '../../access/conflicts.js';
 import { firstOf, groupBy, lastOf, type NonEmpty } from '../../../../runtime/collections/lists.js';
@@ -21,8 +26,7 @@ const ATTEMPTS_MAX = 2;
 
 /**
  * If a periodic job ran in the pause of a serial run, repeats that run with a pause that lasts only until the first
- * operation's own background work has ended. Returns undefined if there was no such job, if it may have raced, or if
- * it alone stops a double click.
+ * operation's own background work has ended. Returns undefined if there was no such job, or if the new run is rejected.
  * @param record Runs a trial on a boot that tracks the owners of statements.
  */
 export async function runWithJobLast(
@@ -44,7 +48,8 @@ export async function runWithJobLast(
     const early = rounds.find(({ isPeriodic, startMs }) => isPeriodic && startMs < endMs);
     if (early === undefined || attempt === ATTEMPTS_MAX)
       return mayHaveRaced(rounds) || jobStopsRepeat(serial, run, rounds, polls) ? undefined : run;
-    // The operations have the most time just after a round.
+    // The job still ran before the operations had ended. Retry just after that round, when the next one is furthest
+    // away.
     delayMs = early.endMs - run.startMs;
   }
 }

@@ -105,6 +105,7 @@ export class SteeredRun {
     for (const [fault, startMs] of this.open) {
       fault.forMs = Math.max(1, this.nowMs - startMs);
       const started = active.find(({ planned }) => planned === fault);
+      // The end is counted from the fault's start with the `forMs` just set, so the fault ends now.
       if (started !== undefined) schedule.planEnd(started, startMs * 1000);
     }
     this.open.clear();
