@@ -118,15 +118,15 @@ export function keysOfRetry(
   const steps = repeatedSteps(run, task);
   const unknown = repeat.find((name) => !steps.some((step) => isNamed(step, [name])));
   if (unknown !== undefined) return `repeat: ${unknown} is not a step that has run and would run again`;
-  const needsNewKey = (step: RepeatedStep): boolean => step.isNewWork || isNamed(step, repeat);
+  const needsNewKey = (step: RepeatedStep): boolean => step.isAfterCut || step.isNewWork || isNamed(step, repeat);
   const unsafe = steps.filter(
     (step) => step.mayHaveEffect && (step.isAfterCut || hasOwnKey(step.definition)) && !isNamed(step, repeat),
   );
   if (unsafe.length > 0) return refusalOf(unsafe, 'may have had an effect that was not undone, and would be repeated');
   const sharing = steps.filter(({ definition }) => !hasOwnKey(definition));
-  const keeping = sharing.filter((step) => !step.isAfterCut && !needsNewKey(step));
+  const keeping = sharing.filter((step) => !needsNewKey(step));
   if (keeping.length > 0 && sharing.some(needsNewKey))
-    return refusalOf(keeping, 'cannot keep an idempotency key while other steps without an undo get new ones');
+    return refusalOf(keeping, 'would lose an idempotency key, because all steps without an undo get new keys together');
   return sharing.length > 0 && keeping.length === 0 ? {} : { retryOf: run.retryOf ?? run.executionId };
 }
 

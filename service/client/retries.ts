@@ -42,13 +42,21 @@ export async function retryOnce(ask: AskScheduler, send: SendRetry, request: Ret
     if (run === null || isRememberedKey(run)) return send(request);
     // The run can end before the API actor reads it, and its retry would then skip the checks below.
     if (!isTerminal(run.state)) return refused(request, `it is still ${run.state}; wait for it to end, or cancel it`);
+    const isAfresh = startsAfresh(run, request);
+    // The stored input has its schema's defaults. So the caller's original input can look like a new one.
+    const isNewByInput = isAfresh && request.fresh !== true && run.state !== 'SUCCEEDED';
+    if (isNewByInput && mayBeSameInput(run.task, correctedTask(run, request)))
+      return refused(
+        request,
+        'the input only adds or omits fields, so it may be the same work; omit it, or pass fresh',
+      );
     const sendWithJournal: SendRetry = async (sent) => {
       const first = await send(sent);
       const needed = resultOf(first, 'journal-needed');
       if (needed === undefined) return first;
       return (await prepareJournal(ask, sent, needed)) ?? send({ ...sent, hasJournal: true });
     };
-    return (startsAfresh(run, request) ? repeatAfresh : continueRun)(ask, sendWithJournal, request, run);
+    return (isAfresh ? repeatAfresh : continueRun)(ask, sendWithJournal, request, run);
   });
   const accepted = resultOf(reply, 'accepted');
   return accepted === undefined ? reply : { ok: true, result: { ...accepted, submissionId: request.submissionId } };
@@ -100,14 +108,21 @@ async function repeatAfresh(
     return refused(request, `it was already retried as ${found.executionId}, which has left the history`);
   if ('ok' in found) return found;
   if (hasSameWork(found.task, task)) return duplicate(found);
-  const [before, now] = [withExpandedInput(found.task).executor, withExpandedInput(task).executor];
-  if (before.kind === 'function' && now.kind === 'function' && haveSameValues(before.input, now.input))
+  // `continueAsNew` has replaced the input that the earlier request gave.
+  const hasLostInput = found.continued !== undefined;
+  if (hasLostInput && (request.input ?? request.task) === undefined) return duplicate(found);
+  if (hasLostInput || mayBeSameInput(found.task, task))
     return refused(
       request,
       `it was already retried as ${found.executionId}, possibly with this input; retry that run instead`,
     );
-  found = await findOrCreate(freshSubmissionId(run, JSON.stringify(now)));
+  found = await findOrCreate(freshSubmissionId(run, JSON.stringify(withExpandedInput(task).executor)));
   return 'ok' in found ? found : duplicate(found);
+}
+
+function mayBeSameInput(left: TaskDefinition, right: TaskDefinition): boolean {
+  const [before, now] = [withExpandedInput(left).executor, withExpandedInput(right).executor];
+  return before.kind === 'function' && now.kind === 'function' && haveSameValues(before.input, now.input);
 }
 
 /** Whether the fields that both inputs have are equal. A worker's schema may have added or removed the others. */

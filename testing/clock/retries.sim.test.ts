@@ -51,6 +51,29 @@ describe('the retry of a plain run', () => {
     expect(await callsOf(first.retry({ input: { to: 'a'.repeat(length), cents: 5 } }))).toEqual(['charge 1']);
   });
 
+  it('refuses an input that a schema may have turned into the stored one', async () => {
+    const { scheduler, errors, call, callsOf } = await open();
+    errors.set('charge', new Error('no response'));
+    const schema = z.object({ cents: z.number(), currency: z.string().default('EUR') });
+    const task = scheduler.handle('charge', (_, context) => call('charge', context), { ...ONCE, schema });
+    const first = await task.submit({ cents: 1 });
+    await callsOf(first);
+    await expect(first.retry({ input: { cents: 1 } })).rejects.toThrow('omit it, or pass fresh');
+    expect(await callsOf(first.retry({ input: { cents: 1 }, fresh: true }))).toEqual(['charge 2']);
+  });
+
+  it('has one effect if the fresh retry has continued as new since the first request', async () => {
+    const { scheduler, call, callsOf } = await open();
+    const task = scheduler.durable('pay', async (round: number, run) =>
+      round === 0 ? run.continueAsNew(1) : run.step('charge', (context) => call('charge', context)),
+    );
+    const first = await task.submit(0, { delayMs: 60_000 });
+    await first.cancel();
+    const retry = await first.retry({ fresh: true });
+    expect(await callsOf(retry)).toEqual(['charge 1']);
+    expect((await first.retry({ fresh: true })).id).toBe(retry.id);
+  });
+
   it('gets a new key with `fresh`, with a new input, and after a success', async () => {
     const { first, callsOf, errors } = await failedCharge();
     expect(await callsOf(first.retry({ fresh: true }))).toEqual(['charge 2']);
