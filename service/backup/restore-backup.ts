@@ -7,7 +7,6 @@ import type { Store } from '../../protocols/store/index.js';
 import { makeDirectory, syncDirectory } from '../../runtime/node/durable-files.js';
 import { NodeSetupError, openDirectoryDisk } from '../../runtime/node/index.js';
 import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtime/storage/index.js';
-import { needsArchiveRestore } from '../archive/restore.js';
 import type { NodeConfig } from '../config/config.js';
 import { membersOf } from '../config/topology.js';
 import { recordCoordinator } from '../membership/recorded-coordinator.js';
@@ -31,8 +30,14 @@ export type Restored = {
 /**
  * Creates the data directory for a member of a new cluster from a backup. Throws NodeSetupError, and changes nothing,
  * if the backup is unusable, the directory is not empty, or a running cluster uses the archive.
+ * @param needsArchiveRestore Is asked before anything is written, and throws if the archive is in use.
  */
-export async function restoreBackup(file: string, config: NodeConfig, options: RestoreOptions = {}): Promise<Restored> {
+export async function restoreBackup(
+  file: string,
+  config: NodeConfig,
+  options: RestoreOptions,
+  needsArchiveRestore: (config: NodeConfig, takenMs: number) => Promise<boolean>,
+): Promise<Restored> {
   const { node, dataDirectory, coordinator } = config;
   const members = membersOf(config);
   if (coordinator !== 'raft') {

@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { assert } from '../../runtime/assert.js';
+import type { StoredValue } from '../../scheduler/model/index.js';
 import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
@@ -7,6 +8,11 @@ import { Readers, uncounted, watch } from './readers.js';
 import { restoreError, restoreValue } from '../../service/journal/recorded-values.js';
 import type { Earlier, Ended, Retrying, Started, StepKind } from '../../service/journal/records.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
+
+export type FunctionEnd =
+  | { readonly type: 'returned'; readonly value: unknown }
+  | { readonly type: 'continued'; readonly input: StoredValue }
+  | { readonly type: 'threw'; readonly error: unknown };
 
 /** The code of a step or a compensation. */
 export interface Work {

@@ -1,8 +1,7 @@
 import { formatFailure } from '../../service/executors/executor.js';
 import { thrownDetail, thrownText } from '../../service/process/user-code.js';
-import type { Operation } from './operation.js';
+import type { FunctionEnd, Operation } from './operation.js';
 import { labelOf } from '../../service/journal/records.js';
-import type { FunctionEnd } from './replayed-function.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
 
 /* The messages that explain why a run has failed, is waiting or is paused. */

@@ -4,7 +4,7 @@ import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
 import { isError, runUserCode } from '../../service/process/user-code.js';
 import { FunctionOwner } from './function-owner.js';
 import { LostWork } from './lost-work.js';
-import { Operation, type Request } from './operation.js';
+import { Operation, type Request, type FunctionEnd } from './operation.js';
 import { Races, turnEnded, turnOpened } from './races.js';
 import {
   isFailure,
@@ -16,11 +16,6 @@ import {
   type Stopped,
 } from '../../service/journal/records.js';
 import type { ContextHost } from './run-context.js';
-
-export type FunctionEnd =
-  | { readonly type: 'returned'; readonly value: unknown }
-  | { readonly type: 'continued'; readonly input: StoredValue }
-  | { readonly type: 'threw'; readonly error: unknown };
 
 /** What the function's calls cause. */
 interface FunctionListener {

@@ -33,12 +33,17 @@ export function register(program: Command): void {
           throw new UsageError("there is no orrery.yaml here. Use --config to specify a member's configuration.");
         const { readConfig } = await import('../../../service/config/config.js');
         const { restoreBackup } = await import('../../../service/backup/restore-backup.js');
+        const { needsArchiveRestore, restoreArchive } = await import('../../../service/archive/restore.js');
         const node = readConfig(config);
-        const { store, takenMs, members, paused, needsArchive } = await restoreBackup(file, node, { pauseSchedules });
+        const { store, takenMs, members, paused, needsArchive } = await restoreBackup(
+          file,
+          node,
+          { pauseSchedules },
+          needsArchiveRestore,
+        );
         const { restoreTokens } = await import('../../../service/http/access/cluster-tokens.js');
         restoreTokens(node.dataDirectory, store.entries.values());
         const output = processOutput();
-        const { restoreArchive } = await import('../../../service/archive/restore.js');
         if (needsArchive)
           await restoreArchive(file, node, store).catch(({ message }: Error) =>
             output.note(`the archive of finished runs was not restored: ${message}`),
