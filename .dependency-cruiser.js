@@ -111,9 +111,9 @@ const layers = [
   },
   only(
     'terminal',
-    'Terminal output imports only libraries, the list of control characters and the duration parser.',
+    'Terminal output imports only libraries, the list of control characters, assertions and the duration parser.',
     { path: '^terminal/', pathNot: [test, fixture] },
-    ['^terminal/', '^service/parsing/', '^runtime/parsing/duration', ...anyLibrary],
+    ['^terminal/', '^service/parsing/', '^runtime/(assert|parsing/duration)', ...anyLibrary],
     { builtins: true },
   ),
   only('runtime-core', 'The runtime core imports itself only.', { path: coreOf('runtime'), pathNot: test }, [
