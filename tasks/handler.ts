@@ -125,6 +125,8 @@ export function applyingOptions(
   return (input, context) => {
     const run = context[WORK];
     if (run?.options === undefined) return work(input, context);
+    // An option that cannot apply fails the run, which would skip the compensations of a durable run that has started.
+    if (run.durable?.isFirstStart === false) return work(input, context);
     declared ??= validOptionsOf(name, options);
     if (hasOptionsOf(run.options, declared)) return work(input, context);
     const missing = missingIn(run, declared);
@@ -165,7 +167,7 @@ function missingIn({ taskId, options, details, stepsBefore, failure }: WorkInput
   return missingOptions(run, optionsOf(all, omitted), namespaceOf(taskId));
 }
 
-/** Each request waits for the cluster as long as any other. */
+/** How often a declaration is sent while the cluster does not respond. After that, only amendments apply its options. */
 const DECLARE_TRIES = 100;
 
 /** Tells the cluster the options of this process's handlers, so that it adds them to the runs of any producer. */

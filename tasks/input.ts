@@ -60,7 +60,7 @@ export async function validInput(
       ? ABSENT_INPUT
       : storedInput(input, 'input', { isOpaque, notesUndefined: true });
   if (schema === undefined) return stored;
-  const settled = await settledInput(parserOf(schema), stored);
+  const settled = await settledInput(parserOf(schema), stored, 'drop');
   if (settled.issues !== undefined)
     throw new TaskRejected(`${name}: ${describe(settled.issues)}`, { cause: settled.issues });
   if (mustBeStable && settled.pinned === undefined) throw new TaskRejected(`${name}: ${VARIES}`);
@@ -89,9 +89,9 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
   };
 }
 
-/** If the run was submitted without the schema, this first has its input replaced. */
+/** If the run was submitted without the schema, this first has the schema's defaults added to its input. */
 async function pinnedOutput(schema: StandardSchemaV1, stored: StoredValue): Promise<StandardSchemaV1.Result<unknown>> {
-  const settled = await settledInput(parserOf(schema), stored);
+  const settled = await settledInput(parserOf(schema), stored, 'keep');
   if (settled.issues !== undefined) return settled;
   const { pinned, output } = settled;
   if (pinned === undefined) throw new PermanentFailure(VARIES);
@@ -160,6 +160,9 @@ type Fields = Record<string, unknown>;
 /** Sets the part at `path`. Without `value`, removes it. */
 type Edit = { readonly path: Path; readonly value?: unknown };
 
+/** What to do with the fields that the schema strips. A worker keeps them, because a newer schema may need them. */
+type UnknownFields = 'drop' | 'keep';
+
 interface Settled {
   readonly issues?: undefined;
   readonly output: unknown;
@@ -174,11 +177,15 @@ const TRIES = 3;
 /** Each field that must be tried on its own costs a parse. */
 const SINGLE_FIELDS_MAX = 100;
 
-async function settledInput(parse: Parse, given: StoredValue): Promise<Settled | StandardSchemaV1.FailureResult> {
+async function settledInput(
+  parse: Parse,
+  given: StoredValue,
+  unknownFields: UnknownFields,
+): Promise<Settled | StandardSchemaV1.FailureResult> {
   for (let tries = 1; ; tries++) {
     const parsed = await parse(given);
     if (parsed.issues !== undefined) return parsed;
-    const settled = await settle(parse, given, parsed.value);
+    const settled = await settle(parse, given, parsed.value, unknownFields);
     if (settled.pinned !== undefined || tries === TRIES) return settled;
   }
 }
@@ -189,12 +196,17 @@ async function isRepeatable(parse: Parse, input: StoredValue): Promise<boolean> 
   return false;
 }
 
-async function settle(parse: Parse, given: StoredValue, output: unknown): Promise<Settled> {
+async function settle(
+  parse: Parse,
+  given: StoredValue,
+  output: unknown,
+  unknownFields: UnknownFields,
+): Promise<Settled> {
   const raw = (): unknown => decodeValue(given.value, given.types, true);
   const original = raw();
   if (isSame(original, output)) return { output, pinned: given, stripped: given };
   const edits = editsBetween(original, output, []);
-  const drops = edits.filter((edit) => !('value' in edit));
+  const drops = unknownFields === 'keep' ? [] : edits.filter((edit) => !('value' in edit));
   const adds = edits.filter((edit) => 'value' in edit);
   const edited = (some: readonly Edit[]): StoredValue => (some.length === 0 ? given : encoded(applied(raw(), some)));
   const givesOutput = async (candidate: () => StoredValue): Promise<boolean> => {
@@ -211,8 +223,13 @@ async function settle(parse: Parse, given: StoredValue, output: unknown): Promis
     if (dropped !== undefined) return { output, pinned: edited([...added, ...dropped]), stripped: edited(dropped) };
   }
   // The schema replaces a part that was given, as `catch` does.
-  const pinned = (await givesOutput(() => encoded(output))) ? encoded(output) : undefined;
-  return { output, pinned, stripped: given };
+  const replaced = (): StoredValue => {
+    const stored = encoded(output);
+    if (unknownFields === 'drop') return stored;
+    const kept = editsBetween(output, original, []).filter((edit) => 'value' in edit);
+    return encoded(applied(decodeValue(stored.value, stored.types, true), kept));
+  };
+  return { output, pinned: (await givesOutput(replaced)) ? replaced() : undefined, stripped: given };
 }
 
 /** The fields that the output does not depend on. Undefined if it differs even when all of them stay. */

@@ -228,9 +228,9 @@ export type CreateContinuation = Submitter & {
   readonly slotFrom: { readonly node: NodeId; readonly token: number } | null;
 };
 
-/** Plain data that is passed with a store request and says how to continue when the store responds. */
 export type DeclareContinuation = Caller & { readonly kind: 'declare' };
 
+/** Plain data that is passed with a store request and says how to continue when the store responds. */
 export type ApiContinuation =
   | DeclareContinuation
   | CreateContinuation

@@ -13,6 +13,7 @@ import {
   handlerOptionsType,
   hasOptionsOf,
   missingOptions,
+  OF_KEY,
   OF_OTHER_WORK,
   optionsOf,
 } from '../model/handler-options.js';
@@ -64,7 +65,8 @@ export function withDeclaredOptions({ store, clusterVersion }: ApiState, task: T
   const handler = entry && decode(handlerOptionsType, entry)?.value;
   if (handler === undefined || hasOptionsOf(task, handler)) return task;
   const missing = missingOptions({ ...task, hasKey: dedupeKey !== '' }, handler, namespace);
-  return { ...task, ...optionsOf(missing, clusterVersion > OLDEST_VERSION ? [] : ['outerLimit']) };
+  // An older member cannot read a second limit. It adds no key option, so one key would be stored in two ways.
+  return { ...task, ...optionsOf(missing, clusterVersion > OLDEST_VERSION ? [] : ['outerLimit', ...OF_KEY]) };
 }
 
 export function declareHandlers(context: ApiContext, state: ApiState, request: RequestOf<'declare-handlers'>): void {

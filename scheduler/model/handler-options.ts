@@ -30,7 +30,12 @@ const DEFAULTS: HandlerOptions = Object.freeze({
   route: Object.freeze({}),
 });
 /** They all say how long a key is held, so a run that has one gets none of the others. */
-const OF_KEY = Object.freeze<OptionName[]>(['debounceMs', 'debounceMaxWaitMs', 'dedupeForMs', 'dedupeWhileOpen']);
+export const OF_KEY = Object.freeze<OptionName[]>([
+  'debounceMs',
+  'debounceMaxWaitMs',
+  'dedupeForMs',
+  'dedupeWhileOpen',
+]);
 /** They have an effect only while the run is being created. */
 export const OF_SUBMISSION = Object.freeze<OptionName[]>([...OF_KEY, 'orderKey']);
 /** They name other work, and can hold its secrets. They are never declared, and never sent to a worker. */

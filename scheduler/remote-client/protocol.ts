@@ -33,7 +33,7 @@ export type SessionHandle = Infer<ReturnType<typeof t.object<typeof handleFields
 const resultType = t.object({
   ...attemptIdFields,
   ok: t.bool,
-  /** With `snoozeMs`, this is an `Amendment`. A member that does not know amendments only snoozes the run. */
+  /** With `snoozeMs`, this is an `Amendment`. Send one only if the `start` command had `options`. */
   value: t.optional(t.plain),
   types: t.optional(t.plain),
   error: t.optional(t.string),

@@ -46,6 +46,7 @@ export function addSession(
     key: sessionKey(connecting.session),
     revision,
     sinceMs: context.nowMs(),
+    clusterVersion: state.clusterVersion,
     runner: newRemoteRunner(state, connecting, stored),
     timers: new Set(),
     inherited: connecting.attempts,

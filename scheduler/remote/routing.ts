@@ -44,6 +44,7 @@ export function routeRequest(
     );
   }
   if (session.isRevoked) return refuse(context, replyTo, 'ended', endedMessage(session.session));
+  session.clusterVersion = state.clusterVersion;
   if (request.type === 'heartbeat') {
     heartbeat(context, state, session, replyTo);
     endOverdueAttempts(context, session);

@@ -38,7 +38,7 @@ export function sessionContext(context: SessionsContext, session: Session, answe
     // The fencing token serves as the work id, because an adopted attempt has no other.
     startWork(_kind, input) {
       const work = input as WorkInput;
-      session.outbox.commands.push(startCommand(work));
+      session.outbox.commands.push(startCommand(work, session.clusterVersion));
       return work.fencingToken;
     },
     abortWork: (token) => queueStop(session, 'abort', token),
@@ -46,10 +46,13 @@ export function sessionContext(context: SessionsContext, session: Session, answe
   };
 }
 
-/** A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version. */
-function startCommand({ details, options, ...work }: WorkInput): WorkerCommand {
+function startCommand({ details, options, ...work }: WorkInput, clusterVersion: number): WorkerCommand {
   if (details === undefined || options === undefined) return { kind: 'start', work };
-  return { kind: 'start', work, details, options, ...(work.durable && { clusterVersion: OLDEST_VERSION }) };
+  // A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version.
+  const durable = work.durable && { clusterVersion: OLDEST_VERSION };
+  // A member of 0.5.0 that forwards the poll would drop a response with `options`. Without them, a worker amends no run.
+  if (clusterVersion === OLDEST_VERSION) return { kind: 'start', work, details, ...durable };
+  return { kind: 'start', work, details, options, ...durable };
 }
 
 function noteStored({ reports }: Session, observation: SchedulerObservation): void {

@@ -3,6 +3,7 @@ import { gossipCoordinator } from '../../protocols/gossip/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Message } from '../../runtime/schema/data.js';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../model/cluster-versions.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import { DEFAULT_RETRY } from '../model/task.js';
 import type { SchedulerOptions } from '../options.js';
@@ -355,4 +356,17 @@ test('an inherited durable run keeps waiting while its worker does not poll, bec
   const { length } = starts();
   member.passMs(2_500, 20);
   expect(starts()).toHaveLength(length);
+});
+
+test.each([
+  [OLDEST_VERSION, ['details', 'kind', 'work']],
+  [NEWEST_VERSION, ['details', 'kind', 'options', 'work']],
+])('at cluster version %i, the command that starts a function has %j', (version, fields) => {
+  const member = new Member();
+  const handle = member.open();
+  member.node.tell('n1/sessions', { type: 'store-ready', version } as Message);
+  member.request({ type: 'heartbeat', ...handle });
+  member.submit({ executor: { kind: 'function', name: 'mail', input: null } });
+  const response = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
+  expect(response.type === 'commands' && Object.keys(response.commands[0]!).toSorted()).toEqual(fields);
 });

@@ -5,6 +5,7 @@ import type { Context, ReplyTo } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { combineMessages, messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { timeUpdates, type KnowsTime } from '../clock/cluster-time-user.js';
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import type { SchedulerOptions } from '../options.js';
 import {
   workerResponses,
@@ -145,6 +146,8 @@ export interface Session extends SessionRef {
   readonly revision: number;
   /** When this member got the session (monotonic). */
   readonly sinceMs: number;
+  /** The cluster version at the worker's latest request. */
+  clusterVersion: number;
   readonly runner: RunnerState;
   /** The names of the timers that are set, so that they can be cancelled with the session. */
   readonly timers: Set<string>;
@@ -178,6 +181,8 @@ export interface Session extends SessionRef {
 export interface SessionsState extends KnowsTime {
   readonly options: SchedulerOptions;
   readonly store: StoreClient<SessionsContinuation>;
+  /** Decides which fields a command may have. `afterUpgrade` updates it. */
+  readonly clusterVersion: number;
   /** Changes whenever this actor restarts. */
   incarnation: string;
   readonly sessions: Map<string, Session>;
@@ -201,6 +206,7 @@ export function newSessionsState(given: SchedulerOptions): SessionsState {
     options,
     store,
     epochMs: null,
+    clusterVersion: OLDEST_VERSION,
     incarnation: '',
     sessions: new Map(),
     inheriting: new Set(),

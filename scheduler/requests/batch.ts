@@ -39,7 +39,7 @@ export const batchAnswers = messages('batch-answer', {
   'submitted-many': { others: t.array(t.object({ index: t.int, answer: t.plain })) },
 });
 
-/** The responses to a batch. A submission that is not in `others` has created its run. */
+/** The responses to a batch. A submission that is not in `others` has created the run that `createdAnswer` names. */
 export type SubmittedMany = {
   readonly type: 'submitted-many';
   readonly others: readonly { readonly index: number; readonly answer: SchedulerAnswer }[];

@@ -12,7 +12,12 @@ export type Submitter = Caller & { readonly submissionId: string };
 /** A submission's place in a `submit-many` request. All of the request's submissions share one `responses` object. */
 export type InBatch = {
   readonly index: number;
-  readonly responses: { missing: number; readonly others: SubmittedMany['others'][number][] };
+  readonly responses: {
+    missing: number;
+    /** The handler's options have changed how the runs get their ids, so the client cannot derive them. */
+    readonly hasOtherIds: boolean;
+    readonly others: SubmittedMany['others'][number][];
+  };
 };
 
 /** A submission's share of the bytes that are on their way to the store. The response releases it. */
@@ -45,7 +50,8 @@ export function respond(
   releaseLoad(caller);
   if (inBatch === undefined) return context.answer(replyTo, answer);
   const { index, responses } = inBatch;
-  if (answer.type !== 'accepted' || answer.isDuplicate) responses.others.push({ index, answer });
+  if (answer.type !== 'accepted' || answer.isDuplicate || responses.hasOtherIds)
+    responses.others.push({ index, answer });
   if (--responses.missing > 0) return;
   const response: SubmittedMany = { type: 'submitted-many', others: responses.others };
   context.answer(replyTo, response);

@@ -5,6 +5,8 @@ import { decode, type Announcement, type RunRecord, type Stored } from '../model
 import type { Settled, Transaction } from '../../protocols/recipes/client/client.js';
 import { t } from '../../runtime/schema/schema.js';
 import { workTypeOf } from '../model/routing/offer.js';
+import { withInput } from '../model/values/opaque.js';
+import type { StoredValue } from '../model/values/value-types.js';
 import { KEYS, rolledBackKey } from '../store/keys.js';
 import { foundIn, isUnchanged } from '../store/operations.js';
 import { addressOf } from '../../runtime/actor/address.js';
@@ -54,9 +56,23 @@ export function inItsVersion(run: RunRecord): RunRecord {
   const version = task.rollout?.versions.find(({ name }) => name === versionOf(run));
   if (version === undefined) return run;
   const { executor: own, simulate = task.simulate } = version;
+  return { ...run, task: { ...task, executor: inheritedCall(task, version) ?? own, simulate } };
+}
+
+/** The call of a version's function with the task's input. Undefined if the version does not use that input. */
+function inheritedCall({ executor }: TaskDefinition, { executor: own }: Version): Version['executor'] | undefined {
   const inherits = own.kind === 'function' && own.input === null;
-  const executor = inherits && task.executor.kind === 'function' ? { ...task.executor, name: own.name } : own;
-  return { ...run, task: { ...task, executor, simulate } };
+  return inherits && executor.kind === 'function' ? { ...executor, name: own.name } : undefined;
+}
+
+/** Replaces the input that the named version gets: its own, or else the task's. */
+export function withInputOfVersion(task: TaskDefinition, name: string | undefined, input: StoredValue): TaskDefinition {
+  const { rollout } = task;
+  const version = rollout?.versions.find((one) => one.name === name);
+  if (rollout === undefined || version === undefined || inheritedCall(task, version) !== undefined)
+    return withInput(task, input);
+  const versions = rollout.versions.map((one) => (one === version ? withInput(one, input) : one));
+  return { ...task, rollout: { ...rollout, versions } };
 }
 
 /*

@@ -239,12 +239,12 @@ export function orderQueuePrefix(namespace: string, orderKey: string): string {
   return `${ORDER_QUEUES}${namespace}^${orderKey}${ORDER_QUEUE_END}`;
 }
 
-/** Whether a queue prefix or a run's key belongs to an order key. */
 /** Whether the times in a queue's keys are only positions. A position can be in the future, although its run is due. */
 export function hasPositions(queue: string): boolean {
   return isOrderQueue(queue) && !queue.includes(`^${DEBOUNCE_ORDER}`);
 }
 
+/** Whether a queue prefix or a run's key belongs to an order key. */
 export function isOrderQueue(queue: string): boolean {
   return queue.startsWith(ORDER_QUEUES);
 }

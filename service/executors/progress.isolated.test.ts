@@ -60,6 +60,8 @@ it('a node that stops during the grace period reports the timeout, not a hand-ov
   vi.advanceTimersByTime(5_010);
   await Promise.all([attempt.handOver(), vi.advanceTimersByTimeAsync(2_000)]);
   expect(done.mock.calls).toMatchObject([[{ outcome: 'timed-out', isStillRunning: true }]]);
+  const [{ retryAfterMs }] = done.mock.calls[0] as [{ retryAfterMs?: number }];
+  expect(retryAfterMs).toBeGreaterThan(DEFAULT_ABORT_GRACE_MS - 2_100);
 });
 
 it('a hand-over is reported with the last progress', async () => {

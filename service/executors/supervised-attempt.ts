@@ -109,7 +109,9 @@ export class SupervisedAttempt implements AttemptOutput {
       await this.#work.stopped?.();
       // If the work has just stopped, let its own result be reported first.
       await nextTurn();
-      this.#end(stillRunning(this.#failure, 'when its worker stopped'));
+      // The process may live on, so the retry waits for the rest of the grace period.
+      const graceLeftMs = Math.max(0, Math.ceil(this.#grace?.leftMs ?? 0));
+      this.#end(stillRunning(this.#failure, 'when its worker stopped', graceLeftMs));
     }
     if (this.#phase !== 'running') return;
     this.#phase = 'leaving';

@@ -186,3 +186,15 @@ test("a session's lease is as long as its handlers need", async () => {
     leaseMs: 120_000,
   });
 });
+
+test('a run that is started again is not debounced by the options of its handler', async () => {
+  const worker = connect({ token: tokenOf('worker') });
+  const render = worker.handle('render', (page: number) => page, { debounceMs: 60_000 });
+  await worker.start();
+  const producer = await started();
+  const { id } = await producer.task(render.name).submit(0);
+  for (const input of [1, 2]) {
+    const response = await node.fetch(tokenOf('operator'), `tasks/${id}/run`, JSON.stringify({ input }));
+    expect(await response.json()).toMatchObject({ isDuplicate: false });
+  }
+});

@@ -5,7 +5,7 @@ import { fail } from '../durable/trial.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
 
-/* A schema gives every attempt the same input, and the fields that it strips are not stored. */
+/* A schema gives every attempt the same input, and a producer does not store the fields that it strips. */
 
 class Money {
   readonly #text: string;
@@ -47,7 +47,7 @@ async function storedInputs(scheduler: TestScheduler): Promise<string> {
 }
 
 describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run that is submitted %s', (how) => {
-  test.each(Object.entries(CASES))('keeps %s', async (_, [schema, input, output]) => {
+  test.each(Object.entries(CASES))('keeps %s', async (name, [schema, input, output]) => {
     const { scheduler } = await startedScheduler();
     const seen: unknown[] = [];
     const pay = scheduler.handle('pay', (given) => seen.push(given) < 3 && fail('socket hang up'), { schema });
@@ -57,7 +57,11 @@ describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run
     else await (how === 'by name' ? scheduler.task('pay') : pay).submit(input);
     await scheduler.advance('1m');
     expect(seen).toEqual([output, seen[0], seen[0]]);
-    expect(await storedInputs(scheduler)).not.toContain(password);
+    // A worker removes nothing, because its schema may be older than the producer's.
+    // A random fallback hides which fields the output needs, so a schedule and a child keep them all.
+    const isStripped = how === 'by its task' || (how !== 'by name' && name !== 'a fallback');
+    const isKept = !isStripped && JSON.stringify(input ?? null).includes(password);
+    expect((await storedInputs(scheduler)).includes(password)).toBe(isKept);
   });
 });
 

@@ -259,3 +259,17 @@ describe.each(Object.entries(ROWS))(
     });
   },
 );
+
+test('a durable run that has started goes on if a deploy gives its function an invalid option', async () => {
+  const { scheduler } = await startedScheduler();
+  const define = (owner: TestScheduler, options: TaskOptions) =>
+    owner.durable('trial', (_input: null, run) => run.sleep('wait', { ms: 60_000 }).then(() => 'done'), options);
+  const { id } = await define(scheduler, {}).submit(null);
+  await scheduler.advance('1s');
+  await scheduler.close();
+  await using deployed = scheduler.reopen();
+  define(deployed, { priority: -100 });
+  await deployed.start();
+  await deployed.advance('2m');
+  expect(await deployed.run(id).result()).toBe('done');
+});

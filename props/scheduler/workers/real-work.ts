@@ -111,7 +111,7 @@ function retryDelayOf(retry: Retry, spent: number, result: AttemptResult): { min
   const { classes = [], retryAfterMs = 0 } = result;
   const lists = ['never', 'later', 'atOnce'] as const;
   const [time] = classes.flatMap((name) => lists.filter((list) => retry[list]?.includes(name)));
-  if (result.isStillRunning === true) return undefined;
+  if (result.isStillRunning === true && result.retryAfterMs === undefined) return undefined;
   if (spent >= retry.maxAttempts || time === 'never' || classes.includes(PERMANENT_FAILURE)) return undefined;
   let backoffMs = time === 'atOnce' ? 0 : retry.initialMs;
   for (let retries = 1; retries < spent; retries++) backoffMs = Math.min(retry.maxMs, backoffMs * retry.multiplier);

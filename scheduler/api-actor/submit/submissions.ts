@@ -64,7 +64,8 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
     return reject(context, { replyTo }, `submit-many takes 1 to ${BATCH_MAX} plain function calls; use submit instead`);
   const complete = withDeclaredOptions(state, request.task);
   const definitionError = findDefinitionFault(complete, context.calendar) ?? validateDispatcherFields(state, complete);
-  const responses = { missing: runs.length, others: [] };
+  const hasOtherIds = hasReusableKey(complete) !== hasReusableKey(request.task);
+  const responses = { missing: runs.length, hasOtherIds, others: [] };
   submissionsIn(request).forEach(({ submissionId, task: given }, index) => {
     const task = storableTask(state, withDeclaredOptions(state, given));
     const inBatch = { index, responses };

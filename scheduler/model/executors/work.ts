@@ -31,7 +31,10 @@ export type AttemptResult = WorkResult &
      * How long a standalone node was suspended or blocked during the attempt. This time is excluded from `timeoutMs`.
      */
     readonly stalledMs?: number;
-    /** The attempt was aborted but was still running at the end of the grace period. */
+    /**
+     * The attempt was aborted but has not stopped. It is not retried, unless its worker stopped during the grace period.
+     * Then `retryAfterMs` is the rest of that period.
+     */
     readonly isStillRunning?: true;
     /** The handler has not failed, but wants to be run again after this delay. */
     readonly snoozeMs?: number;
@@ -56,9 +59,12 @@ export function afterGrace(abortGraceMs: number): string {
 export function stillRunning<Failure extends { readonly error: string }>(
   failure: Failure,
   when: string,
+  retryAfterMs?: number,
 ): Failure & { readonly isStillRunning: true } {
-  const note = `; it ignored the abort signal and was still running ${when}, so it may still be running and is not retried`;
-  return { ...failure, error: failure.error.replace(/$/m, note), isStillRunning: true };
+  const retry = retryAfterMs === undefined ? 'is not retried' : `is not retried for ${retryAfterMs} ms`;
+  const note = `; it ignored the abort signal and was still running ${when}, so it may still be running and ${retry}`;
+  const error = failure.error.replace(/$/m, note);
+  return { ...failure, error, isStillRunning: true, ...(retryAfterMs !== undefined && { retryAfterMs }) };
 }
 
 /** What a function's worker learns about a run. */

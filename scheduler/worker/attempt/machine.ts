@@ -19,7 +19,7 @@ import {
 } from '../../model/executors/work.js';
 import { storedValue, type ValueTypes } from '../../model/values/value-types.js';
 import { lostAttemptOf, observe, type SchedulerObservation } from '../../observations.js';
-import { reportOutcome } from '../../rollouts/choice.js';
+import { reportOutcome, versionOf, withInputOfVersion } from '../../rollouts/choice.js';
 import { isStorable, withProgress } from '../../store/progress.js';
 import {
   findAttempt,
@@ -37,7 +37,7 @@ import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import { findFieldNeedingDispatcher } from '../../definitions/dispatcher-fields.js';
 import { namespaceOf, qualified } from '../../model/namespaces/names.js';
-import { formOf, functionCall, withInput, withOpaqueInput } from '../../model/values/opaque.js';
+import { formOf, functionCall, withOpaqueInput } from '../../model/values/opaque.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
 
@@ -145,7 +145,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     this.finish(context, state, attempt, withHints(execution, after, end));
   }
 
-  /** Reports a failed attempt. The retry policy decides whether the run is retried, unless the work has not stopped. */
+  /** Reports a failed attempt. The retry policy decides whether the run is retried, unless the work outlasted its grace period. */
   fail(context: MachineContext<M>, state: S, attempt: A, failure: AttemptFailure): void {
     const { outcome = 'failed', error, mayHaveHappened, isStillRunning } = failure;
     const atMs = attemptTimeMs(context, state, attempt);
@@ -153,7 +153,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     if (outcome === 'handed-over' && attempt.execution.task.durable === true)
       return this.finish(context, state, attempt, snoozed(withoutLastStep(attempt.execution), atMs, 0));
     const random = context.random('retry-jitter');
-    const advice = isStillRunning ? { classes: [PERMANENT_FAILURE] } : failure;
+    const advice = isStillRunning && failure.retryAfterMs === undefined ? { classes: [PERMANENT_FAILURE] } : failure;
     const after =
       outcome === 'handed-over' && !mayHaveHappened
         ? givenBack(attempt.execution, atMs, random)
@@ -326,7 +326,7 @@ function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: bo
   if (error !== undefined) return error;
   const field = assigns ? undefined : findFieldNeedingDispatcher(task);
   if (field !== undefined) return `${field} needs a dispatcher, and a gossip cluster has none`;
-  const given = input === undefined ? task : withInput(task, input);
+  const given = input === undefined ? task : withInputOfVersion(task, versionOf(run), input);
   const stored = input !== undefined && assigns ? withOpaqueInput(given) : given;
   return { ...requeued(run, atMs), task: stored, notBeforeMs: run.notBeforeMs };
 }

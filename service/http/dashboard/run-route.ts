@@ -61,7 +61,9 @@ function withoutKey(task: TaskDefinition): TaskDefinition {
     ...rest
   } = task;
   // A debounced run's order key comes from its dedupe key. The new run would wait for the end of the debounce period.
-  return { ...rest, dedupeKey: '', ...(debounceMs === undefined && orderKey !== undefined && { orderKey }) };
+  const order = debounceMs === undefined && orderKey !== undefined && { orderKey };
+  // A run that sets one of its key's options gets none of them from its handler.
+  return { ...rest, dedupeKey: '', dedupeWhileOpen: false, ...order };
 }
 
 /** Returns the task with another input, or the reason why it cannot take that input. */
