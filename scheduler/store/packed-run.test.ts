@@ -4,7 +4,8 @@ import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { isPlain, type Plain } from '../../runtime/schema/data.js';
 import { randomStream } from '../../runtime/random.js';
 import { DEFAULT_TASKS } from '../../props/scheduler/index.js';
-import { limitOf } from '../dispatcher/limits/limits.js';
+import { limitsIn } from '../dispatcher/limits/limits.js';
+import { ownLimitsOf } from '../model/start-limit.js';
 import { exampleRun as runOf } from '../single-node.fixture.js';
 import { withEffect } from '../model/run/attempt-effect.js';
 import { attemptFailed, claimed, isTerminal, newRun, succeeded } from '../model/run/run.js';
@@ -76,7 +77,7 @@ it('a run round-trips in every state, packed or not', () => {
         const placed = decodePlaced(record!)!;
         expect(placed.value).toEqual({ execution: states[index], writes: index + 1, position: 7 });
         expect(placeIn(indexEntry!)).toBe(record!.key);
-        expect(limitOf(record!)).toEqual(first.task.limit);
+        expect(limitsIn(record!)).toEqual(ownLimitsOf(first.task));
         [record, indexEntry] = entriesOf(moveOn(placed, next, 7).then);
         if (form === 'fields') [record, indexEntry] = entriesOf(unpacked(next, index + 2, 7));
       }

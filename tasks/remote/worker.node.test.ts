@@ -169,7 +169,7 @@ test("a handler's options and defaults apply to runs that a producer submits by 
 test("a worker's token cannot make a failure send a request", async () => {
   const worker = connect({ token: tokenOf('worker') });
   const handler = vi.fn();
-  worker.handle('alarming', handler, { onFailure: { http: node.url() } });
+  worker.handle('alarming', handler, { onFailure: { http: node.url().href } });
   await worker.start();
   const run = await (await started()).task('alarming').submit(null);
   await expect(run.result()).rejects.toThrow('may not submit runs');

@@ -46,7 +46,8 @@ describe('the production scheduler on a virtual clock', () => {
   });
 
   test.each([
-    [undefined, ['SUCCEEDED', true]],
+    [undefined, [undefined, false]],
+    [{ dedupeKeyDays: 60 }, ['SUCCEEDED', true]],
     [{}, [undefined, false]],
   ])('with history %o, a run and its key after 40 days are %o', async (history, expected) => {
     const { scheduler } = await startedScheduler(history && { history });

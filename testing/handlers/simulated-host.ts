@@ -149,10 +149,9 @@ export class SimulatedHost implements SchedulerHost {
 
   /** The library needs nothing else from a node that has no folder, port or certificates. */
   #localNode(): RunningNode {
-    const node: Pick<RunningNode, 'connect' | 'deadLetterCounts' | 'stateOf'> = {
+    const node: Pick<RunningNode, 'connect' | 'deadLetterCounts'> = {
       connect: (answered, name) => this.#clients.connect(answered, name),
       deadLetterCounts: new Map(),
-      stateOf: hasRunner,
     };
     return node as RunningNode;
   }
@@ -168,12 +167,9 @@ export class SimulatedHost implements SchedulerHost {
             : client.ask(actor, request),
       };
     };
-    return { connect, stateOf: hasRunner } as RunningNode;
+    return { connect } as RunningNode;
   }
 }
-
-/** The actors' states are outside the process. A shutdown only asks whether there is a runner. */
-const hasRunner = ((path: string) => (path === RUNNER_ACTOR ? true : undefined)) as RunningNode['stateOf'];
 
 interface Started {
   functionsAdded(this: void): void;

@@ -52,7 +52,7 @@ it('an attempt waiting at an overbooked worker starts as soon as the worker has 
 
 it.each([
   [{ type: 'offer-slots', slots: 0 }, []],
-  [{ type: 'drain' }, ['mail=a']],
+  [{ type: 'drain' }, []],
 ])('a worker that receives %j while an assignment is in flight runs %j', (message, running) => {
   const member = new Member(1);
   member.node.tell('n1/scheduler', { type: 'submit', submissionId: 'a', task: MAIL } as Message);

@@ -15,6 +15,8 @@ it('members are added, replaced and removed by the API', async () => {
   const ask = async (path: string, body?: string): Promise<string> =>
     (await nodes.n1.fetch(tokenOf('admin'), path, body)).text();
   await expect.poll(async () => (await ask('status')).match(/"answers"/g)?.length, { timeout: 60_000 }).toBe(2);
+  // The founder serves once its peers have confirmed that the cluster is new.
+  await expect.poll(() => ask('members'), { timeout: 60_000 }).toContain('"members":["n1"]');
   expect(await ask('members/n2/add?as=learner', '')).toContain('"voters":["n1"]');
   expect(await ask('members')).toContain('"learners":["n2"]');
   expect(await ask('members/n2/add', '')).toContain('"voters":["n1","n2"]');
