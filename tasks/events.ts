@@ -54,7 +54,10 @@ export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
 const EVENTS = ['completed', 'retrying', 'failed'] as const;
 /** Details are kept for at most this many attempts, far more than a process has slots. The store has the others. */
 const DETAILS_MAX = 4_096;
-/** A cancelled attempt never reports its end, and its input and result can each take a megabyte. */
+/**
+ * Details are kept for only this many aborted attempts. If an attempt was cancelled, `stored` never removes them, and
+ * its input and result can each take a megabyte.
+ */
 const ABORTED_MAX = 16;
 /** A result waits at most this long for its event, because the response to a write can be lost. */
 const REPORT_MS = 1_000;
@@ -73,7 +76,7 @@ export class AttemptEvents {
   readonly #aborted: AttemptEnd[] = [];
   /** Set while an event waits for a store read. Later events are chained to this promise, to keep their order. */
   #queue: Promise<void> | undefined;
-  /** The finished runs whose callers wait for a call of `stored`. */
+  /** The finished runs for which `afterEventOf` is waiting until `stored` is called, by run id. */
   readonly #awaited = new Map<string, { readonly stored: Promise<void>; resolve(): void }>();
 
   constructor(private readonly emitter: EventEmitter<SchedulerEvents>) {}
@@ -126,7 +129,8 @@ export class AttemptEvents {
     const isByHandler = last?.outcome === 'succeeded' || last?.outcome === 'failed';
     if (run === null || !isByHandler || this.#details.get(run.executionId)?.attempt !== last.attempt)
       return afterQueue();
-    // The watch of the store was faster than the response to this process's own write.
+    // This process ran the last attempt and still has its details, so the event is yet to come. The caller has learned
+    // that the run has finished before this process got the response to its own write.
     void this.#whenStored(run.executionId).then(afterQueue);
   }
 
@@ -151,6 +155,7 @@ export class AttemptEvents {
     if (!signal.aborted) return;
     this.#aborted.push({ runId, attempt, outcome: 'lost' });
     const oldest = this.#aborted.length > ABORTED_MAX ? this.#aborted.shift() : undefined;
+    // This only discards the details.
     if (oldest !== undefined) this.#take(oldest);
   }
 

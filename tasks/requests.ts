@@ -55,7 +55,7 @@ export async function submitTask(
   const request = { type: 'submit', submissionId, task, keepsSchedule: true } as const;
   const answer = await sendSubmission(client, task.id, signal === undefined ? request : { ...request, signal });
   // A request is resent after a timeout. It may then find the run from its own first try, which is not a duplicate.
-  // A member puts the token's namespace in front of the id.
+  // Only the end of the id is compared, because a member puts the token's namespace in front.
   const isDuplicate = answer.isDuplicate && !answer.executionId.endsWith(submittedRunId(task.id, submissionId));
   return { executionId: answer.executionId, isDuplicate };
 }

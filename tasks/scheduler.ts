@@ -192,7 +192,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     requireHandler(name, durable);
     const stepFailed = (event: Omit<AttemptEvent, 'task'>): void =>
       this.#events.emit('stepFailed', { task: name, ...event });
-    // The function applies these two to its steps itself.
+    // For a durable function, `retry` and `timeoutMs` apply to each step, so they are not declared for the run.
     const { retry: _retry, timeoutMs: _timeoutMs, ...ofRun } = options;
     this.#register(name, durableFunctionOf(options, this.#submitter, { durable, schema, stepFailed }), ofRun);
     return new Task(name, options, this.#submitter, schema, undefined, 'durable');
@@ -214,8 +214,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     // The cluster adds a handler's options too, but may not have stored those of a new one yet.
     const options = { ...this.#declarations.optionsOf(name), ...own };
     if (isRemote(this.#settings)) return new Task(name, options, this.#submitter, schema);
-    // On gossip, any process can claim a run, even one without the handler. Gossip
-    // rejects any `route`, so add an empty one to make the submission fail instead.
+    // With the gossip coordinator, any process can claim a run, even one without the handler. Gossip rejects every
+    // `route`, so an empty one makes the submission fail instead.
     return new Task(name, { route: {}, ...options }, this.#submitter, schema);
   }
 
@@ -376,11 +376,14 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     });
     // Announce the handlers that were registered during startup.
     const announced = this.#announce();
-    // A member of a cluster does not wait for its peers.
+    // With a `config`, the node may be a member of a cluster, and `start` must not wait for its peers.
     if (!('config' in settings)) await announced;
   }
 
-  /** A failed `start` reports its own error, and a scheduler that is closing has no more work to lose. */
+  /**
+   * The node cannot continue, so this closes the scheduler and then emits `error`. It emits nothing if `start` fails,
+   * which reports its own error, or if the scheduler was already closing.
+   */
   #halted(reason: string): void {
     if (this.#closing !== undefined) return;
     const report = (): void => this.#events.halted(reason);

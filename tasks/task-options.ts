@@ -108,6 +108,7 @@ export interface TaskOptions {
   readonly onFailure?: FailureOptions;
 }
 
+/** The options of one run. The submission's limit has its own field, because it applies in addition to the task's. */
 type RunOptions = TaskOptions & { readonly submissionLimit?: LimitOptions };
 
 /** The options of one submission. */
@@ -205,6 +206,7 @@ const SUBMIT_OPTIONS = {
   namespace: true,
   transaction: true,
 } satisfies Record<keyof SubmitOptions, true>;
+/** The valid option names, for `requireKnown`. Only the keys matter, and `satisfies` keeps them complete. */
 export const TASK_OPTIONS = {
   retry: true,
   ...FIELDS.work,
@@ -285,6 +287,7 @@ export function retryOver(inherited: Retry, own: Partial<Retry> = {}): Retry {
   return { ...inherited, maxMs: Math.max(inherited.maxMs, own.initialMs ?? 0), ...own };
 }
 
+/** Builds the task definition that the scheduler stores, for a submission or a schedule. */
 export function definitionOf(
   id: string,
   handler: string,
@@ -325,6 +328,7 @@ function notificationOf(options: FailureOptions): Notification {
   return notificationFrom(options, retry === undefined ? NOTIFICATION_RETRY : retryOver(DEFAULT_RETRY, retry));
 }
 
+/** If the submission and the task have limits with different keys, they become `limit` and `outerLimit`. */
 function limitsOf(name: string, { limit, submissionLimit }: RunOptions): Pick<TaskDefinition, 'limit' | 'outerLimit'> {
   const own = submissionLimit === undefined ? {} : { limit: limitOf(name, submissionLimit) };
   return limit === undefined ? own : withLimit(own, limitOf(name, limit));

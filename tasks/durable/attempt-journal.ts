@@ -25,13 +25,20 @@ export class CallRefused extends Error {
 }
 
 /**
- * The last records of a journal. A later attempt that still finds them in the store needs only the records after them.
- * If they differ, the store has been restored from a backup, and the attempt reads the whole journal.
+ * The last records of a journal. A worker keeps them with a suspended execution. If a later attempt still finds them in
+ * the store, it needs only the records after them. If they differ, the store has been restored from a backup, and the
+ * attempt reads the whole journal.
+ *
+ * They start at the last record that has a timestamp. After a restore, a record without one could be written again
+ * identically, and the comparison would miss the restore.
+ *
+ * For example, the last append wrote records 10 to 12, and only 11 has a timestamp. Then `readFrom` is 10, `at` is 11,
+ * and `records` holds 11 and 12.
  */
 export interface JournalEnd {
-  /** The start of an append at or before `at`. A read can only start there. */
+  /** The index at which to read `records` again. It can precede `at`, because a read must start where an append did. */
   readonly readFrom: number;
-  /** The index of the last record that has a timestamp, or 0. */
+  /** The index of `records[0]` in the journal. It is 0 if no record has a timestamp. */
   readonly at: number;
   readonly records: readonly Plain[];
 }
@@ -39,21 +46,28 @@ export interface JournalEnd {
 type Pages = (readonly Plain[])[];
 type ReplyOf<Kind> = Extract<JournalReply, { readonly kind: Kind }>;
 
-/** One attempt's access to the journal and the inbox of its run. The promises reject with `CallRefused`. */
+/**
+ * One attempt's access to the journal and the inbox of its run. The promises reject with `CallRefused`.
+ *
+ * The attempt calls `load`, then `subscribe` for new messages, then `append` as the function proceeds, and finally
+ * `close`. Reads and appends send `canYield`, which tells the scheduler that this worker obeys a `shortage`.
+ */
 export class AttemptJournal {
+  /** The records for the execution to replay. `append` does not add to them. */
   records: readonly JournalRecord[] = [];
   /** The highest sequence of the messages that have been read. */
   seen = 0;
   /** When the last complete read of the inbox started. */
   inboxReadMs = -Infinity;
-  /** From the reply to the last read or append. */
+  /** Set if the last read or append found the store short of room. It says how the run must limit its writes. */
   shortage: Shortage | undefined;
   #listener: ((message: InboxMessage) => void) | undefined;
   #end = { readFrom: 0, at: 0, records: [] as Plain[] };
+  /** The messages that were read before `subscribe` was called. */
   readonly #loadedMessages: InboxMessage[] = [];
   /** The `reject` functions of the calls in flight, by call id. */
   readonly #calls = new Map<number, (error: CallRefused) => void>();
-  /** The call that waits for new messages. */
+  /** The long poll that waits for new messages. */
   #inboxCallId: number | undefined;
   #isClosed = false;
 
@@ -76,7 +90,10 @@ export class AttemptJournal {
     return isContinued;
   }
 
-  /** Copies the journal of the run whose compensation this run resumes. An earlier attempt may have copied a part. */
+  /**
+   * For a retry that only resumes the compensations of an earlier run: copies that run's journal, and ends the copy
+   * with an `undo-resumed` record. An earlier attempt may have copied a part, so only the rest is appended.
+   */
   async copyRetriedJournal(): Promise<void> {
     const runId = this.work.executionId;
     if (this.records.some((record) => record.type === 'undo-resumed' && record.runId === runId)) return;
@@ -103,7 +120,10 @@ export class AttemptJournal {
     });
   }
 
-  /** The call that waits for messages cannot show that there are none, so this replaces it for a moment. */
+  /**
+   * Reads the inbox now. A long poll does not return while the inbox is empty, so this cancels it, reads, and
+   * subscribes again.
+   */
   async readInbox(): Promise<void> {
     this.#stopWaitingForMessages();
     await this.#loadMessages();
@@ -151,7 +171,7 @@ export class AttemptJournal {
     return this.#end.at + this.#end.records.length;
   }
 
-  /** `records` are the next append, or the next page of whole appends. */
+  /** Moves `#end` past `records`, which are the next append, or the next page of whole appends. */
   #advanceEnd(records: readonly Plain[]): void {
     const readFrom = this.#recordCount;
     const last = records.findLastIndex(hasTimestamp);
@@ -174,6 +194,7 @@ export class AttemptJournal {
       if (error instanceof CallRefused && error.code === 'invalid') return [];
       throw error;
     });
+    // Split the records into those that must equal `known.records`, and those that were added since.
     const stored = pages.flat().slice(known.at - known.readFrom);
     const added = stored.splice(known.records.length);
     if (pages.length === 0 || !plainEqual(stored, known.records)) return false;

@@ -53,6 +53,7 @@ export async function stableInput(
   if (recorded !== undefined && inputChanges(journal, given).at(-1) === true) {
     if (parsed.issues !== undefined) throw new InputConflict(invalidInput(parsed.issues).message);
     requireSameDefaults(recorded.data, snapshotOf(parsed.value).data, raw(), []);
+    // With an empty journal, the call makes a new snapshot.
     const { input, records } = await stableInput(schema, given, []);
     return { input, records: [...records, inputRecord(given)] };
   }
@@ -66,16 +67,20 @@ export async function stableInput(
   if (isDeepStrictEqual(snapshot, recorded)) return { input, records: [] };
   if (snapshot.isWhole && isDeepStrictEqual(snapshot.data, raw())) return { input, records: recordsOf(UNCHANGED) };
   const records = recordsOf(encodeLine(encodeValue(snapshot, 'input', LIMITS.storedDepth, OUTPUT_LIMIT)));
-  // A second parse shows whether the output varies. If it does, a worker that ignores the snapshot must not continue.
+  // A second parse shows whether the output varies. If it does, an older worker that ignores snapshots must not
+  // continue the run. The record `NEWER_FORMAT` makes such a worker pause it.
   const reparsed = await parse();
   if (reparsed.issues !== undefined || isDeepStrictEqual(snapshotOf(reparsed.value), snapshot))
     return { input, records };
-  // Fail before the first step if a replay would not be able to restore the output.
+  // Called only because it throws if a replay could not restore the output. The run then fails before its first step.
   withRecordedParts(snapshot.data, reparsed.value, []);
   return { input, records: [NEWER_FORMAT, ...records] };
 }
 
-/** A part that the schema adds may be a random id, which must stay, or derived from the input, and must then change. */
+/**
+ * Throws if the schema now adds another value than the snapshot has, at a place where the new input has none. Neither
+ * value is safe to use: a random id must stay as recorded, but a value that is derived from the input must change.
+ */
 function requireSameDefaults(recorded: unknown, fresh: unknown, given: unknown, path: readonly PropertyKey[]): void {
   if (recorded === undefined || isDeepStrictEqual(recorded, fresh)) return;
   if (given === undefined) {

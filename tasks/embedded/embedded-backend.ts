@@ -59,6 +59,7 @@ export class EmbeddedBackend implements Backend {
   ask(request: SchedulerRequest): Promise<SchedulerReply> {
     const reply = this.#client.ask(request);
     if (request.type === 'submit') this.#results.track(request, reply);
+    // Only an idempotent request is safe to resend when its outcome is unknown.
     return rowOf(request.type as Verb).kind === 'idempotent'
       ? reply.then((first) => (first.ok ? first : this.#resend(request, first)))
       : reply;
@@ -102,7 +103,8 @@ export class EmbeddedBackend implements Backend {
     try {
       await drainRunner(this.#node.node, workerActorOf(this), graceMs);
       const untilMs = performance.now() + Math.min(graceMs, PENDING_REQUESTS_MS);
-      // The watch reports the last results before the store responds to this read.
+      // The reply is not needed. The store reports the last results before it responds to this read, so the loop below,
+      // which waits for the read, also waits for those results.
       if (this.#results.isAwaited) void this.ask({ type: 'workers' });
       while ((this.#client.waitingCount > 0 || this.#results.isReading) && performance.now() < untilMs) await wait(5);
       this.#client.close();
@@ -174,6 +176,7 @@ export class EmbeddedBackend implements Backend {
 /** Builds an event's details from the run's record, for an attempt whose handler did not provide them. */
 function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: RunRecord | undefined): AttemptDetails {
   const executor = run && inItsVersion(run).task.executor;
+  // If the run could not be read, the task id is the part of the run id before its first separator.
   const work =
     executor?.kind === 'function'
       ? { task: executor.name, input: decodeValue(executor.input, executor.inputTypes) }

@@ -40,7 +40,8 @@ export class Forwarder {
 
   /** Submits one batch of rows. Resolves with true if more rows may be due. */
   async forward(): Promise<boolean> {
-    // The epoch must be read before the rows.
+    // Read the epoch before the rows. Otherwise another relay could submit, delete and sweep a row in between, and this
+    // relay would submit that row again with the new epoch.
     const epoch = (this.#epoch ??= await this.#readEpoch());
     const { rows, hasMore } = await this.table.claim(epoch.outbox);
     if (rows.length === 0) return false;

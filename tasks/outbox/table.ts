@@ -108,7 +108,7 @@ export class OutboxTable {
     return true;
   }
 
-  /** Outside a transaction, every statement has another id. */
+  /** The id of the current transaction. Two calls give different ids if the client is not in a transaction. */
   transactionId(): Promise<string> {
     return this.#read(selectResult(TRANSACTION_ID));
   }
@@ -120,7 +120,12 @@ export class OutboxTable {
     return id;
   }
 
-  /** Claims the rows that have waited longest. Claims none if the tables were replaced and have another id. */
+  /**
+   * Claims the rows that have waited longest. Claims none if the tables were replaced and have another id.
+   *
+   * `due` locks up to `CLAIM_ROWS` rows, `placed` adds up their sizes, and `claimed` takes those that start within
+   * `CLAIM_BYTES`. More rows may be due if either limit was reached.
+   */
   claim(tableId: string): Promise<{ readonly rows: readonly ClaimedRow[]; readonly hasMore: boolean }> {
     return this.#read(
       `WITH due AS MATERIALIZED (

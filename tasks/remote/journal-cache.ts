@@ -10,11 +10,14 @@ import { hasTimestamp } from '../../service/journal/records.js';
 
 /** Twice the longest journal, as `plainSizeBytes` counts it. */
 const BYTES_MAX = 64_000_000;
+/** The overhead of a cache entry, so that the limit also bounds the number of small journals. */
 const BYTES_PER_JOURNAL = 1_000;
+/** A journal is evicted if it is not used for this long. */
 const KEEP_MS = 300_000;
 
 /** The first records of a run's journal. */
 interface Cached {
+  /** Identifies the journal. It changes when the run continues as new, which outdates the cached records. */
   readonly scope: string;
   readonly records: Plain[];
   readonly timer: NodeJS.Timeout;
@@ -27,6 +30,10 @@ interface Cached {
  * Keeps the records that a remote worker has read or written, so that a wake-up downloads only the end of the journal.
  * A journal only grows, unless the cluster is restored from a backup. So the download overlaps the last cached records,
  * whose timestamps show whether the journal is still the same.
+ *
+ * For example, records 0 to 99 are cached, and the last append started at 98. A read from the start then asks the
+ * member only for the records from 98 on. If 98 and 99 match, the caller gets the cached records and the downloaded
+ * ones as one page. Otherwise the whole journal is downloaded.
  */
 export class CachingJournalLink extends JournalLink {
   /** By run id, least recently used first. */
@@ -81,11 +88,15 @@ export class CachingJournalLink extends JournalLink {
       this.#add(work, from, reply.records);
       return { ...reply, records: [...known.slice(0, from), ...reply.records] };
     }
-    // An empty page makes the caller read the whole journal.
+    // The cache cannot be trusted. Reply with an empty page whose cursor is 0, so that the caller reads the whole
+    // journal.
     const { executionId, fencingToken, callId } = reply;
     return { kind: 'records', executionId, fencingToken, callId, records: [], next: { from: 0, size: FIRST_PAGE } };
   }
 
+  /**
+   * Caches a downloaded page. If it overlaps cached records without confirming them, the journal is evicted instead.
+   */
   #addPage(work: WorkInput, from: number, page: readonly Plain[]): void {
     const known = this.#find(work)?.records ?? [];
     if (from > 0 && from < known.length && !confirms(page, from, known)) this.evict(work.executionId);

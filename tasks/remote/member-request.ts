@@ -56,16 +56,18 @@ const REFUSALS: Readonly<Record<number, Refusal>> = Object.freeze({
   413: 'invalid',
 });
 
-/** A load balancer that picks one of three members at random then fails one request in 729. */
+/** If a load balancer picks at random and one of three members is down, all 6 tries fail for one request in 729. */
 const RESENDS_MAX = 5;
-/** The addresses at which resending has found no other member. They get each request once, until they serve one. */
+/** The addresses at which a request has used up its resends. Nothing is resent there until one responds with 200. */
 const exhaustedAddresses = new WeakMap<Cluster, Set<number>>();
 
 /**
- * One HTTP request to a member. It parses the response, which has one JSON message per line. Only a member's own
- * response is a verdict. After any other, the request may or may not have reached a member.
+ * One HTTP request to a member of the cluster. The transport calls `status`, `data` and `end`, and this class parses
+ * the response, which has one JSON message per line. Only a member's own response says whether the request had an
+ * effect. After a proxy's error page, the request may or may not have reached a member.
  *
- * The address may be a load balancer, so a request that an unready member refuses is resent immediately.
+ * The address may be a load balancer. So if a member refuses the request because it is not ready, the request is resent
+ * immediately, in the hope of reaching another member.
  */
 export class MemberRequest implements Receiver {
   /** Set whenever bytes arrive. The owner resets it to detect silence. */
@@ -126,6 +128,7 @@ export class MemberRequest implements Receiver {
     this.listener.end({ error: `${this.#url} ${problem}`, mayHaveHappened, isForeign });
   }
 
+  /** Returns true if the listener takes the body as a download. */
   status(status: number, header: HeaderReader, bytes: AsyncIterable<Uint8Array> | null): boolean {
     this.#willResend = this.#shouldResend(status, header);
     if (this.#willResend) return false;
@@ -200,6 +203,7 @@ export class MemberRequest implements Receiver {
     const status = this.#status;
     assert(status !== undefined, 'an error page has a status');
     const retryAfterMs = this.#retryAfterMs;
+    // A status below 500 will not change on a retry, except for a timeout (408) and a rate limit (429).
     const isLasting = status < 500 && status !== 408 && status !== 429;
     const prefix = `${this.#url} responded with ${status}`;
     const isDeclined = status === 429 || (status === 503 && retryAfterMs !== undefined);

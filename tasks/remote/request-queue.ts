@@ -23,7 +23,7 @@ interface Call {
   readonly sinceTick: number;
   readonly resolve: (outcome: Outcome) => void;
   readonly tries: Tries;
-  /** The call fails after this many request timeouts. */
+  /** The call fails after this many periods of `requestTimeoutMs`. It starts at 1, and `#extend` can raise it. */
   timeouts: number;
 }
 
@@ -53,6 +53,7 @@ interface Lane {
 /** Timeouts are counted in ticks, so they do not include time in which the event loop was blocked. */
 const TICK_MS = 100;
 const CONNECT_TICKS = 3_000 / TICK_MS;
+/** A member sends a blank line every `KEEP_ALIVE_MS`. A POST fails if that line is 3 s overdue. */
 const SILENT_TICKS = (KEEP_ALIVE_MS + 3_000) / TICK_MS;
 /** With this many POSTs in flight, further calls wait and then share a POST. */
 const BATCHES_MAX = 4;
@@ -68,6 +69,7 @@ const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}, ${OPAQU
 const STREAMED = Object.freeze({ prefer: OPAQUE_VALUES });
 /** Watches that have been open for this long are merged, so that slow runs do not need a connection each. */
 const MERGE_TICKS = 2_000 / TICK_MS;
+/** The longest that a new watch waits for others to share its POST. */
 const LINGER_MS_MAX = 100;
 
 /**
@@ -75,6 +77,10 @@ const LINGER_MS_MAX = 100;
  * If a POST fails, the queue moves to the next address and sends its calls again, as far as `Tries` allows.
  *
  * An ordinary call fails after `requestTimeoutMs`. A watch, such as `run.result()`, waits for as long as it takes.
+ *
+ * Ordinary calls and watches have separate queues, called lanes. A ticker (`#onTick`) drives all timeouts. A watch's
+ * response is normally streamed, but a proxy may buffer it until it ends. So watches start as long polls, which the
+ * member ends after a while, and switch to streaming once a response has arrived in parts.
  */
 export class RequestQueue {
   readonly #requests: Lane = { queued: [], batches: new Set(), isFlushing: false };
@@ -160,7 +166,8 @@ export class RequestQueue {
       lane.isFlushing = false;
       while (lane.queued.length > 0 && this.#canSend(lane)) this.#send(lane);
     };
-    // Many open watches mean that results take a while. Waiting a little then saves connections.
+    // Many open watches mean that results take a while, so waiting a little saves connections. The wait is 1 ms at
+    // `BATCHES_MAX` open POSTs, and doubles with every two more.
     const excess = lane.batches.size - BATCHES_MAX;
     if (lane === this.#watches && excess >= 0) this.clock.after(Math.min(2 ** (excess / 2), LINGER_MS_MAX), flush);
     else void this.clock.nextTurn().then(flush);
@@ -260,12 +267,19 @@ export class RequestQueue {
     else this.#enqueue(call);
   }
 
-  /** Gives a write whose outcome is unknown one more timeout in which to find out. */
+  /**
+   * An idempotent write may have happened. It gets the rest of its current timeout and one more, so that a resend can
+   * find out.
+   */
   #extend(call: Call): void {
     if (call.kind === 'idempotent')
       call.timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, Math.ceil(this.#timeoutsSince(call)) + 1);
   }
 
+  /**
+   * The call's age in request timeouts. A timeout has one extra tick, because a call starts between two ticks. With
+   * `requestTimeoutMs` of 1,000, this returns 1 after 11 ticks and 2 after 22.
+   */
   #timeoutsSince({ sinceTick }: Call, tick = this.#tick): number {
     return Math.max(1, tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
   }
@@ -284,7 +298,10 @@ export class RequestQueue {
     });
   }
 
-  /** A retry just before the timeout could still be connecting when it is aborted. That would make the outcome unknown. */
+  /**
+   * Keeps the calls that will expire at the next tick from being sent. Such a call could be aborted in flight, and its
+   * outcome would then be unknown instead of a certain failure.
+   */
   #holdExpiringCalls(): void {
     const isExpiring = (call: Call): boolean => this.#timeoutsSince(call, this.#tick + 1) >= call.timeouts;
     this.#postponed = this.#postponed.concat(this.#requests.queued.filter(isExpiring));
@@ -330,7 +347,8 @@ export class RequestQueue {
       return request.fail(`did not respond for ${silentTicks * TICK_MS} ms`);
     }
     if (lane === this.#watches) return;
-    // After each full timeout, a call moves to another member or expires. That can come before the silence above.
+    // A call moves to another member, or expires, whenever its age is a whole number of timeouts. With a short
+    // `requestTimeoutMs`, that happens before the POST has been silent for long enough to fail.
     const sizeBefore = calls.size;
     for (const call of calls.values()) {
       if (!Number.isInteger(this.#timeoutsSince(call))) continue;
@@ -353,7 +371,11 @@ export class RequestQueue {
     return true;
   }
 
-  /** Merges only batches of a similar size, so a watch is resent a logarithmic number of times. */
+  /**
+   * Aborts old POSTs of watches and queues their calls again, so that they share one POST. It finds the smallest batch
+   * whose next larger one is at most 4 times its size, and merges all batches up to that limit. Of batches with 1, 10,
+   * 30 and 500 calls, it merges the first three. A large batch is thus not resent for each small one.
+   */
   #mergeWatches(): void {
     const old = [...this.#watches.batches]
       .filter(({ sentTick, calls }) => this.#tick - sentTick >= MERGE_TICKS && calls.size < BATCH_CALLS / 2)

@@ -71,7 +71,7 @@ const REPORT_MS = 2_000;
 /** At shutdown, an idle worker waits this long for the cluster to respond. */
 const UNRESPONSIVE_MS = 500;
 
-/** A result, or the end of the session, waits at most this long for lines to be sent. */
+/** A result, or the end of the session, waits at most this long for the handlers' log lines to be sent. */
 const LOGS_MS = 1_000;
 /** An abandoned request stays open for at most this long. */
 const ABANDONED_MS = 15_000;
@@ -80,6 +80,10 @@ const HEADERS = Object.freeze({ prefer: OPAQUE_VALUES, 'user-agent': 'orrery' })
 /**
  * The session of a remote worker. The protocol is a pure state machine, in `scheduler/remote-client`. This class is its
  * port: it provides real timers and HTTP, and passes the attempts to the executors.
+ *
+ * Calls go both ways. This class reports events with functions such as `receiveResponse(this, this.#worker, …)`, where
+ * `#worker` is the machine's state. The machine acts by calling back: `send`, `setTimer`, `startWork`, `emit` and so
+ * on. It identifies each attempt by a `workId`.
  */
 export class WorkerSession implements RemoteWorkerPort {
   readonly #worker: RemoteWorker;
@@ -89,7 +93,7 @@ export class WorkerSession implements RemoteWorkerPort {
   /** An executor may get a copy of its input, so a durable attempt is also listed under `work.durable`. */
   readonly #workIds = new WeakMap<WorkInput | DurableWork, number>();
   readonly #logs = new LogBuffer((chunks) => this.#sendLogs(chunks));
-  /** The address of the latest request. */
+  /** The address of the latest request. Log lines are sent there too. */
   #address = 0;
   #logsNotBeforeMs = 0;
   #timeout: NodeJS.Timeout | undefined;
@@ -182,7 +186,8 @@ export class WorkerSession implements RemoteWorkerPort {
   send(requestId: number, address: number, request: WorkerRequest): void {
     const { transport, cluster } = this.options;
     this.#address = address;
-    // A failed poll is the first sign that the session's member has died, so it leads to a resume.
+    // A request within a session can be resent if a proxy could not reach a member. A poll is not: its failure is the
+    // first sign that the session's member has died, and the machine must see it to resume the session elsewhere.
     const isRepeatable = 'member' in request && request.type !== 'poll';
     const target = {
       transport,
@@ -209,7 +214,10 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#requests.set(requestId, sent);
   }
 
-  /** Aborting the request would close its connection, and a busy member is slow to accept a new one. */
+  /**
+   * The machine no longer needs the response. The request still gets time to finish, because aborting it would close
+   * its connection, and a busy member is slow to accept a new one.
+   */
   abandon(requestId: number): void {
     setTimeout(() => this.#abort(requestId), Math.min(this.#worker.leaseMs, ABANDONED_MS)).unref();
   }
@@ -298,6 +306,9 @@ export class WorkerSession implements RemoteWorkerPort {
     return failure === undefined || failure.refusal !== undefined;
   }
 
+  /**
+   * Passes each durable result to `options.stored`, with its attempt. The machine has already dropped those attempts.
+   */
   #stored(results: readonly StoredResult[]): void {
     if (this.options.stored === undefined) return;
     const acknowledged = new Map<string, RemoteAttempt>();

@@ -21,12 +21,15 @@ export class Compensations {
   #compensated: Operation | undefined;
   /** The steps that ignored their abort signal, so that their effect may come after their compensation. */
   readonly #stillRunning: Operation[] = [];
-  /** The outcomes that exist only in this execution's memory, until their steps are compensated. */
+  /**
+   * The real outcomes of the steps whose results did not fit in the store. The journal has a failure for each, so the
+   * result that its compensation needs exists only here.
+   */
   readonly #omitted = new Map<Operation, Ended>();
   /** A step that a retry has passed over, because its result is lost. */
   #skipped: Operation | undefined;
 
-  /** Whether `resume` has been called. */
+  /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
 
   get holdsOmittedResults(): boolean {

@@ -4,10 +4,16 @@ import { isFailure, type Earlier, type JournalRecord, type Retried } from '../..
 import type { Operation } from './operation.js';
 
 /**
- * Decides the order in which the function gets its outcomes. That is the order of the journal, except in a retry.
- * There the outcomes of the earlier runs come first and in their old order, so that the function makes the same calls.
+ * Decides the order in which the function gets its outcomes. An outcome's position in that order is its *turn*. The
+ * order is that of the journal, except in a retry. There the outcomes of the earlier runs come first and in their old
+ * order, so that the function makes the same calls.
  *
- * A stored retry can also give an old turn to a step that runs again, and keep an outcome from after its failed step.
+ * For example, a run started `a` and `b` together, got `b` and then `a`, and failed at `c`. The retry's journal has
+ * `earlier` records with turn 1 for `b` and turn 2 for `a`. It delivers `b`, then `a`, and then new outcomes as they
+ * end. The point from which steps run again, here `c`, is the *cut*.
+ *
+ * Journals from older releases can also give an old turn to a step that runs again, and keep an outcome from after the
+ * cut.
  */
 export class Deliveries {
   readonly retried: Retried | undefined;
@@ -15,7 +21,9 @@ export class Deliveries {
   readonly delivered: number[] = [];
   /** The latest failure of an earlier run that has been delivered. */
   recordedFailure: Operation | undefined;
+  /** The highest turn that has been assigned. */
   #turns = 0;
+  /** What the earlier runs recorded about each call, by step id. */
   readonly #earlier = new Map<string, Earlier>();
   readonly #earlierByTurn = new Map<number, Earlier>();
   /** The undelivered operations that have a turn from an earlier run. */
@@ -30,6 +38,7 @@ export class Deliveries {
   #hasDiverged = false;
 
   constructor(records: readonly JournalRecord[]) {
+    // In a retry, the second record of the journal is `retried`.
     this.retried = records[1]?.type === 'retried' ? records[1] : undefined;
     if (this.retried === undefined) return;
     this.#turns = this.retried.turns;
@@ -61,6 +70,7 @@ export class Deliveries {
     if (earlier.kind !== operation.kind && !isUnused) return;
     operation.earlier = earlier;
     operation.hadNoEffect = earlier.hadNoEffect === true;
+    // Once the function has had a new outcome, its calls may have other arguments. So an old success is not reused.
     const canRunAgain = earlier.outcome?.error === undefined && (earlier.kind === 'step' || earlier.child?.retryOf);
     const runsAgain = this.#hasDiverged && canRunAgain;
     if (earlier.outcome !== undefined && !runsAgain) operation.apply(earlier.outcome);
@@ -98,7 +108,8 @@ export class Deliveries {
     const { turn, earlier } = operation;
     takeDue(this.#order, turn);
     this.#ordered.delete(turn);
-    // The old order is enforced only while the retry follows it.
+    // The old order is enforced only while the retry follows it. A step that ran again under a new idempotency key
+    // (`undone`) may have another result, so it ends the old order too.
     const isAsBefore = earlier === this.#expected && (operation.isKept || earlier?.undone === undefined);
     this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
     return operation;

@@ -32,7 +32,10 @@ export class FunctionOwner implements CodeOwner {
   }
 }
 
-/** A listener would not do: it would silence all other rejections, and the application's listener could still exit. */
+/**
+ * Wraps `process.emit`. A listener for `unhandledRejection` would not do: it would silence all other rejections, and
+ * the application's own listener could still end the process.
+ */
 function hideRejections(): void {
   const emit = process.emit.bind(process) as Emit;
   installed = (event, ...args) => takeEvent(event, args) || emit(event, ...args);

@@ -11,7 +11,10 @@ export type Change =
   | { readonly child: PreparedChild }
   | { readonly cancel: Append['cancel'][number] };
 
-/** Only a reply shows that the store lacks room, so an append creates either one child or a few small ones. */
+/**
+ * The most characters that the children of one append may have, unless there is only one. The writer learns that the
+ * store lacks room only from an append's reply, so a single append must not add much.
+ */
 const CHILDREN_LENGTH = 64_000;
 
 /** A record up to this length is hardly larger than the failure that would replace it. */
@@ -68,8 +71,9 @@ export class JournalWriter {
   readonly #withheld: Entry[] = [];
   /** The number of children that are queued or withheld. */
   unwrittenChildren = 0;
+  /** The records that have been written, until the execution takes them. */
   #durable: JournalRecord[] = [];
-  /** Messages to remove whenever an append has room for them. */
+  /** The ids of inbox messages that no call needs. An append removes them if it has room for more changes. */
   readonly #obsolete: string[] = [];
   #isAppending = false;
   /** Set once an append with several children was refused. Sending them one by one shows which are invalid. */
@@ -125,7 +129,11 @@ export class JournalWriter {
     );
   }
 
-  /** An invalid child fails only its own call, so that the function can handle the error or compensate. */
+  /**
+   * Queues a refused append again. If it had several children, they are now sent one by one, to find the invalid one.
+   * If it had one, that child's call fails with `TaskRejected`, so that the function can handle the error or
+   * compensate.
+   */
   #refused(entries: readonly Entry[], error: unknown): void {
     const children = entries.filter(createsChild);
     this.#isolatesChildren ||= children.length > 1;
@@ -141,7 +149,11 @@ export class JournalWriter {
     this.appended();
   }
 
-  /** A run may always have one child, so that it makes progress in a store without room. */
+  /**
+   * Sorts the unwritten children into `#queued` and `#withheld`. During a shortage, a child is written only if it is
+   * small enough, or if the run has no other open child, so that the run still makes progress. No child is written if
+   * the run must give up its slot (`mustYield`), and no child overtakes a withheld one.
+   */
   #withholdChildren(hasOpenChild: boolean): void {
     const { shortage } = this.attachment.port;
     const entries = this.#withheld.splice(0).concat(this.#queued.splice(0));
@@ -164,6 +176,7 @@ export class JournalWriter {
   /** Takes as many queued records as fit in one append. */
   #nextAppend(): readonly [Append, readonly Entry[]] {
     const { appendLength, appendChanges } = DURABLE_LIMITS;
+    // `length` counts a JSON array: each record adds a comma or the closing bracket, and 1 is the opening bracket.
     const left = { length: appendLength - 1, changes: appendChanges as number, childrenLength: CHILDREN_LENGTH };
     let count = 0;
     for (const { record, change } of this.#queued) {

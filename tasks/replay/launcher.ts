@@ -28,11 +28,19 @@ const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it start
 /**
  * Starts operations, and turns their progress into journal records. A step's function is called, and each attempt adds
  * a `retrying` or an `ended` record. A sleep, a `waitFor` or a child gets a `started` record, and `endWait` ends it.
+ *
+ * A quick step writes no `started` record, which saves an append. A step gets one in two cases. If it has only one
+ * attempt, the record is written before it runs (`#attemptOnce`). If it is slow or the worker is closing, the record is
+ * written while it runs (`recordRunning`).
  */
 export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
   isStopping = false;
-  /** Whether outcomes include `after`. Set in a retry, and once a step has failed or owes a compensation. */
+  /**
+   * Whether outcomes include `after`: the step whose outcome led to the call. Only a retry needs that, to find the
+   * calls that depend on a step that runs again. So it is set in a retry, and once a step has failed or owes a
+   * compensation.
+   */
   recordsOrigins = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The steps whose `started` record is being written. The value is set if the step waits for that record. */
@@ -89,7 +97,10 @@ export class Launcher {
     this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), ...fields });
   }
 
-  /** The next worker may have other code, and must not run these steps under other names. */
+  /**
+   * Writes a `started` record for each running step that the journal does not mention yet. If a deploy renames such a
+   * step, the next worker then sees a mismatch, and does not run the step again under its new name.
+   */
   recordRunning(): void {
     for (const operation of this.#attempts.values()) {
       const isKnown = operation.started !== undefined || operation.attempts > 0 || this.#starting.has(operation);
@@ -136,7 +147,7 @@ export class Launcher {
     return Math.ceil(this.attachment.port.nowMs());
   }
 
-  /** Marks a failure with what is known about all attempts of its step. */
+  /** Builds an `ended` record. A failure says whether any attempt of the step may have had its effect. */
   #ended(operation: Operation, fields: Partial<Ended>): Ended {
     const { step, kind, origin, request } = operation;
     let ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
@@ -157,6 +168,7 @@ export class Launcher {
     const { step, kind, earlier } = operation;
     this.#preparingChildren++;
     try {
+      // `finally` waits for the previous child, which keeps the records in the order of the calls.
       const child = await this.attachment.port
         .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf })
         .finally(() => previous);
@@ -195,7 +207,8 @@ export class Launcher {
     const startedMs = this.#nowMs();
     if (policy.timeoutMs === 0) return this.writer.add(this.#ended(operation, { error: NO_TIME_LEFT }));
     const { step, kind, earlier, attempts } = operation;
-    // A service would ignore the old key of a step that was compensated, and the effect would stay undone.
+    // A step that an earlier run has compensated gets a new key: `PREFIX+charge` becomes `PREFIX+charge+2`. A service
+    // would ignore the old key as a duplicate, and the effect would stay undone.
     const round = earlier?.undone === undefined ? '' : `+${earlier.undone + 1}`;
     const idempotencyKey = `${this.keyPrefix}+${encodeURIComponent(step)}${round}${kind === 'undo' ? '+undo' : ''}`;
     const { fencingToken, log, progress } = port;
@@ -242,6 +255,7 @@ export class Launcher {
     const { countAttempt } = this.attachment.port;
     if (countAttempt === undefined || this.isStopping) return;
     if ('result' in end) return countAttempt('succeeded');
+    // A failure is permanent if it would not be retried even with unlimited attempts.
     const isPermanent = untilRetryMs({ ...retry, maxAttempts: Infinity }, 1, end.advice, jitterOf(key)) === undefined;
     if (isPermanent) return;
     countAttempt('failed');

@@ -3,7 +3,14 @@ import type { Races } from './races.js';
 import type { Readers } from './readers.js';
 import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
 
-/** Finds the mistakes with which a function would succeed without its work, or wait for a signal that it has lost. */
+/**
+ * Finds the mistakes with which a function would succeed without its work, or wait for a signal that it has lost. For
+ * example, it calls `run.step` without `await`, and returns while the step is still open.
+ *
+ * A *loser* is a promise that is still pending when its `Promise.race` or similar has settled. Its calls may stay open.
+ * A loser is *opaque* if it comes from an async function, because the engine cannot see which calls that awaits. A
+ * `waitFor` inside an opaque loser still takes a signal, and so *swallows* a signal that a later `waitFor` needs.
+ */
 export class LostWork {
   readonly #failed: Operation[] = [];
   /** The waits whose signal has only settled an opaque loser, by that loser. */
@@ -16,7 +23,7 @@ export class LostWork {
     const { kind, outcome, readers } = operation;
     const { settledLoser } = this.races;
     if (outcome.error !== undefined) this.#failed.push(operation);
-    // Only a stored journal can have a signal for an abandoned wait.
+    // Only a delivered signal can be swallowed. An abandoned wait has one only in a journal from an older release.
     if (kind !== 'signal' || outcome.value === undefined || readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
   }
@@ -41,6 +48,8 @@ export class LostWork {
       const isNew = calledInTurn === turnNumber;
       // An older sleep may be a reminder in the background, which the end of the run is meant to cancel.
       const isWork = kind === 'sleep' ? isNew && readers.isAwaited : kind !== 'signal';
+      // The call may belong to an opaque loser. A call of this turn can only belong to one that entered a race in this
+      // turn.
       const mayHaveLost = isNew ? opaqueLoserTurn === turnNumber : opaqueLoserTurn !== undefined;
       return isWork && !readers.isAbandoned && !mayHaveLost;
     });

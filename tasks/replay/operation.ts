@@ -37,6 +37,7 @@ export type Request = { readonly undo?: Undo | undefined } & (
 export class Operation {
   readonly kind: StepKind;
   readonly promise: Promise<unknown>;
+  /** Tracks whether any code awaits `promise`. */
   readonly readers: Readers = new Readers(this);
   /** The number of the function's turn that made the call. */
   calledInTurn = 0;
@@ -44,7 +45,7 @@ export class Operation {
   ended: Ended | undefined;
   /** In a retry from a failed step, what the earlier runs recorded about this call. */
   earlier: Earlier | undefined;
-  /** See `Ended.after`. A compensation has no origin. */
+  /** The id of the step whose outcome the function had just got when it made this call. A compensation has none. */
   origin: string | undefined;
   /** The error that the function was given. */
   error: StepFailed | undefined;

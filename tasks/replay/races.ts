@@ -18,6 +18,9 @@ type Combine = (this: unknown, items: unknown) => Promise<unknown>;
  *
  * A loser that is made from a call of `run` with `then`, `catch` or `finally` abandons that call. The promise of an
  * async function does not say which calls it awaits, so such a loser is opaque.
+ *
+ * For example, if the sleep wins `Promise.race([run.waitFor(approved), run.sleep(…)])`, the `waitFor` is abandoned. It
+ * then takes no signal, so a later `waitFor` can have it. `Readers` counts the code that still waits for a promise.
  */
 export class Races {
   /** The number of the function's current turn. */
@@ -37,7 +40,7 @@ export class Races {
 
   follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
     const sources = items.map(readersOf);
-    // The result hides no call, because each of its sources is an entrant too.
+    // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,
       new Readers(
@@ -55,6 +58,7 @@ export class Races {
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value), settled(error)));
     });
+    // A plain value among the items wins `race` and `any` immediately.
     if (value && items.some((item) => !isThenable(item))) race.decide();
   }
 }

@@ -34,6 +34,12 @@ interface FunctionListener {
  *
  * For example, in `await run.step('a', a); await run.step('b', b)`, turn 1 starts the function, which requests `a`.
  * Turn 2 delivers the outcome of `a`, and the function requests `b`.
+ *
+ * Outcomes have their own numbers (`Operation.turn`), which do not count the start. So outcome N is delivered in turn N
+ * + 1: above, `a.turn` is 1. The journal stores both kinds of number, so neither can change.
+ *
+ * The class also tracks what the function does with each failure. If the run fails, its `stopped` record lists the
+ * failures that the function had handled, so that a retry does not repeat those steps.
  */
 export class ReplayedFunction implements ContextHost {
   end: FunctionEnd | undefined;
@@ -42,16 +48,23 @@ export class ReplayedFunction implements ContextHost {
   readonly #races = new Races();
   readonly #lostWork = new LostWork(this.#races);
   #hasCalledInTurn = false;
-  /** Counts the start of the function too. */
+  /** The current turn. The start of the function is turn 1. */
   #turnNumber = 0;
-  /** Whether no earlier execution can have had the current turn. */
+  /**
+   * Whether no earlier execution can have had the current turn. This is stricter than `!isReplaying`. If the journal
+   * ends with the outcome of `a`, the turn that delivers it is no longer a replay. But it is not new either: an earlier
+   * execution may have had that turn, and crashed before it wrote another record.
+   */
   #isTurnNew = false;
+  /** Identifies the function's async context, and collects its unhandled rejections. */
   #owner: FunctionOwner | undefined;
   /** The failures and timeouts that have been delivered, in order. */
   readonly #failures: Operation[] = [];
+  /** How many of `#failures` the function had got when it last requested an operation. */
   #failuresBeforeLastCall = 0;
-  /** The failures that no code has awaited yet, and the others that were awaited after their turn. */
+  /** The delivered failures whose promise no code has awaited yet. */
   readonly #unread = new Set<Operation>();
+  /** The failures that were awaited late. For outcome `turn`, that happened on delivery of outcome `readIn`. */
   readonly #readLater: { turn: number; readIn: number }[] = [];
   /** The step whose outcome has started this turn. */
   #origin = '';
@@ -90,7 +103,7 @@ export class ReplayedFunction implements ContextHost {
     }
   }
 
-  /** Whether an earlier execution got further than this one has. */
+  /** Whether stored records remain to be applied. An earlier execution has then finished the current turn. */
   get isReplaying(): boolean {
     return this.#recordCount < this.#storedRecords;
   }
@@ -113,7 +126,9 @@ export class ReplayedFunction implements ContextHost {
     this.#starts.length += jsonLength(record);
   }
 
-  /** Why the run must fail although the function has not thrown. See `LostWork`. */
+  /**
+   * Why the run must fail although the function has not thrown. For example, it has returned without awaiting a step.
+   */
   mistake(open: ReadonlyMap<string, Operation>): string | undefined {
     if (this.end === undefined) return this.#lostWork.whileRunning(open);
     if (this.end.type === 'threw') return undefined;
@@ -121,8 +136,9 @@ export class ReplayedFunction implements ContextHost {
   }
 
   /**
-   * The turns of the failures that the function has dealt with: it went on to another call, and did not throw them
-   * later. Undefined if nothing has failed.
+   * The outcome numbers of the failures that the function has handled, or undefined if nothing has failed. A failure is
+   * handled if the function has awaited it, has requested another operation since it came, and has not thrown it. For
+   * example, the function catches the failure of `charge`, and calls the step `sendInvoice` instead.
    */
   get handledTurns(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
@@ -131,7 +147,7 @@ export class ReplayedFunction implements ContextHost {
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ turn }) => turn);
   }
 
-  /** See `Stopped.awaitedLater`. */
+  /** The failures that no code was awaiting when they came. `readIn` is absent if they are still not awaited. */
   get awaitedLater(): NonNullable<Stopped['awaitedLater']> {
     return [...this.#readLater, ...[...this.#unread].map(({ turn }) => ({ turn }))];
   }
@@ -142,6 +158,7 @@ export class ReplayedFunction implements ContextHost {
     return this.#failures.some((one) => !one.isKept && one.error !== undefined && thrown.has(one.error));
   }
 
+  /** Runs turn 1. `isNew` means that no earlier execution can have called the function. */
   start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
     const owner = new FunctionOwner(`the durable function of run ${runId}`, this.#races);
     this.#owner = owner;
@@ -154,8 +171,10 @@ export class ReplayedFunction implements ContextHost {
     });
   }
 
+  /** Runs the turn that gives the function this operation's outcome. */
   deliver(operation: Operation): Promise<void> {
     const { earlier, turn, outcome: ended } = operation;
+    // In a retry, a turn of the earlier run is repeated. The function must see the same `shouldContinueAsNew` as then.
     const isRepeated = earlier?.turn !== undefined;
     this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
     this.shouldContinueAsNew = isRepeated
@@ -189,7 +208,11 @@ export class ReplayedFunction implements ContextHost {
     return (this.#nowMs ??= this.recorded('now', () => this.listener.nowMs()));
   }
 
-  /** The key includes the turn, so a call that a deploy adds does not shift the values of later turns. */
+  /**
+   * Returns the stored result of a call of `now`, `random` or `uuid`, or makes and records one. The second `uuid` of
+   * turn 3 has the key `uuid 3.2`. The key includes the turn, so a call that a deploy adds does not shift the values of
+   * later turns.
+   */
   recorded<Value extends number | string>(method: string, make: () => Value): Value {
     const count = (this.#valuesInTurn.get(method) ?? 0) + 1;
     this.#valuesInTurn.set(method, count);
@@ -206,7 +229,8 @@ export class ReplayedFunction implements ContextHost {
     const known = this.#patches.get(name);
     if (known !== undefined) return known;
     const isStored = this.#storedPatches.has(name);
-    // Old code that had this turn may have started a step, and left no record of it.
+    // `patched` needs a new turn, because old code that had this turn may have started a step and left no record of it.
+    // `deprecatePatch` has no old branch, so it only needs the replay to be over.
     const isPatched = isStored || (isDeprecated ? !this.isReplaying : this.#isTurnNew);
     this.#patches.set(name, isPatched);
     if (isPatched && !isStored) this.listener.decided({ type: 'patch', name, ...(isDeprecated && { isDeprecated }) });
@@ -239,6 +263,7 @@ export class ReplayedFunction implements ContextHost {
     });
   }
 
+  /** Moves the failures that this turn has awaited from `#unread` to `#readLater`. */
   #noteReads(): void {
     for (const failure of this.#unread)
       if (failure.readers.isRead && this.#unread.delete(failure))

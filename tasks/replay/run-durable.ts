@@ -37,7 +37,7 @@ import { Waits, type ReadyWait } from './waits.js';
 /** How long a function may await something other than its steps, such as a dynamic import. */
 const FOREIGN_WAIT_MS = 30_000;
 /** A replay lets the event loop run after this many records, so that the worker can renew its lease. */
-const RECORDS_PER_TURN = 1_000;
+const RECORDS_PER_YIELD = 1_000;
 
 /** A run whose next child does not fit in the store tries again after this long, or when another child ends. */
 const ROOM_POLL_MS = 10_000;
@@ -63,6 +63,13 @@ export function runDurable<Input, Child extends PreparedChild>(
  *
  * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stop`). It then
  * ends those operations (`#windDown`), and runs any compensations (`#compensateOrEnd`).
+ *
+ * `#run` is the main loop: it applies the durable records, and then calls `#advance`. If only waits are left, the run
+ * is *suspended* and frees its slot. A later attempt on this worker can continue it without a replay (`#resume`). If
+ * the code does not match the journal, the run is *paused* instead.
+ *
+ * A promise is *foreign* if it does not come from an operation, such as a timer or a dynamic import. A call that the
+ * function makes after awaiting one is *late*.
  */
 class Execution {
   readonly #function: ReplayedFunction;
@@ -77,20 +84,24 @@ class Execution {
   readonly #open = new Map<string, Operation>();
   /** The open operations that have to be started, or started again. */
   readonly #runnable = new Set<Operation>();
-  /** The new records that must be applied before another step starts. */
+  /**
+   * The new `value` and `patch` records. No step starts until they are durable, because the step may depend on them.
+   */
   readonly #decisions = new Set<JournalRecord>();
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
   #isWoundDown = false;
-  #knowsRejections = false;
+  #hasWaitedForRejections = false;
   #isReadingInbox = false;
   #outcome: Outcome | undefined;
   /** A call that the function made while it was suspended. */
   #lateCall: Operation | undefined;
 
+  /** `attachment` holds the port and the options. The helpers share it, so that `#resume` can replace both for all. */
   constructor(private readonly attachment: Attachment) {
     this.#deliveries = new Deliveries(attachment.port.records);
+    // A retry keeps the idempotency keys of the run that it continues.
     const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
     this.#writer = new JournalWriter(attachment, this.#changes.notify, (error) =>
       this.#end({ type: 'interrupted', error }),
@@ -182,6 +193,7 @@ class Execution {
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
     this.#deliveries.requested(operation);
+    // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
     if (operation.ended === undefined) this.#add(operation);
     else this.#compensations.stepEnded(operation, operation.ended);
   }
@@ -197,7 +209,10 @@ class Execution {
     return !this.#isOver() && (this.#function.end ?? this.#stopped) === undefined;
   }
 
-  /** Whether the function awaits something that the engine knows nothing about. */
+  /**
+   * Whether the function awaits a foreign promise: no open operation can resume it, except for `waitFor` calls that
+   * have lost a race. Also true during the turn that a late call has opened.
+   */
   #awaitsForeignPromise(): boolean {
     return this.#isResumable() && (this.#open.size === this.#waits.abandonedCount || this.#function.isInTurn);
   }
@@ -209,7 +224,7 @@ class Execution {
       const operation = this.#deliveries.take();
       if (operation === undefined) return;
       await this.#function.deliver(operation);
-      if (count % RECORDS_PER_TURN === 0) await nextTurn();
+      if (count % RECORDS_PER_YIELD === 0) await nextTurn();
     }
   }
 
@@ -230,9 +245,10 @@ class Execution {
   async #applyAll(records: readonly JournalRecord[]): Promise<void> {
     let count = 0;
     for (const record of records) {
+      // The function may make the call that this record belongs to only after its foreign promise has settled.
       while (('step' in record || this.#lacksPatch(record)) && this.#awaitsForeignPromise())
         await this.#waitForForeignPromise();
-      if (++count % RECORDS_PER_TURN === 0) await nextTurn();
+      if (++count % RECORDS_PER_YIELD === 0) await nextTurn();
       if (this.#isOver()) return;
       const turn = this.#apply(record);
       if (turn !== undefined) await turn;
@@ -279,6 +295,7 @@ class Execution {
     this.#waits.remove(operation);
     this.#window.recorded(operation, record);
     operation.apply(record);
+    // This execution is not running the step, so the record is from an earlier one. The launcher decides what to do.
     if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
     else {
@@ -306,8 +323,8 @@ class Execution {
     if (this.#function.isInTurn) return this.#waitForForeignPromise();
     if (this.#deliveries.retried !== undefined) await this.#deliver();
     if (this.#isOver()) return;
-    if (this.#function.end !== undefined && !this.#knowsRejections) {
-      this.#knowsRejections = true;
+    if (this.#function.end !== undefined && !this.#hasWaitedForRejections) {
+      this.#hasWaitedForRejections = true;
       // Node reports an unhandled rejection, or a late handler, only after the turn.
       return nextTurn();
     }
@@ -319,6 +336,7 @@ class Execution {
       this.#launchRunnable();
     }
     this.#writer.flush(this.#waits.awaitsChildren);
+    // Wait here while anything is in flight. Otherwise suspend the run if it has work or waits left, or else end it.
     const dueMs = this.#waits.nextDueMs;
     if (this.#isReadingInbox) await this.#changes.next(undefined);
     else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
@@ -388,6 +406,8 @@ class Execution {
     // An earlier outcome may end the function or decide a race, and a signal that it has not taken must stay buffered.
     const next = (): ReadyWait | undefined =>
       this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, this.#writer.isIdle);
+    // A gated step may retry only when the scheduler resumes the run, because a circuit breaker or retry budget must
+    // agree. So if nothing else is running, the step goes back to waiting, and the run is suspended.
     const gated: Operation[] = [];
     for (let ready = next(); ready !== undefined; ready = next()) {
       const { operation } = ready;
@@ -416,11 +436,13 @@ class Execution {
     );
   }
 
+  /** Whether the run must start no more steps and give up its slot: the worker is closing, or the store lacks room. */
   #mustYield(): boolean {
     return this.#port.closing?.aborted === true || this.#port.shortage?.mustYield === true;
   }
 
   #launchRunnable(): void {
+    // Steps also wait while a signal is held back, because that signal may end the function or decide a race.
     const holdsSteps = this.#decisions.size > 0 || this.#waits.holdsSignal || this.#mustYield();
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
@@ -431,7 +453,10 @@ class Execution {
     }
   }
 
-  /** Whether to sit out a step's backoff without suspending the run: it is short, or a result exists only in memory. */
+  /**
+   * Whether to sit out a step's backoff without suspending the run. A short backoff costs less than a resumption. The
+   * run also stays for a long one if a compensation needs a result that did not fit in the store, and exists only here.
+   */
   #waitsInMemory(): boolean {
     if (this.#launcher.gated.size > 0) return false;
     const limitMs = this.#port.nowMs() + (this.#compensations.holdsOmittedResults ? LIMITS.delayMs : SHORT_BACKOFF_MS);

@@ -88,12 +88,14 @@ export class StepAttempt implements CodeOwner {
     const message = `${reason.message}; it ignored the abort signal and was still running ${this.timing.abortGraceMs} ms later, so it may still be running and is not retried`;
     const failure = { error: { ...reason, message }, mayHaveHappened: true, isStillRunning: true } as const;
     clearTimeout(this.#timer);
-    // A retry would run at the same time as this call.
+    // If the function ignores the signal, the failure is permanent, because a retry would run at the same time as it.
     this.#setTimer(() => this.#end({ failure, advice: { classes: [PERMANENT_FAILURE] } }), this.timing.abortGraceMs);
     runUserCode(this, () => this.#abortSignalIfNeeded());
   }
 
-  /** The time for which the process is stalled does not count, as for a handler. */
+  /**
+   * Calls `fire` after `delayMs`, not counting time in which the process was stalled. `stalledMs()` is a running total.
+   */
   #setTimer(fire: () => void, delayMs: number): void {
     const { stalledMs = () => 0 } = this.timing;
     const startedMs = performance.now();
@@ -123,6 +125,7 @@ export class StepAttempt implements CodeOwner {
     }
   }
 
+  /** Ends the attempt as a failure. After an abort, the reason for the abort is the error, and `thrown` is ignored. */
   #threw(thrown: unknown): void {
     const reason = this.#abortReason;
     if (reason !== undefined) this.#end({ failure: { error: reason, mayHaveHappened: true }, advice: {} });

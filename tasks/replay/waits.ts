@@ -34,7 +34,7 @@ export class Waits {
   /** The `waitFor` calls that have lost a race. They neither take a signal nor time out until they are awaited again. */
   readonly #abandoned = new Set<Operation>();
   #added = 0;
-  /** Whether `takeReady` has last left a signal that a wait could take. */
+  /** Whether the last `takeReady` held back a signal that was next, because `takesSignals` was false. */
   holdsSignal = false;
 
   get operations(): Iterable<Operation> {
@@ -83,13 +83,14 @@ export class Waits {
 
   add(operation: Operation, untilMs: number | undefined): void {
     if (operation.kind === 'signal') {
+      // When the `waitFor` loses a race or is awaited again, move it into or out of `#abandoned`.
       operation.readers.changed = () => {
         this.remove(operation);
         this.add(operation, untilMs);
       };
       if (operation.readers.isAbandoned) return void this.#abandoned.add(operation);
     }
-    // Waits with the same deadline end in the order of their ids.
+    // Waits with the same deadline end in the string order of their ids. Padding makes that the order of addition.
     const id = (this.#added++).toString(36).padStart(6, '0');
     this.#timerIds.set(operation, id);
     this.#byTimerId.set(id, operation);
@@ -124,6 +125,7 @@ export class Waits {
   takeReady(nowMs: number, takesSignals: boolean): ReadyWait | undefined {
     // With `takesSignals` false, a signal whose turn has come stays buffered, and nothing may overtake it.
     const first = this.#firstAwaitedMessage();
+    // A deadline comes first only if it is at least 1 ms before the message.
     const timerId = takeDue(this.#due, Math.min(nowMs, (first?.message.atMs ?? Infinity) - 1));
     this.holdsSignal = timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals;
     if (this.holdsSignal) return undefined;
@@ -134,7 +136,10 @@ export class Waits {
     return ready;
   }
 
-  /** Removes the messages of children that no call waits for, and returns their ids. They precede a `continueAsNew`. */
+  /**
+   * Removes the outcomes of children that no call waits for, and returns their message ids. The run started those
+   * children before a `continueAsNew`.
+   */
   takeObsolete(): string[] {
     const obsolete = [...this.#messages].filter((one) => one.body.kind !== 'signal' && !this.#waiterOf(one));
     for (const message of obsolete) this.#messages.delete(message);

@@ -78,6 +78,7 @@ export function batched<Input, Element, Checkpoint = Plain>(
     waiting.clear();
     if (items.length > 0) void runBatch(handler, items);
   };
+  /** Makes the waiting batch start in at most `waitMs`. An earlier timer stays. */
   const startWithin = (waitMs: number): void => {
     const [first] = waiting;
     const wantedMs = performance.now() + waitMs;
@@ -91,6 +92,7 @@ export function batched<Input, Element, Checkpoint = Plain>(
     signal.throwIfAborted();
     signal.addEventListener('abort', () => {
       if (!waiting.delete(item)) return;
+      // With an empty batch, this only clears the timer.
       if (waiting.size === 0) start();
       item.reject(signal.reason);
     });
