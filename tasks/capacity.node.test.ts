@@ -144,7 +144,7 @@ test('a failed compensation and a failed step are retried after their journals h
     async (_input: null, run) => {
       await run.step('charge', () => page(calls.push('charge')));
       await run.step('reserve', () => calls.push('reserve'), { undo: () => flaky('release') });
-      await run.step('ship', () => flaky('ship'));
+      await run.step('ship', () => flaky('ship'), { undo: () => undefined });
     },
     { retry: { maxAttempts: 1 } },
   );

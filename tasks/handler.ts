@@ -1,3 +1,4 @@
+import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../runtime/schema/data.js';
 import { DECLARED_MAX } from '../scheduler/requests/index.js';
 import {
@@ -10,6 +11,7 @@ import {
   optionsOf,
   type HandlerOptions,
   type Shard,
+  type StoredValue,
   type WorkInput,
 } from '../scheduler/model/index.js';
 import { HANDLER, WORK } from '../service/executors/function/context-keys.js';
@@ -21,6 +23,7 @@ import type { LogFields } from '../service/log/log.js';
 import { amending } from '../service/executors/function/function-result.js';
 import { thrownText } from '../service/process/user-code.js';
 import { PermanentFailure } from './errors.js';
+import { inputOfWork, invalidInput, parseInput, parserOf, settledInput, VARIES } from './input.js';
 import type { SubmittingClient } from './requests.js';
 import { definitionOf, type TaskOptions } from './task-options.js';
 
@@ -214,4 +217,36 @@ export class HandlerDeclarations {
 
 function isWellFormed(options: HandlerOptions): boolean {
   return handlerOptionsType.check(options, 'options') === undefined;
+}
+
+/** Wraps a function so that it receives the schema's output. */
+export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
+  if (schema === undefined) return work;
+  return async (input, context) => {
+    const run = context[WORK];
+    const stored = inputOfWork(run);
+    // A step's input is its workflow's, and a notification's input is not stored.
+    const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
+    const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
+    const parsed = isAmendable ? await pinnedOutput(schema, stored, isKeyNew) : await parseInput(schema, input, stored);
+    if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
+    return work(parsed.value as never, context);
+  };
+}
+
+/**
+ * If the run was submitted without the schema, this first has the schema's defaults added to its input. If the output
+ * varies, the run has been accepted already. So it gets the one attempt that cannot differ from an earlier one.
+ */
+async function pinnedOutput(
+  schema: StandardSchemaV1,
+  stored: StoredValue,
+  isKeyNew: boolean,
+): Promise<StandardSchemaV1.Result<unknown>> {
+  const settled = await settledInput(parserOf(schema), stored, 'keep');
+  if (settled.issues !== undefined) return settled;
+  const { pinned, output } = settled;
+  if (pinned === undefined && !isKeyNew) throw new PermanentFailure(VARIES);
+  if (pinned !== undefined && pinned !== stored) throw amending({ input: pinned });
+  return { value: output };
 }

@@ -1,8 +1,5 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { ABSENT_INPUT, LIMITS, storedValue, type StoredValue, type WorkInput } from '../scheduler/model/index.js';
-import { WORK } from '../service/executors/function/context-keys.js';
-import type { TaskFunction } from '../service/executors/function/function-executor.js';
-import { amending } from '../service/executors/function/function-result.js';
 import { decodeValue } from '../service/values/decode.js';
 import { encodeValue, pathOf, UnstorableValue, type EncodeOptions } from '../service/values/encode.js';
 import { PermanentFailure, TaskRejected } from './errors.js';
@@ -42,7 +39,7 @@ export function splitSchema<Options>(given: Options): [schema: StandardSchemaV1 
 /** When a schema's defaults are drawn. A schedule and a child must be the same whenever they are defined. */
 export type Defaults = 'now' | 'for-each-run';
 
-const VARIES =
+export const VARIES =
   'schema: gives another output each time for the same input, so a retry would do different work; draw random values in a default, and not in a transform';
 
 /**
@@ -75,31 +72,7 @@ export async function requireSameForAllSteps(schema: StandardSchemaV1 | undefine
   );
 }
 
-/** Wraps a function so that it receives the schema's output. */
-export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
-  if (schema === undefined) return work;
-  return async (input, context) => {
-    const run = context[WORK];
-    const stored = inputOfWork(run);
-    // A step's input is its workflow's, and a notification's input is not stored.
-    const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
-    const parsed = isAmendable ? await pinnedOutput(schema, stored) : await parseInput(schema, input, stored);
-    if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
-    return work(parsed.value as never, context);
-  };
-}
-
-/** If the run was submitted without the schema, this first has the schema's defaults added to its input. */
-async function pinnedOutput(schema: StandardSchemaV1, stored: StoredValue): Promise<StandardSchemaV1.Result<unknown>> {
-  const settled = await settledInput(parserOf(schema), stored, 'keep');
-  if (settled.issues !== undefined) return settled;
-  const { pinned, output } = settled;
-  if (pinned === undefined) throw new PermanentFailure(VARIES);
-  if (pinned !== stored) throw amending({ input: pinned });
-  return { value: output };
-}
-
-function parserOf(schema: StandardSchemaV1): (stored: StoredValue) => ReturnType<typeof parseInput> {
+export function parserOf(schema: StandardSchemaV1): (stored: StoredValue) => ReturnType<typeof parseInput> {
   return (stored) => parseInput(schema, decodeValue(stored.value, stored.types), stored);
 }
 
@@ -177,7 +150,7 @@ const TRIES = 3;
 /** Each field that must be tried on its own costs a parse. */
 const SINGLE_FIELDS_MAX = 100;
 
-async function settledInput(
+export async function settledInput(
   parse: Parse,
   given: StoredValue,
   unknownFields: UnknownFields,

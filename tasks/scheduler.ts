@@ -15,6 +15,7 @@ import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type AttemptEvent, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import {
+  parsingInput,
   applyingOptions,
   HandlerDeclarations,
   requireHandler,
@@ -37,7 +38,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../runtime/schema/data.js';
 import { sleep as wait } from '../runtime/node/real-time.js';
 import type { Stored, SurvivesStorage } from '../service/values/stored.js';
-import { parsingInput, splitSchema, type SchemaOption } from './input.js';
+import { splitSchema, type SchemaOption } from './input.js';
 import type { OutboxRelay } from './outbox/relay.js';
 import type { DatabaseClient } from './outbox/drivers.js';
 import { startRelay, type RelayOptions } from './transactions.js';

@@ -15,7 +15,7 @@ import { PermanentFailure, TaskRejected } from '../errors.js';
 import { taskContextOf } from '../handler.js';
 import { checkedOptions, definitionOf, requireKnown, retryOver, type TaskOptions } from '../task-options.js';
 import type { RunLevelOption, StepOptions } from './workflow-types.js';
-import { parsingInput } from '../input.js';
+import { parsingInput } from '../handler.js';
 
 /** A step's id, its dependencies, and how it fans out into parallel runs. */
 export type Position = Pick<Step, 'id' | 'after'> &

@@ -149,7 +149,7 @@ test('a run whose compensation failed is compensated by a single successor, howe
   const journal: string[] = [];
   let isBroken = true;
   const unless = (entry: string) => (): void => {
-    if (isBroken) throw new Error('the bank is closed');
+    if (isBroken) throw new PermanentFailure('the bank is closed');
     journal.push(entry);
   };
   const retry = { maxAttempts: 1 };

@@ -85,12 +85,16 @@ test('the steps of a workflow share a default, so a schedule cannot have a rando
   await expect(flow.schedule('daily', { cron: '@daily' }, {})).rejects.toThrow('has a random default');
 });
 
-test('a transform that draws a random value is refused before the first call', async () => {
+test('a transform that draws a random value is refused, and a run that was accepted is never repeated', async () => {
   const { scheduler } = await startedScheduler();
   const schema = z.object({}).transform(() => ({ id: randomUUID() }));
-  const pay = scheduler.handle('pay', () => fail('was called'), { schema });
+  const ids: string[] = [];
+  const pay = scheduler.handle('pay', ({ id }) => (ids.push(id), fail('no response')), { schema });
   await expect(pay.submit({})).rejects.toThrow('another output each time');
-  await expect((await scheduler.task('pay').submit({})).result()).rejects.toThrow('another output each time');
+  const run = await scheduler.task('pay').submit({});
+  await expect(run.result()).rejects.toThrow('another output each time');
+  await expect((await run.retry()).result()).rejects.toThrow('another output each time');
+  expect(ids).toHaveLength(1);
 });
 
 test('a field that only private state holds is kept', async () => {

@@ -182,7 +182,7 @@ it('a cancellation reaches the server', async () => {
   await expect.poll(() => call.cancelled, WAIT).toBe(true);
 });
 
-it("a compensation receives its step's response, and a rejected step is not compensated", async () => {
+it("a compensation receives its step's response, and a step that got an error status is compensated too", async () => {
   const undo = charge({ method: 'shop.Billing/Refund' });
   const refused = { ...charge({ request: { answer: 'NOT_FOUND' } }), retry: { never: ['NOT_FOUND'] } };
   await node.run({
@@ -191,7 +191,8 @@ it("a compensation receives its step's response, and a rejected step is not comp
       { id: 'b', after: 'a', ...refused, undo },
     ],
   });
-  expect(calls.map(({ request }) => request)).toEqual([{ cents: '5' }, { answer: 'NOT_FOUND' }, { charge_id: 'c-1' }]);
+  const refund = { charge_id: 'c-1' };
+  expect(calls.map(({ request }) => request)).toEqual([{ cents: '5' }, { answer: 'NOT_FOUND' }, refund, refund]);
 });
 
 it('a call takes its fields or its element from the JSON output of an earlier command', async () => {

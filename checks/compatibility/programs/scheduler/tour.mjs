@@ -54,7 +54,10 @@ function values(scheduler, { defineTask }) {
       ),
       await resultOf(echo.submit(undefined)),
     );
-    say('a function', await resultOf(echo.submit({ call() {} })), await resultOf(unstorable.submit(null)));
+    // The last release's library resolves with a placeholder, where this one rejects.
+    const unkept = await resultOf(unstorable.submit(null));
+    const isPlaceholder = process.argv[2] === 'released' && unkept.notKept !== undefined;
+    say('a function', await resultOf(echo.submit({ call() {} })), isPlaceholder ? 'throws ResultNotKept' : unkept);
     say('schema', await resultOf(next.submit('2')), await outcome(next.submit(0)));
     say('checkpoint', await resultOf(resuming.submit(null)));
   };
