@@ -2,6 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   isTerminal,
+  resumedCompensationId,
   stepRunId,
   submittedRunId,
   withExpandedInput,
@@ -16,7 +17,6 @@ import {
   isObject,
   refusalOf,
   repeatedSteps,
-  resumedCompensationId,
   startsAfresh,
 } from '../../scheduler/workflows/index.js';
 import { findRetry, freshSubmissionId } from './find-retry.js';

@@ -5,9 +5,15 @@ import {
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import { hasStarted, isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
+import {
+  hasStarted,
+  isTerminal,
+  resumedCompensationId,
+  stepRetryId,
+  storedValue,
+  type RunRecord,
+} from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
-import { resumedCompensationId } from '../../scheduler/workflows/index.js';
 import { readFailedRun, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';

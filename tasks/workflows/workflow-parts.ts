@@ -12,10 +12,9 @@ import {
 } from '../../scheduler/model/index.js';
 import type { FunctionContext, TaskFunction } from '../../service/executors/function/function-executor.js';
 import { PermanentFailure, TaskRejected } from '../errors.js';
-import { taskContextOf } from '../handler.js';
+import { parsingInput, taskContextOf } from '../handler.js';
 import { checkedOptions, definitionOf, requireKnown, retryOver, type TaskOptions } from '../task-options.js';
 import type { RunLevelOption, StepOptions } from './workflow-types.js';
-import { parsingInput } from '../handler.js';
 
 /** A step's id, its dependencies, and how it fans out into parallel runs. */
 export type Position = Pick<Step, 'id' | 'after'> &

@@ -42,7 +42,7 @@ const VERBS: Readonly<Record<string, Row>> = {
   diagnose: [MONITORS, 'always', none],
   workers: [READERS, 'always', none],
   submit: [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ submissionId: 's', task: taskOf(`${namespace}:b`) })],
-  'declare-handlers': [[...WORKERS, ...ADMINS], 'own', (namespace) => ({ handlers: [], namespace })],
+  'declare-handlers': [[...WORKERS, ...OPERATORS], 'own', (namespace) => ({ handlers: [], namespace })],
   'retry-run': [[...OPERATORS, ...PRODUCERS], 'own', (namespace) => ({ ...run(namespace), submissionId: 'r' })],
   'submit-row': [
     [...OPERATORS, ...PRODUCERS],
