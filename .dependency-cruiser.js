@@ -28,7 +28,7 @@ function only(name, comment, from, may, { builtins = false } = {}) {
 /** The subfolders and top-level files of these folders, lowest first. Each may import only earlier ones. `a|b` is one part. */
 const ORDER = {
   scheduler: `model options observations store definitions task-files capacity election clock effects requests rollouts retention durable
-    discovery dispatcher worker remote-client remote workflows schedules forecast api-actor upgrade program promise fault-points index`,
+    discovery dispatcher worker remote-client remote retries workflows schedules forecast api-actor upgrade program promise fault-points index`,
   service: `packaging parsing log process values journal config tracing client lifecycle certificates membership status backup
     autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node`,
   sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties checkers define-scenario faults races/ordering

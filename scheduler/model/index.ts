@@ -113,7 +113,7 @@ export {
   runIdOfSubmission,
   hasReusableKey,
 } from './task.js';
-export { resumedCompensationId, stepRetryId, waitOf } from './durable/durable-run.js';
+export { stepRetryId, waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {
   expandedRun,

@@ -13,7 +13,7 @@ import {
 } from '../model/workflow/steps.js';
 import { definitionsBelow } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
-import { hasSameInput } from './retry-kind.js';
+import { hasSameInput } from '../retries/index.js';
 import { hasOwnKey } from './turn.js';
 
 /**

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
-import { resumedCompensationId } from '../../scheduler/model/index.js';
+import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
 import { retry, show } from './archived-requests.js';
 import type { NodeArchive } from './node-archive.js';

@@ -1,12 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import {
-  isTerminal,
-  resumedCompensationId,
-  stepRetryId,
-  submittedRunId,
-  type RunRecord,
-} from '../../scheduler/model/index.js';
+import { isTerminal, stepRetryId, submittedRunId, type RunRecord } from '../../scheduler/model/index.js';
+import { resumedCompensationId } from '../../scheduler/retries/index.js';
 
 /* The id of a retry is derived from the run that it retries. So nothing is stored to link them. */
 

@@ -2,7 +2,6 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   isTerminal,
-  resumedCompensationId,
   stepRunId,
   submittedRunId,
   withExpandedInput,
@@ -11,14 +10,8 @@ import {
 } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import {
-  correctedTask,
-  isNamed,
-  isObject,
-  refusalOf,
-  repeatedSteps,
-  startsAfresh,
-} from '../../scheduler/workflows/index.js';
+import { correctedTask, resumedCompensationId, startsAfresh } from '../../scheduler/retries/index.js';
+import { isNamed, isObject, refusalOf, repeatedSteps } from '../../scheduler/workflows/index.js';
 import { findRetry, freshSubmissionId } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, resultOf, runFinder, type AskScheduler, type SchedulerReply } from './replies.js';

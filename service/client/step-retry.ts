@@ -5,14 +5,8 @@ import {
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import {
-  hasStarted,
-  isTerminal,
-  resumedCompensationId,
-  stepRetryId,
-  storedValue,
-  type RunRecord,
-} from '../../scheduler/model/index.js';
+import { hasStarted, isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
+import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';

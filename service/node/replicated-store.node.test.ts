@@ -17,7 +17,7 @@ const TASKS = `version: 1
 tasks:
   - id: note
     schedule: now
-    run: { shell: 'echo "$ORRERY_EXECUTION_ID" >> ../effects' }
+    run: { shell: 'echo "$ORRERY_EXECUTION_ID" >> ../../effects' }
 `;
 
 /** Three processes, each with a scheduler, a worker and a replica of the store. */
@@ -48,7 +48,7 @@ class Cluster {
         coordinatorOptions: { member: { sessionTtlMs: 2_000, keepAliveEveryMs: 300 } },
         dataDirectory: node,
         limits: { minBackoffMs: 20, maxBackoffMs: 200 },
-        executors: { shell: { enabled: true, directory: node } },
+        executors: { shell: { enabled: true } },
       };
       writeFileSync(join(this.folder, `${node}.yaml`), JSON.stringify(config));
     }
