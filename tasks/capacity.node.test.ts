@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { freePort } from '../test-support/free-port.js';
 import { TaskRejected } from './index.js';
 import { BACKENDS, temporaryFolder, testScheduler } from './open-schedulers.fixture.js';
@@ -156,9 +156,10 @@ test('a failed compensation and a failed step are retried after their journals h
   await scheduler.start();
   const first = await order.submit(null);
   await displace(first);
-  const compensated = await first.retry();
+  // A retry is refused while the archive is behind.
+  const compensated = await vi.waitFor(() => first.retry(), 60_000);
   await displace(compensated);
-  await (await compensated.retry({ fromFailedStep: true })).result();
+  await (await vi.waitFor(() => compensated.retry({ fromFailedStep: true }), 60_000)).result();
   expect(calls).toEqual(['charge', 'reserve', 'ship', 'release', 'release', 'reserve', 'ship']);
 });
 

@@ -50,7 +50,7 @@ it.each([
   expect(await run.state()).toBeUndefined();
   expect(await run.heldBack()).toBeUndefined();
   expect(await run.cancel()).toBe(false);
-  await expect(run.retry()).rejects.toThrow('it is still PENDING');
+  await expect(run.retry()).rejects.toThrow('no finished run has this id');
   const { schedules } = scheduler;
   expect(await schedules.get(id)).toBeUndefined();
   await expect(schedules.pause(id)).rejects.toThrow('there is no schedule');
@@ -84,7 +84,7 @@ it('a failed run can be retried with the same or a new input, and an unfinished 
   await expect((await run.retry()).result()).rejects.toThrow('-4 has no root');
   expect(await (await run.retry({ input: 4 })).result()).toBe(2);
   await expect(run.retry({ input: 'x'.repeat(500_000) })).rejects.toThrow('input: is too large');
-  await expect((await root.submit(1, { delayMs: HOUR_MS })).retry()).rejects.toThrow('no finished run has this id');
+  await expect((await root.submit(1, { delayMs: HOUR_MS })).retry()).rejects.toThrow('it is still PENDING');
 });
 
 it('an open breaker preserves the attempts of waiting runs, and does not block other keys', async () => {

@@ -129,6 +129,12 @@ const CASES: Record<string, Record<string, (bad: boolean) => MadeUpRun>> = {
   runtime: {
     'every-node-runs': (bad) => ({ states: { 'n1/keeper': {}, 'n2/keeper': bad ? undefined : {} } }),
   },
+  'scheduler-stopping': {
+    'stuck-work-is-not-retried': (bad) =>
+      seeing(
+        on('attempt-reported', { executionId: 'stuck=1', outcome: 'timed-out', state: bad ? 'PENDING' : 'FAILED' }),
+      ),
+  },
   'product-capacity': {
     'store-is-bounded': (bad) => ({
       params: JSON.stringify({ writers: ['sagas'], slots: 1 }),

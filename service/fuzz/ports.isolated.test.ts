@@ -59,11 +59,16 @@ beforeAll(async () => {
   nodes.write('n1', {
     cluster: 'test',
     listen: `${host}:${ports.peers}`,
-    peers: { n2: `${host}:${(peer.address() as AddressInfo).port}` },
     members: ['n1'],
     executors: { functions: 'functions.mjs' },
     http: { listen: `${host}:${ports.http}`, grpcPort: ports.grpc, tokens: 'tokens.json', requestsPerSecond: 100_000 },
   });
+  nodes.start('n1');
+  await nodes.ask('n1', { verb: 'status' });
+  // The cluster is founded first, because the mock peer cannot confirm that it is new.
+  await expectWorkDone('founding');
+  await nodes.end('n1', 'SIGTERM');
+  nodes.amend('n1', { peers: { n2: `${host}:${(peer.address() as AddressInfo).port}` } });
   nodes.start('n1');
   await nodes.ask('n1', { verb: 'status' });
   await expectWorkDone('s');

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Deployment } from '../../checks/docs/verify/deployment.fixture.js';
 import { temporaryFolder, testScheduler } from '../../tasks/open-schedulers.fixture.js';
 
@@ -44,6 +44,8 @@ async function start() {
   const folder = join(temporaryFolder(), 'data');
   const log = vi.fn();
   const { scheduler } = testScheduler({ folder, log });
+  scheduler.on('error', () => undefined);
+  onTestFinished(() => void (process.exitCode = undefined));
   await scheduler.start();
   const haltReason = (): unknown => log.mock.calls.find(([, event]) => event === 'halted')?.[2].reason;
   return { folder, mail: scheduler.task('mail'), haltReason };

@@ -1,6 +1,7 @@
 import { inVirtualTime } from '../../runtime/node/real-time.js';
 import type { RunRecord, TaskDefinition } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
+import { WORK } from '../../service/executors/function/context-keys.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { Backend, BackendOwner } from '../../tasks/backend/backend.js';
 import { backendOf, withBackend } from '../../tasks/backend/choose-backend.js';
@@ -101,7 +102,7 @@ export class TrialNode {
     return {
       coordinator: backend.coordinator,
       log: backend.log,
-      ask: (request) => backend.ask(request.type === 'submit' ? { ...request, task: inTrial(request.task) } : request),
+      ask: (request) => backend.ask(requestInTrial(request)),
       nextSubmissionId: () => {
         const id = this.#submissionId ?? backend.nextSubmissionId();
         this.#submissionId = undefined;
@@ -111,12 +112,30 @@ export class TrialNode {
       heldBack: (runId) => backend.heldBack(runId),
       readLogs: (query) => backend.readLogs(query),
       functionsAdded: () => {
-        for (const name of owner.functions.keys()) this.#functions.set(name, this.around(name));
+        for (const name of owner.functions.keys()) this.#functions.set(name, withoutAmendments(this.around(name)));
         backend.functionsAdded();
       },
       close: () => Promise.resolve(),
     };
   }
+}
+
+function requestInTrial(request: SchedulerRequest): SchedulerRequest {
+  if (request.type === 'submit') return { ...request, task: inTrial(request.task) };
+  if (request.type !== 'declare-handlers') return request;
+  const handlers = request.handlers.map(({ name, options: { route: _route, ...options } }) => ({ name, options }));
+  return { ...request, handlers };
+}
+
+/** A worker would add its handler's route back to the run. It amends nothing if it is not told the run's options. */
+function withoutAmendments(work: TaskFunction): TaskFunction {
+  return (input, context) => {
+    if (context[WORK] !== undefined) {
+      const { options: _options, ...run } = context[WORK];
+      context[WORK] = run;
+    }
+    return work(input, context);
+  };
 }
 
 /** A trial follows one run, so the application's schedules are never due. */

@@ -78,5 +78,6 @@ it('a dead letter can be listed, and retried unchanged, with a new input or with
   expect(shown).toMatch(/FAILED[^]*out of stock/);
   const ends = await Promise.all(retries.map((id) => node.scheduler.run(id.trim()).result().catch(String)));
   expect(ends).toEqual([expect.stringContaining('out of stock'), 18, 19]);
-  expect(keys.size).toBe(4);
+  // The unchanged retry keeps the key of the dead letter.
+  expect(keys.size).toBe(3);
 });

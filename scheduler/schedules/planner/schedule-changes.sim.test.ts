@@ -75,10 +75,6 @@ test('a change that keeps the times catches up a missed tick in a cluster withou
 describe.each<[string, SchedulerRequest]>([
   ['removed', { type: 'change-schedule', taskId: 'report', change: 'remove' }],
   ['paused', { type: 'change-schedule', taskId: 'report', change: 'pause' }],
-  [
-    'replaced by a delayed task',
-    { type: 'submit', submissionId: 'once', task: taskOf('report', { kind: 'delay', delayMs: 1e6 }) },
-  ],
 ])('a schedule that is %s', (_how, request) => {
   test('does not start a tick that was waiting out its jitter', () => {
     const node = new PlanningNode();

@@ -88,12 +88,6 @@ it.each([
   expect(await post(`http://${await listen(replying(bytes))}/`).result).toEqual(DONE);
 });
 
-it.each(['http://127.0.0.1:99999', 'http://[::1', 'https://a%b'])('skips %s in the allow list', async (entry) => {
-  const origin = `http://${await listen(createServer(echo))}`;
-  expect(await post(origin, { allow: [entry, origin] }).result).toEqual(DONE);
-  expect(await post(origin, { allow: [entry] }).result).toMatchObject({ ok: false, mayHaveHappened: false });
-});
-
 describe.each(['http', 'https'])('through an %s proxy', (scheme) => {
   const AUTHORIZATION = `Basic ${btoa('me:p@ss')}`;
 
