@@ -131,6 +131,6 @@ simulate(
   'the scheduler on raft keeps its guarantees in a cluster with two builds',
   withNextBuild(schedulerRaftScenario, withOtherSettings),
   {
-    seeds: sized(4, 8),
+    seeds: 8,
   },
 );

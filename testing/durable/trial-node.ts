@@ -132,7 +132,7 @@ function withoutAmendments(work: TaskFunction): TaskFunction {
   return (input, context) => {
     if (context[WORK] !== undefined) {
       const { options: _options, ...run } = context[WORK];
-      context[WORK] = run;
+      Object.assign(context, { [WORK]: run });
     }
     return work(input, context);
   };
