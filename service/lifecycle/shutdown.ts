@@ -12,7 +12,12 @@ const UNRESPONSIVE_MS = 500;
 type Left = Omit<RunnerAnswer<'attempts-left'>, 'type'>;
 
 /** Stops accepting work, and waits up to `graceMs` for running attempts. Resolves early if `halted` aborts. */
-export async function drainRunner(node: RunningNode, worker: string, graceMs: number, halted?: AbortSignal): Promise<void> {
+export async function drainRunner(
+  node: RunningNode,
+  worker: string,
+  graceMs: number,
+  halted?: AbortSignal,
+): Promise<void> {
   const sinceMs = performance.now();
   while (halted?.aborted !== true && performance.now() - sinceMs < graceMs) {
     const left = await stopAcceptingWork(node, worker);

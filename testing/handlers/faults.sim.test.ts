@@ -43,11 +43,7 @@ const chargedOnce: HandlerSimulation = {
 };
 
 const BUGS: Record<string, readonly [Record<string, string>, HandlerSimulation, RegExp]> = {
-  'a handler that ignores its idempotency key': [
-    charging,
-    chargedOnce,
-    /^check: .*observed\('charged', .* found 2$/,
-  ],
+  'a handler that ignores its idempotency key': [charging, chargedOnce, /^check: .*observed\('charged', .* found 2$/],
   'a zombie that ignores its fencing token': [
     filesOf(`scheduler.handle('publish', async (id, { attempt, fencingToken }) => {
       await sleep(50);
