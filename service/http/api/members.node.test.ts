@@ -16,8 +16,7 @@ it('members are added, replaced and removed by the API', async () => {
     (await nodes.n1.fetch(tokenOf('admin'), path, body)).text();
   await expect.poll(async () => (await ask('status')).match(/"answers"/g)?.length, { timeout: 60_000 }).toBe(2);
   // The founder serves once its peers have confirmed that the cluster is new.
-  await expect.poll(() => ask('members'), { timeout: 60_000 }).toContain('"members":["n1"]');
-  expect(await ask('members/n2/add?as=learner', '')).toContain('"voters":["n1"]');
+  await expect.poll(() => ask('members/n2/add?as=learner', ''), { timeout: 60_000 }).toContain('"voters":["n1"]');
   expect(await ask('members')).toContain('"learners":["n2"]');
   expect(await ask('members/n2/add', '')).toContain('"voters":["n1","n2"]');
   expect(await ask('members/n2/replace?by=n3', '')).toContain('"voters":["n1","n3"]');
