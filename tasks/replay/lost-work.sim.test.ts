@@ -49,7 +49,7 @@ describe('a wait that has lost a race', () => {
   test('takes the signal when it is awaited again, if the signal came before its timeout', async () => {
     const body: Body = async (run) => {
       const approval = run.waitFor('approve', { timeoutMs: 40 });
-      await Promise.race([approval, run.sleep('patience', { ms: 10 })]);
+      await Promise.race([approval, run.sleep('timeout', { ms: 10 })]);
       await slow(run, 'remind');
       return [await approval, await run.waitFor('approve', { timeoutMs: 1 })];
     };

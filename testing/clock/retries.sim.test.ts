@@ -78,10 +78,10 @@ describe('the retry of a plain run', () => {
     const { first, callsOf, errors } = await failedCharge();
     expect(await callsOf(first.retry({ fresh: true }))).toEqual(['charge 2']);
     errors.clear();
-    const mended = await first.retry({ input: 6 });
-    expect(await callsOf(mended)).toEqual(['charge 3']);
-    await expect(mended.retry({ fromFailedStep: true })).rejects.toThrow('it has succeeded');
-    expect(await callsOf(mended.retry())).toEqual(['charge 4']);
+    const corrected = await first.retry({ input: 6 });
+    expect(await callsOf(corrected)).toEqual(['charge 3']);
+    await expect(corrected.retry({ fromFailedStep: true })).rejects.toThrow('it has succeeded');
+    expect(await callsOf(corrected.retry())).toEqual(['charge 4']);
   });
 
   it.each([{}, { fresh: true }, { input: 6 }])('has one effect if it is asked for twice with %o', async (options) => {
