@@ -1,7 +1,7 @@
 // `npm run tool -- calendar` compares the cron calendar with a brute-force scan of every minute. It covers the time around each
 // UTC offset change from 2024 to 2030, in every time zone. The test in this folder checks a random sample of those
 // changes.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createCalendar } from '../runtime/node/calendar.js';
 import { drawExpression, drawRules, walkTicks, walkZone } from '../runtime/node/walked-calendar.fixture.js';
 import type { Calendar, TickRules } from '../runtime/ports.js';
@@ -49,11 +49,15 @@ function differentZones(): readonly (readonly ZoneChange[])[] {
  * Describes the first difference between the calendar and the brute-force scan around an offset change. Returns
  * undefined if the two agree.
  */
-export function findDifference(calendar: Calendar, { timeZone, day }: ZoneChange, seed: number): string | undefined {
+export async function findDifference(
+  calendar: Calendar,
+  { timeZone, day }: ZoneChange,
+  seed: number,
+): Promise<string | undefined> {
   const from = new Date(Date.parse(day) - DAY_MS).toISOString();
   const moments = walkZone(timeZone, from, 3, MINUTE_MS);
   const [first, last] = [moments[0]!.instantMs, moments.at(-1)!.instantMs];
-  const drawn = fc.sample(fc.tuple(drawExpression(false), drawRules), { seed, numRuns: EXPRESSIONS_PER_CHANGE });
+  const drawn = await fc.sample(fc.tuple(drawExpression(false), drawRules), { seed, numRuns: EXPRESSIONS_PER_CHANGE });
   for (const [expression, rules] of drawn) {
     const walked = walkTicks(expression, moments, MINUTE_MS, rules);
     const found = ticksOf(calendar, expression.text, timeZone, rules, first - 1, last);
@@ -86,11 +90,12 @@ function formatTick(tickMs: number | undefined): string {
   return tickMs === undefined ? 'none' : new Date(tickMs).toISOString();
 }
 
-function checkAllZones(): void {
+async function checkAllZones(): Promise<void> {
   const calendar = createCalendar();
   const zones = differentZones();
   const changes = zones.flat();
-  const differences = changes.flatMap((change, index) => findDifference(calendar, change, index) ?? []);
+  const found = await Array.fromAsync(changes, (change, index) => findDifference(calendar, change, index));
+  const differences = found.filter((difference) => difference !== undefined);
   for (const difference of differences) console.log(difference);
   console.log(
     `zone data ${calendar.zoneDataVersion}: ${zones.length} zones, ${changes.length} changes, ` +
@@ -99,4 +104,4 @@ function checkAllZones(): void {
   process.exitCode = differences.length === 0 ? 0 : 1;
 }
 
-if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) checkAllZones();
+if (import.meta.url === pathToFileURL(process.argv[1] ?? '').href) await checkAllZones();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatDuration } from '../runtime/parsing/duration.js';
 import { exampleRun } from '../scheduler/single-node.fixture.js';
@@ -69,11 +69,11 @@ const CASES: readonly Case[] = [
 ];
 
 describe.each(CASES)('%s', (_what, parse, written) => {
-  it('round-trip', () => {
-    fc.assert(fc.property(written, ([text, value]) => void expect(parse(text)).toEqual(value)));
+  it('round-trip', async () => {
+    await fc.assert(fc.property(written, ([text, value]) => void expect(parse(text)).toEqual(value)));
   });
 
-  it('with a typo either parse to finite numbers or fail with a user error', () => {
+  it('with a typo either parse to finite numbers or fail with a user error', async () => {
     const slip = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('-', '.', '=', '/', '0', '9'.repeat(400)));
     const slipped = fc.tuple(written, fc.nat(), between(0, 3), slip).map(([[text], place, cut, put]) => {
       const at = place % (text.length + 1);
@@ -83,7 +83,7 @@ describe.each(CASES)('%s', (_what, parse, written) => {
       typeof value === 'object'
         ? Object.values(value ?? {}).every(isSound)
         : value !== undefined && (typeof value !== 'number' || Number.isFinite(value));
-    fc.assert(
+    await fc.assert(
       fc.property(slipped, (text) => {
         try {
           return isSound(parse(text));
@@ -95,8 +95,8 @@ describe.each(CASES)('%s', (_what, parse, written) => {
   });
 });
 
-it('rejects numbers out of range', () => {
-  fc.assert(
+it('rejects numbers out of range', async () => {
+  await fc.assert(
     fc.property(fc.oneof(between(-1e9, 0), between(100_001, 1e12)), (n) => {
       expect(() => wholeNumber(1, 100_000)(String(n))).toThrow('1 to 100000');
       expect(() => limitChange(`db=${n}`)).toThrow(/Expected|out of range/);
@@ -106,8 +106,8 @@ it('rejects numbers out of range', () => {
   );
 });
 
-it('rejects a day that does not exist in its month', () => {
-  fc.assert(
+it('rejects a day that does not exist in its month', async () => {
+  await fc.assert(
     fc.property(between(2000, 2100), between(1, 12), between(28, 31), (year, month, day) => {
       const read = (): number => calendarTimeMs(`${year}-${twoDigits(month)}-${day}T00:00Z`);
       if (day <= new Date(Date.UTC(year, month, 0)).getUTCDate()) expect(read()).toBe(Date.UTC(year, month - 1, day));
@@ -116,8 +116,8 @@ it('rejects a day that does not exist in its month', () => {
   );
 });
 
-it('rejects a word followed by a number as a time', () => {
-  fc.assert(
+it('rejects a word followed by a number as a time', async () => {
+  await fc.assert(
     fc.property(
       name,
       between(1, 12),

@@ -1,14 +1,14 @@
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 
 const AWKWARD_KEYS = Object.freeze(['$set', '$map', '$array', 'items', 'constructor', 'toJSON', 'length', '', '0']);
 
 /** A field name, often one that an encoding could mistake for its own. It is a name in plain data unless `isAny`. */
-export function anyKey(isAny: boolean): Arbitrary<string> {
+export function anyKey(isAny: boolean): fc.Arbitrary<string> {
   const plain = fc.string({ unit: 'grapheme', maxLength: 3 });
   return fc.oneof(plain, fc.constantFrom(...AWKWARD_KEYS), ...(isAny ? [fc.constantFrom('__proto__', '\ud800')] : []));
 }
 
-function objectsOf(key: Arbitrary<string>, value: Arbitrary<unknown>): Arbitrary<object> {
+function objectsOf(key: fc.Arbitrary<string>, value: fc.Arbitrary<unknown>): fc.Arbitrary<object> {
   return fc.array(fc.tuple(key, value), { maxLength: 3 }).map((entries) => Object.fromEntries(entries));
 }
 
@@ -21,7 +21,7 @@ const plainLeaf = fc.oneof(
 );
 
 /** Plain data with awkward keys. */
-export const plainValue: Arbitrary<unknown> = fc.letrec((self) => ({
+export const plainValue: fc.Arbitrary<unknown> = fc.letrec((self) => ({
   value: fc.oneof(
     { maxDepth: 3 },
     plainLeaf,
@@ -31,7 +31,7 @@ export const plainValue: Arbitrary<unknown> = fc.letrec((self) => ({
 })).value;
 
 /** Any tree that a `stateMachine` can store. */
-export const anyValue: Arbitrary<unknown> = fc.letrec((self) => ({
+export const anyValue: fc.Arbitrary<unknown> = fc.letrec((self) => ({
   value: fc.oneof(
     { maxDepth: 3 },
     fc.oneof(

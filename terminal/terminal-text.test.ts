@@ -1,5 +1,5 @@
 import { tmpdir } from 'node:os';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { runHere } from '../cli/command-line.fixture.js';
 import { renderTable, type Output } from './output.js';
@@ -18,14 +18,14 @@ it.each(HOSTILE)('escapes %j inside and outside coloured text, and keeps the col
   );
 });
 
-it('keeps the value of a JSON document', () => {
+it('keeps the value of a JSON document', async () => {
   const text = fc.string({
     unit: fc.oneof(
       fc.constantFrom(...HOSTILE, '\\', '\r\n'),
       fc.nat(0xffff).map((code) => String.fromCharCode(code)),
     ),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(text, (value) => {
       const printed = printable(JSON.stringify({ value }, null, 2));
       expect(printed).not.toMatch(CONTROL);

@@ -1,22 +1,22 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sublists } from './sublist.js';
 
 const items = Array.from({ length: 40 }, (_, index) => index);
 
-test('sublists keep the order of the list', () => {
-  fc.assert(
+test('sublists keep the order of the list', async () => {
+  await fc.assert(
     fc.property(sublists(items), (list) => {
       expect(list).toEqual(items.filter((item) => list.includes(item)));
     }),
   );
 });
 
-test('a sublist shrinks to exactly the entries that matter', () => {
-  fc.assert(
-    fc.property(fc.uniqueArray(fc.constantFrom(...items), { maxLength: 4 }), (needed) => {
+test('a sublist shrinks to exactly the entries that matter', async () => {
+  await fc.assert(
+    fc.property(fc.uniqueArray(fc.constantFrom(...items), { maxLength: 4 }), async (needed) => {
       let tried = 0;
-      const found = fc.check(
+      const found = await fc.check(
         fc.property(sublists(items), (list) => {
           tried++;
           return !needed.every((item) => list.includes(item));

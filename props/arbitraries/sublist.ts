@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /**
  * Generates order-preserving sublists of a list. Shrinking removes halves first, then smaller and smaller chunks, so it
@@ -21,12 +21,12 @@ class SublistArbitrary<T> extends fc.Arbitrary<readonly T[]> {
     return Array.isArray(value) && value.every((item) => this.items.includes(item as T));
   }
 
-  shrink(value: readonly T[]): fc.Stream<fc.Value<readonly T[]>> {
-    return fc.stream(smallerLists(value)).map((list) => new fc.Value(list, undefined));
+  shrink(value: readonly T[]): IteratorObject<fc.Value<readonly T[]>> {
+    return smallerLists(value).map((list) => new fc.Value(list, undefined));
   }
 }
 
-function* smallerLists<T>(list: readonly T[]): IterableIterator<readonly T[]> {
+function* smallerLists<T>(list: readonly T[]): Generator<readonly T[]> {
   for (let size = list.length; size >= 1; size = size > 1 ? Math.ceil(size / 2) : 0) {
     for (let from = 0; from < list.length; from += size) {
       yield [...list.slice(0, from), ...list.slice(from + size)];

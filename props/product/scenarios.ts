@@ -61,7 +61,7 @@ function replacementsFor({ archive }: Application): Record<string, URL> {
   );
   return {
     ...Object.fromEntries(replaced),
-    ...(archive === 'sqlite' && { '@photostructure/sqlite': programFile('replacements/sqlite') }),
+    ...(archive === 'sqlite' && { 'node:sqlite': programFile('replacements/sqlite') }),
   };
 }
 

@@ -55,9 +55,9 @@ function checkBothWays(drawn: readonly Move[]): { readonly monitor: string | und
   return { monitor: problem, verdict };
 }
 
-it('the online journal property agrees with the linearizability checker', () => {
+it('the online journal property agrees with the linearizability checker', async () => {
   const found = { legal: 0, illegal: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(moves, (drawn) => {
       const { monitor, verdict } = checkBothWays(drawn);
       expect(monitor === undefined ? 'legal' : 'illegal').toBe(verdict);

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { raftAnswers, raftMember } from '../../protocols/raft/index.js';
@@ -157,7 +157,7 @@ function expectAgreement({ kinds, inputs }, results, replicas, copy) {
 describe('machines that keep, change and return their arguments', () => {
   const numRuns = sized(15, 300);
 
-  it('agree across snapshots and restarts, with the StateMachine interface', () => {
+  it('agree across snapshots and restarts, with the StateMachine interface', async () => {
     const reached = new Set();
     const check = (generated) => {
       const { kinds, inputs } = generated;
@@ -167,11 +167,11 @@ describe('machines that keep, change and return their arguments', () => {
       expectAgreement(generated, results, replicas, structuredClone);
       for (const restore of restores) reached.add(restore);
     };
-    fc.assert(fc.property(cases(plainValue, { shares: false }), check), { numRuns, endOnFailure: true });
+    await fc.assert(fc.property(cases(plainValue, { shares: false }), check), { numRuns, endOnFailure: true });
     expect(reached).toContain('raft-recovered');
   });
 
-  it('agree with stateMachine(), also on objects that are in the state twice', () => {
+  it('agree with stateMachine(), also on objects that are in the state twice', async () => {
     const check = (generated) => {
       const { kinds, inputs } = generated;
       const run = (state, command) => runSteps(kinds[command.kind], state, command);
@@ -183,7 +183,7 @@ describe('machines that keep, change and return their arguments', () => {
       expectAgreement(generated, decoded, states, structuredClone);
       expect(replicas[0].upgradedAt, 'the leader had to repair the replicas').toBe(0);
     };
-    fc.assert(fc.property(cases(anyValue, { shares: true }), check), { numRuns, endOnFailure: true });
+    await fc.assert(fc.property(cases(anyValue, { shares: true }), check), { numRuns, endOnFailure: true });
   });
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyCommand, emptyStore, type Store, type Transaction } from '../store/index.js';
 import { cancellation, markedTransaction, interpretMarker, unmarkedOutcome, type Slot } from './markers.js';
@@ -39,10 +39,10 @@ describe('a transaction with a marker', () => {
     expect(succeeded).toEqual({ kind: 'txn-done', succeeded: true, revision: 2, results: [{ kind: 'put' }] });
   });
 
-  it('takes effect at most once, in any order of copies, cancellations and other changes', () => {
+  it('takes effect at most once, in any order of copies, cancellations and other changes', async () => {
     const step = fc.constantFrom('copy', 'copy', 'call off', 'open', 'close');
     const steps = fc.array(step as fc.Arbitrary<'copy' | 'call off' | 'open' | 'close'>, { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (arriving) => {
         const store = emptyStore();
         const slot: Slot = { key: 'marks/1', modRevision: 0 };

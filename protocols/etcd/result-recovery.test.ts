@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Operation } from '../coordinator/index.js';
 import { applyCommand, emptyStore, readStore } from '../store/index.js';
@@ -15,10 +15,10 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ kind: fc.constant('range' as const), prefix, limit: fc.nat(2), count: flag }),
 );
 
-it('the results of a transaction are recovered after a lost response, or reported as unavailable', () => {
+it('the results of a transaction are recovered after a lost response, or reported as unavailable', async () => {
   let recalled = 0;
   const branch = fc.array(operation, { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(branch, { minLength: 2, maxLength: 5 }), (branches) => {
       const store = emptyStore();
       for (const then of branches) {

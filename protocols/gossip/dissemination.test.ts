@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countUpdates, dropUpdate, newDissemination, queueUpdate, takeUpdates } from './dissemination.js';
 
@@ -45,13 +45,13 @@ describe('dissemination', () => {
     expect(takeUpdates(queue, 10, 10)).toEqual([]);
   });
 
-  it('orders updates by send count, then by waiting time, under any sequence of operations', () => {
+  it('orders updates by send count, then by waiting time, under any sequence of operations', async () => {
     const step = fc.record({
       what: fc.constantFrom('queue', 'queue', 'drop', 'take', 'take'),
       subject: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
       max: fc.integer({ min: 0, max: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), fc.integer({ min: 1, max: 4 }), (steps, limit) => {
         const queue = newDissemination<string>();
         let model: { readonly subject: string; readonly piece: string; readonly sent: number }[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { copyPlain, type Plain } from '../../runtime/schema/data.js';
 import type { KeyValue, Operation } from '../coordinator/index.js';
@@ -59,8 +59,8 @@ function entriesOf(store: Store): readonly KeyValue[] {
 }
 
 describe('the store compared with a naive model', () => {
-  it('behaves like a list of all versions', () => {
-    fc.assert(
+  it('behaves like a list of all versions', async () => {
+    await fc.assert(
       fc.property(
         fc.array(command, { maxLength: 60 }),
         fc.array(readOperation, { maxLength: 8 }),
@@ -95,8 +95,8 @@ describe('the store compared with a naive model', () => {
     );
   });
 
-  it('keeps exactly the past versions that can still be read', () => {
-    fc.assert(
+  it('keeps exactly the past versions that can still be read', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
         const store = emptyStore();
         const model = new NaiveStore();
@@ -126,8 +126,8 @@ describe('the store compared with a naive model', () => {
     );
   });
 
-  it('behaves the same after being restored from an image', () => {
-    fc.assert(
+  it('behaves the same after being restored from an image', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 40 }), fc.nat(40), (commands, cut) => {
         const limits = { historyEvents: 12, resultsPerClient: 4, unnumberedResults: 6, maxClients: 2 };
         const straight = emptyStore(limits);
@@ -143,8 +143,8 @@ describe('the store compared with a naive model', () => {
     );
   });
 
-  it('has namespaces that each behave like a separate store', () => {
-    fc.assert(
+  it('has namespaces that each behave like a separate store', async () => {
+    await fc.assert(
       fc.property(
         fc.array(command, { maxLength: 40 }),
         fc.array(readOperation, { maxLength: 6 }),
@@ -173,8 +173,8 @@ describe('the store compared with a naive model', () => {
   });
 });
 
-it('packing round-trips every transaction, outcome and store image', () => {
-  fc.assert(
+it('packing round-trips every transaction, outcome and store image', async () => {
+  await fc.assert(
     fc.property(fc.array(command.map(copyPlain), { maxLength: 40, size: 'max' }), (commands) => {
       const store = emptyStore();
       for (const next of commands) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Plain } from '../../runtime/schema/data.js';
 import type { Compare, Operation } from '../coordinator/index.js';
 import type { StoreCommand } from './index.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   applyCommand,
@@ -25,7 +25,7 @@ const step = fc.oneof(
 );
 const lengthOf = (entries) => entries.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
 
-test('the size follows writes, snapshots and restarts, and compaction keeps the history within its share', () => {
+test('the size follows writes, snapshots and restarts, and compaction keeps the history within its share', async () => {
   const property = fc.property(fc.array(step, { minLength: 40, maxLength: 80 }), (steps) => {
     let store = emptyStore();
     const write = (operation) =>
@@ -46,5 +46,5 @@ test('the size follows writes, snapshots and restarts, and compaction keeps the 
     write({ kind: 'delete-prefix', prefix: '' });
     expect(store.entryBytes).toBe(0);
   });
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   addWatch,
@@ -46,7 +46,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 describe('watch hub', () => {
-  it('delivers each watch’s events once and in order, including after resuming and in fragments', () => {
+  it('delivers each watch’s events once and in order, including after resuming and in fragments', async () => {
     const run = (steps: readonly Step[], watched: readonly WatchInterest[], from: number, bytes: number): void => {
       const store = emptyStore();
       const hub = emptyHub();
@@ -100,7 +100,7 @@ describe('watch hub', () => {
         expect(got[index]).toEqual(expected);
       });
     };
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(step, { maxLength: 40 }),
         fc.array(interests, { minLength: 1, maxLength: 3 }),

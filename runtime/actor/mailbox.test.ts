@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Mailbox, type Delivery, type Letter } from './mailbox.js';
 
@@ -11,13 +11,13 @@ function messageOf(n: number): Delivery {
 const durable: Letter = { kind: 'durable' };
 
 describe('a mailbox', () => {
-  it('behaves like a queue and counts its messages under any mix of operations', () => {
+  it('behaves like a queue and counts its messages under any mix of operations', async () => {
     const command = fc.oneof(
       { weight: 4, arbitrary: fc.constant('push' as const) },
       { weight: 3, arbitrary: fc.constant('shift' as const) },
       fc.constantFrom('signal' as const, 'unshift' as const, 'drop' as const),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
         const capacity = 3;
         const mailbox = new Mailbox(capacity, 'drop-newest');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { actor } from './actor.js';
 import { ActorCell, DEFAULT_SUPERVISION } from './actor-cell.js';
@@ -10,9 +10,9 @@ const cellOf = (name: string): ActorCell =>
   new ActorCell(`n/${name}`, name, name, idle, null, undefined, DEFAULT_SUPERVISION);
 
 describe('the dispatcher', () => {
-  it('gives each ready actor one turn, in the order that the policy picks', () => {
+  it('gives each ready actor one turn, in the order that the policy picks', async () => {
     const command = fc.oneof(fc.record({ mark: fc.nat(7) }), fc.record({ draw: fc.nat(100) }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
         const cells = Array.from({ length: 8 }, (_, n) => cellOf(`a${n}`));
         const waiting: ActorCell[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { actor } from './actor.js';
 import { ActorCell, DEFAULT_SUPERVISION } from './actor-cell.js';
@@ -257,10 +257,10 @@ describe('a context during its turn', () => {
 });
 
 describe("an actor's log", () => {
-  it('has indexes consistent with its writes, and ignores turns that threw', () => {
+  it('has indexes consistent with its writes, and ignores turns that threw', async () => {
     const command = fc.record({ kind: fc.constantFrom('append', 'append', 'truncate', 'compact'), n: fc.nat(4) });
     const turns = fc.array(fc.record({ throws: fc.boolean(), commands: fc.array(command, { maxLength: 6 }) }));
-    fc.assert(
+    await fc.assert(
       fc.property(turns, (taken) => {
         const bench = new Bench();
         const { turn, cell } = bench;

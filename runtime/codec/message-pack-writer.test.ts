@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { expect, it } from 'vitest';
 import type { Plain } from '../schema/data.js';
@@ -15,7 +15,7 @@ function expectAsEver(writer: MessagePackWriter, value: Plain): void {
   if (Buffer.compare(written, wanted) !== 0) expect(Uint8Array.from(written)).toEqual(Uint8Array.from(wanted));
 }
 
-it('writes the same bytes as msgpackr for any plain data', () => {
+it('writes the same bytes as msgpackr for any plain data', async () => {
   const writer = new MessagePackWriter();
   const { value } = fc.letrec<{ value: Plain }>((tie) => ({
     value: fc.oneof(
@@ -27,7 +27,7 @@ it('writes the same bytes as msgpackr for any plain data', () => {
       fc.dictionary(fc.string({ unit: 'grapheme' }), tie('value')),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(value, (one) => expectAsEver(writer, one)),
     { numRuns: 1000 },
   );
@@ -48,9 +48,9 @@ it('writes the same bytes as msgpackr around each length boundary', () => {
   }
 });
 
-it('does not overwrite earlier results, and wastes little buffer space', () => {
+it('does not overwrite earlier results, and wastes little buffer space', async () => {
   const text = fc.tuple(fc.constantFrom('a', 'b', 'é'), fc.nat(100_000)).map(([unit, count]) => unit.repeat(count));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 6 }), (texts) => {
       const writer = new MessagePackWriter();
       for (const [place, bytes] of texts.map((one) => writer.encode(one)).entries()) {

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { renewed, ShortLivedMap } from './short-lived-map.js';
 
-it('a short-lived map behaves like a Map and keeps its order across copies', () => {
+it('a short-lived map behaves like a Map and keeps its order across copies', async () => {
   const changes = fc.array(fc.tuple(fc.boolean(), fc.nat(5)), { minLength: 600, maxLength: 900 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (all) => {
       const [map, model] = [new ShortLivedMap<number, number>(), new Map<number, number>()];
       const seen = (one: typeof map | typeof model) =>

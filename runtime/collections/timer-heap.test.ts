@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from './timer-heap.js';
 
@@ -9,8 +9,8 @@ const step = fc.oneof(
   fc.record({ kind: fc.constant('take' as const), id, atMs: fc.nat(20) }),
 );
 
-test('due ids come out in order of their most recently set times', () => {
-  fc.assert(
+test('due ids come out in order of their most recently set times', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 400 }), (steps) => {
       const due = newDueTimes();
       const model = new Map<string, number>();

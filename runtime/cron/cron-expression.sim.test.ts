@@ -1,5 +1,5 @@
 import { Cron } from 'croner';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CronExpression } from './cron-expression.js';
 import { CronSyntaxError } from './cron-syntax-error.js';
@@ -84,8 +84,8 @@ function days(text: string, count: number, length = 10): readonly string[] {
 }
 
 describe('a cron expression', () => {
-  it('matches the same times as croner, if croner accepts it', () => {
-    fc.assert(
+  it('matches the same times as croner, if croner accepts it', async () => {
+    await fc.assert(
       fc.property(drawExpression, (text) => {
         const known = byCroner(text);
         const cron = read(text);
@@ -133,9 +133,9 @@ describe('a cron expression', () => {
     expect(() => new CronExpression(text)).toThrow(reason);
   });
 
-  it('accepts any string or rejects it with a reason', () => {
+  it('accepts any string or rejects it with a reason', async () => {
     const noise = fc.string({ unit: fc.constantFrom(...'0123456789*/,-#LW+ MONFRIJAN'), maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(noise, (text) => void read(text)),
       { numRuns: 2_000 },
     );

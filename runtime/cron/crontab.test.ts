@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCalendar } from '../node/calendar.js';
 import { readCrontabLine } from './crontab.js';
@@ -15,8 +15,8 @@ function isDay(field: string, value: number, first: number): boolean {
   return field.startsWith('*/') ? (value - first) % Number(field.slice(2)) === 0 : Number(field) === value;
 }
 
-test('a crontab line is due on the same days as in cron', () => {
-  fc.assert(
+test('a crontab line is due on the same days as in cron', async () => {
+  await fc.assert(
     fc.property(field(1, 28), field(0, 6), fc.nat(1_000), (day, weekday, since) => {
       const line = readCrontabLine(`0 12 ${day} * ${weekday}`)!;
       const fromMs = Date.UTC(2026, 0, 1) + since * 24 * HOUR_MS;
@@ -46,8 +46,8 @@ test('a line with wildcard minutes follows the wall clock through daylight savin
   expect([ticks('0,30 2 * * *', spring), ticks('0,30 2 * * *', autumn)]).toEqual([1, 2]);
 });
 
-test('any string is read as five fields or an @ macro, or is rejected', () => {
-  fc.assert(
+test('any string is read as five fields or an @ macro, or is rejected', async () => {
+  await fc.assert(
     fc.property(fc.string({ maxLength: 30 }), (text) => {
       const line = readCrontabLine(text);
       if (line === undefined) expect(text.trim().split(/\s+/)).not.toHaveLength(5);

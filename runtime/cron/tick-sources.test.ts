@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { dateOf, dayNumberOf, daysInMonth, weekdayOf } from './civil-date.js';
 import { CronSyntaxError } from './cron-syntax-error.js';
@@ -44,8 +44,8 @@ function isRefused(read: () => unknown): boolean {
   }
 }
 
-it('counts days like Date does', () => {
-  fc.assert(
+it('counts days like Date does', async () => {
+  await fc.assert(
     fc.property(dayNumber, (day) => {
       const date = new Date(day * DAY_MS);
       const civil = { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() };
@@ -58,9 +58,9 @@ it('counts days like Date does', () => {
 });
 
 describe('an expression', () => {
-  it('can be a local time or a time with a UTC offset', () => {
+  it('can be a local time or a time with a UTC offset', async () => {
     const offsets = fc.constantFrom('', 'Z', '+05:45', '-08:00');
-    fc.assert(
+    await fc.assert(
       fc.property(dayNumber, fc.nat(1439), offsets, (day, minute, offset) => {
         const time = new Date(day * DAY_MS + minute * 60_000).toISOString().slice(0, 16);
         const [source] = readTickSources(`@at ${time}${offset}`);
@@ -84,8 +84,8 @@ describe('an expression', () => {
     }
   });
 
-  it('is parsed or rejected with a reason, for any input', () => {
-    fc.assert(
+  it('is parsed or rejected with a reason, for any input', async () => {
+    await fc.assert(
       fc.property(noise, (text) => void isRefused(() => readTickSources(text))),
       { numRuns: 2_000 },
     );
@@ -93,8 +93,8 @@ describe('an expression', () => {
 });
 
 describe('a set of days', () => {
-  it('contains exactly the days in its ranges', () => {
-    fc.assert(
+  it('contains exactly the days in its ranges', async () => {
+    await fc.assert(
       fc.property(dayNumber, fc.nat(800), fc.integer({ min: -900, max: 900 }), (from, length, distance) => {
         const day = from + distance;
         const isWithin = distance >= 0 && distance <= length;
@@ -113,8 +113,8 @@ describe('a set of days', () => {
     expect([0, 1, 2, 3, 4, 5, 6].filter((day) => weekend.has(day)).map(weekdayOf)).toEqual([5, 6, 0, 3]);
   });
 
-  it('is parsed or rejected with a reason, for any input', () => {
-    fc.assert(
+  it('is parsed or rejected with a reason, for any input', async () => {
+    await fc.assert(
       fc.property(noise, (text) => void isRefused(() => new DaySet([text]))),
       { numRuns: 2_000 },
     );

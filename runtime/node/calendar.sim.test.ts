@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { TickRules } from '../ports.js';
 import { createCalendar } from './calendar.js';
@@ -19,12 +19,12 @@ function ticks(cron: string, zone: string, from: string, count: number): string[
   return found;
 }
 
-function compareWithWalk(zone: string, from: string, days: number, stepMs: number): void {
+async function compareWithWalk(zone: string, from: string, days: number, stepMs: number): Promise<void> {
   const moments = walkZone(zone, from, days, stepMs);
   const [first, last] = [moments[0], moments.at(-1)].map((moment) => moment?.instantMs ?? 0) as [number, number];
   const expression = drawExpression(stepMs < 60_000);
   const instants = fc.array(fc.integer({ min: first, max: last }), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(expression, drawRules, instants, (drawn, rules, instants) => {
       const walked = walkTicks(drawn, moments, stepMs, rules);
       const asked = [first - 1, ...instants, ...walked.slice(0, 50)];
@@ -109,15 +109,15 @@ describe('the calendar', () => {
     ['Asia/Beirut', '2026-03-28', '2026-10-24'],
     ['Africa/Cairo', '2026-04-23', '2026-10-29'],
     ['Pacific/Apia', '2011-12-29', '2011-03-31'],
-  ])('agrees with a minute-by-minute search in %s', (zone, ...days) => {
-    for (const day of days) compareWithWalk(zone, day, 3, 60_000);
+  ])('agrees with a minute-by-minute search in %s', async (zone, ...days) => {
+    for (const day of days) await compareWithWalk(zone, day, 3, 60_000);
   });
 
   it.each([
     ['America/New_York', '2026-03-08T06:30Z', '2026-11-01T05:30Z'],
     ['Australia/Lord_Howe', '2026-04-04T14:00Z', '2026-10-03T15:00Z'],
-  ])('agrees with a second-by-second search in %s', (zone, ...starts) => {
-    for (const start of starts) compareWithWalk(zone, start, 1 / 12, 1000);
+  ])('agrees with a second-by-second search in %s', async (zone, ...starts) => {
+    for (const start of starts) await compareWithWalk(zone, start, 1 / 12, 1000);
   });
 
   it.each<[what: string, cron: string, rules: TickRules, from: string, ...found: string[]]>([

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ROUNDS_PER_TICK, SystemTimers } from './timers.js';
 
@@ -77,13 +77,13 @@ describe('timers', () => {
     expect(fired).toEqual([3, 1, 4, 2]);
   });
 
-  it('behave like a sorted list under any sequence of set and cancel', () => {
+  it('behave like a sorted list under any sequence of set and cancel', async () => {
     const step = fc.record({
       token: fc.nat(8),
       delayUs: fc.oneof(fc.nat(3_000), fc.constant(2_000)),
       what: fc.constantFrom('set', 'set', 'set', 'cancel', 'pass'),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
         const rung: number[] = [];
         const timers = new SystemTimers(clock, (token) => rung.push(token));

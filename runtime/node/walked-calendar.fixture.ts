@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { TickRules } from '../ports.js';
 
 /** An instant and the corresponding local time, both in milliseconds. Local times are represented as if in UTC. */

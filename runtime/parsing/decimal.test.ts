@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findLostDigits } from './decimal.js';
 
@@ -40,8 +40,8 @@ describe('a decimal literal', () => {
     );
   });
 
-  it('is representable however a program prints a double', () => {
-    fc.assert(
+  it('is representable however a program prints a double', async () => {
+    await fc.assert(
       fc.property(
         fc.double({ noDefaultInfinity: true, noNaN: true }),
         fc.integer({ min: 17, max: 100 }),
@@ -55,9 +55,9 @@ describe('a decimal literal', () => {
     );
   });
 
-  it('that is an integer is representable if its digits round-trip', () => {
+  it('that is an integer is representable if its digits round-trip', async () => {
     // JavaScript prints all the digits of an integer below 10^21.
-    fc.assert(
+    await fc.assert(
       fc.property(fc.bigInt({ min: -(2n ** 69n), max: 2n ** 69n }), (integer) => {
         const isHeld = BigInt(String(Number(integer))) === integer;
         expect(findLostDigits(String(integer)) === undefined).toBe(isHeld);

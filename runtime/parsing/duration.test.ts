@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { formatDuration, parseDurationMs } from './duration.js';
 import { nearest } from './did-you-mean.js';
@@ -19,8 +19,8 @@ test('a duration can combine units, from the largest to the smallest', () => {
   for (const text of ['30m1h', '1h1h', '1h30', ' 1h', '1h ']) expect(parseDurationMs(text), text).toBeUndefined();
 });
 
-test('formatted durations parse back to the same value', () => {
-  fc.assert(
+test('formatted durations parse back to the same value', async () => {
+  await fc.assert(
     fc.property(fc.nat(1_000_000_000), (durationMs) => {
       expect(parseDurationMs(formatDuration(durationMs))).toBe(durationMs);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
 import { USES_BEFORE_COMPILING } from './compiled-check.js';
 import { t, type Type } from './schema.js';
@@ -23,14 +23,14 @@ const some = (fields: Record<string, fc.Arbitrary<unknown>>): fc.Arbitrary<unkno
 
 afterEach(() => void vi.unstubAllGlobals());
 
-it('gives the same results after compilation', () => {
+it('gives the same results after compilation', async () => {
   const made = vi.fn(Function);
   vi.stubGlobal('Function', made);
   const type = muchUsed();
   vi.unstubAllGlobals();
   expect(made).toHaveReturnedTimes(2);
   const inner = some({ kind: fc.constantFrom('one', 'other'), count: mostly(fc.integer()) });
-  fc.assert(
+  await fc.assert(
     fc.property(some({ [ODD_NAME]: mostly(fc.string()), inner, flag: mostly(fc.boolean()) }), (value) => {
       expect(type.check(value, 'it')).toBe(declared().check(value, 'it'));
     }),

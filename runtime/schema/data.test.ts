@@ -1,19 +1,19 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { copyIfPlain, copyPlain, deepFreeze, findNotPlain, isPlain, NOT_PLAIN, type Plain } from './data.js';
 
 const plain = fc.jsonValue({ maxDepth: 4 }).filter((value) => findNotPlain(value) === undefined) as fc.Arbitrary<Plain>;
 
 describe('plain data', () => {
-  it('is validated and copied in one pass', () => {
-    fc.assert(
+  it('is validated and copied in one pass', async () => {
+    await fc.assert(
       fc.property(fc.anything(), (value) => {
         const copy = copyIfPlain(value);
         if (copy === NOT_PLAIN) expect(isPlain(value)).toBe(false);
         else expect([isPlain(value), copy]).toEqual([true, copyPlain(value)]);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(plain, (value) => {
         const copy = copyIfPlain({ value });
         expect(copy).toEqual({ value });
@@ -22,8 +22,8 @@ describe('plain data', () => {
     );
   });
 
-  it('is copied deeply', () => {
-    fc.assert(
+  it('is copied deeply', async () => {
+    await fc.assert(
       fc.property(plain, fc.uint8Array(), (value, bytes) => {
         const original = { value, bytes };
         const before = structuredClone(original);
@@ -59,9 +59,9 @@ describe('plain data', () => {
     expect(isPlain(value)).toBe(false);
   });
 
-  it('gets the same verdict from isPlain and findNotPlain', () => {
-    fc.assert(fc.property(fc.anything(), (value) => isPlain(value) === (findNotPlain(value) === undefined)));
-    fc.assert(fc.property(plain, (value) => isPlain({ value, none: null, bytes: new Uint8Array(1) })));
+  it('gets the same verdict from isPlain and findNotPlain', async () => {
+    await fc.assert(fc.property(fc.anything(), (value) => isPlain(value) === (findNotPlain(value) === undefined)));
+    await fc.assert(fc.property(plain, (value) => isPlain({ value, none: null, bytes: new Uint8Array(1) })));
   });
 
   it('has a depth limit', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RecordCodec } from '../storage/format/record-codec.js';
 import { isPlain } from './data.js';
@@ -46,8 +46,8 @@ const { tie } = fc.letrec((self) => ({
 }));
 
 describe('a saved state', () => {
-  it('is plain data and restores to an independent copy', () => {
-    fc.assert(
+  it('is plain data and restores to an independent copy', async () => {
+    await fc.assert(
       fc.property(tie, (state) => {
         const image = stateToPlain(state);
         expect(stateFromPlain(image)).toEqual(state);
@@ -61,8 +61,8 @@ describe('a saved state', () => {
     expect(stateFromPlain(image)).toMatchObject({ bytes: Uint8Array.of(1) });
   });
 
-  it('comes back from storage with any keys and values, or is refused', () => {
-    fc.assert(
+  it('comes back from storage with any keys and values, or is refused', async () => {
+    await fc.assert(
       fc.property(anyValue, (state) => {
         let bytes: Uint8Array;
         try {
@@ -76,8 +76,8 @@ describe('a saved state', () => {
     );
   });
 
-  it('never refuses plain data', () => {
-    fc.assert(
+  it('never refuses plain data', async () => {
+    await fc.assert(
       fc.property(plainValue, (state) => void expect(stateFromPlain(stateToPlain(state))).toEqual(state)),
       { numRuns: 500 },
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DurableImage, type LogWrite } from './durable-image.js';
 import { WrittenState } from './written-state.js';
@@ -28,8 +28,8 @@ function writeOf({ kind, n }: Asked, lastIndex: number): Exclude<LogWrite, { kin
 }
 
 describe('the image of a log', () => {
-  it('matches the reference model, and can be rebuilt from its own writes', () => {
-    fc.assert(
+  it('matches the reference model, and can be rebuilt from its own writes', async () => {
+    await fc.assert(
       fc.property(fc.array(asked, { maxLength: 25 }), (commands) => {
         const image = new DurableImage();
         const written = new WrittenState();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   CLOCK_TOLERANCE_MS,
@@ -35,10 +35,10 @@ test('ignores latency and drift', () => {
   expect(settleTime(time, 1, 'own', 0)).toBe(true);
 });
 
-test('a minority of wrong clocks cannot move the time outside the range of the correct ones', () => {
+test('a minority of wrong clocks cannot move the time outside the range of the correct ones', async () => {
   const offset = fc.integer({ min: -86_400_000, max: 86_400_000 });
   const good = fc.integer({ min: -100, max: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(good, { minLength: 2, maxLength: 4 }), fc.array(offset, { maxLength: 3 }), (right, wrong) => {
       fc.pre(wrong.length < right.length);
       const time = newClusterTime();
@@ -139,9 +139,9 @@ describe('readings that are behind', () => {
     },
   );
 
-  test('do not move the time if they were only delayed, at any publishing interval', () => {
+  test('do not move the time if they were only delayed, at any publishing interval', async () => {
     const [everyMs, heldMs] = [fc.integer({ min: 100, max: 5_000 }), fc.integer({ min: 0, max: 60_000 })];
-    fc.assert(
+    await fc.assert(
       fc.property(everyMs, heldMs, (everyMs, heldMs) => {
         const publishedMs = Array.from({ length: 700 }, (_, n) => n * everyMs);
         const readings = publishedMs.map((atMs) => [Math.max(atMs, heldMs), Math.max(0, heldMs - atMs)] as const);
@@ -178,8 +178,8 @@ describe("the node's own clock", () => {
     });
   }
 
-  test('is used exactly if it is correct and the readings are late', () => {
-    fc.assert(
+  test('is used exactly if it is correct and the readings are late', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 5_000 }), { maxLength: 14 }), (lagsMs) => {
         const epochsMs = epochsAfter([...lagsMs, 10].map((lagMs, n) => [2_000 * n, 0, -lagMs]));
         expect(new Set(epochsMs.filter((ms) => ms !== null))).toEqual(new Set([0]));

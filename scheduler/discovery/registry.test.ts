@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { readServiceUrl } from '../model/executors/executor-fields.js';
 import { KEYS } from '../store/keys.js';
@@ -99,8 +99,8 @@ test('with hashing, removing an instance moves only its own keys', () => {
   expect(new Set(after)).toEqual(new Set('ac'));
 });
 
-test("no request path or check path can change the instance's origin", () => {
-  fc.assert(
+test("no request path or check path can change the instance's origin", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: fc.constantFrom(...'//@\\?#:.a1 \t') }), (text) => {
       const registration = { ...registrationOf('a'), check: { ...DEFAULT_CHECK, path: text } };
       const paths = [

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { judgeEffect, newFencedSink, type Effect } from './fenced-sink.js';
 import { transition, type Guarded, type Machine } from './guarded-transition.js';
@@ -14,8 +14,8 @@ const effects: fc.Arbitrary<readonly Effect[]> = fc.array(
 );
 
 describe('a fenced sink', () => {
-  test('applies one effect per run, and reports exactly the effects with a lower token as stale', () => {
-    fc.assert(
+  test('applies one effect per run, and reports exactly the effects with a lower token as stale', async () => {
+    await fc.assert(
       fc.property(effects, (arriving) => {
         const sink = newFencedSink(100);
         const applied = new Map<string, number>();
@@ -54,8 +54,8 @@ test('set-if-absent: within the TTL the first caller proceeds and the others get
   expect([...guard.keys.keys()]).toEqual(['k']);
 });
 
-test('upsert: the row keeps the value of the highest token, in any order of writes', () => {
-  fc.assert(
+test('upsert: the row keeps the value of the highest token, in any order of writes', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), (tokens) => {
       const table = newUpsertTable();
       let highest = 0;
@@ -91,12 +91,12 @@ describe('a guarded transition', () => {
     expect(transition(machine, after, 'SHIPPED', 1, 'e2').kind).toBe('moved');
   });
 
-  test('follows only allowed transitions, and increments the version each time', () => {
+  test('follows only allowed transitions, and increments the version each time', async () => {
     const states = Object.keys(machine) as Order[];
     const steps = fc.array(
       fc.record({ to: fc.constantFrom(...states), behind: fc.nat(2), by: fc.constantFrom('x', 'y') }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (tries) => {
         let order = open;
         for (const { to, behind, by } of tries) {

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isSubmissionKey } from './limits.js';
 import { storedKey } from './user-key.js';
 
-test('every key is stored in a form that is valid in ids, and different keys stay different', () => {
+test('every key is stored in a form that is valid in ids, and different keys stay different', async () => {
   const key = fc.string({
     unit: fc.constantFrom(...'aZ0_-.:@/ \n', '\ud83d', '\ude00', 'é'),
     minLength: 1,
     maxLength: 300,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(key, fc.constantFrom('@', ' ', '\ud83d'), fc.constantFrom('/', '\ude00'), (start, one, other) => {
       expect(isSubmissionKey(storedKey(start))).toBe(true);
       expect(storedKey(start + one)).not.toBe(storedKey(start + other));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Message } from '../../runtime/schema/data.js';
@@ -91,7 +91,7 @@ test.each([
   expect(read(fields).faults.map(formatFault)).toEqual([expect.stringContaining(message)]);
 });
 
-test('any file is either rejected or yields a definition that a node accepts', () => {
+test('any file is either rejected or yields a definition that a node accepts', async () => {
   const or = (usual: fc.Arbitrary<unknown>) =>
     fc.oneof({ arbitrary: usual, weight: 15 }, fc.jsonValue({ maxDepth: 2 }));
   const some = (fields: Record<string, fc.Arbitrary<unknown>>, ...requiredKeys: string[]) =>
@@ -112,7 +112,7 @@ test('any file is either rejected or yields a definition that a node accepts', (
     fc.record({ dedupeKey: fc.constantFrom('', 'k'), dedupeFor: time }),
     fc.record({ limit: some({ retryBudget: some({ percent: count, floor: count, per: time }) }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fields, (given) => {
       const { tasks, faults } = read(given);
       expect(tasks.map((task) => findDefinitionFault(task, calendar))).toEqual(faults.length > 0 ? [] : [undefined]);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { isPlain, type Plain } from '../../runtime/schema/data.js';
@@ -63,8 +63,8 @@ function unpacked(run: RunRecord, writes: number, position: number): readonly Op
   return [put(at, { execution: run, writes, position }), put(openKey(run.executionId), { at })];
 }
 
-it('a run round-trips in every state, packed or not', () => {
-  fc.assert(
+it('a run round-trips in every state, packed or not', async () => {
+  await fc.assert(
     fc.property(created, timeMs, data, fc.constantFrom('packed', 'fields'), (first, atMs, result, form) => {
       const claim = claimOf({ worker: 'n1', session: 's', token: 3 }, atMs);
       const plain = attemptFailed(claimed(first, claim), 'failed', atMs + 1, 'why\n"so"', randomStream('test'));
@@ -110,10 +110,10 @@ it('the packed format never changes', () => {
   expect(packRun(read)).toBe(text);
 });
 
-it('does not decode an arbitrary string as a run', () => {
+it('does not decode an arbitrary string as a run', async () => {
   const whole = packRun(runOf('mail=1', 'PENDING', 1))!;
   const cut = fc.nat(whole.length - 1).map((length) => whole.slice(0, length));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.json(), cut), (text) => {
       const entry = entryOf(doneKey('mail=1'), text);
       expect([runIn(entry), decodePlaced(entry), placeIn(entry)]).toEqual([undefined, undefined, undefined]);
@@ -121,7 +121,7 @@ it('does not decode an arbitrary string as a run', () => {
   );
 });
 
-it('does not mistake a key in the input for the limit key', () => {
+it('does not mistake a key in the input for the limit key', async () => {
   const key = fc.constantFrom('a', 'ab', 'b');
   const limit = fc.record({ key, atOnce: fc.constant(2) }, { noNullPrototype: true });
   const input = fc.option(fc.record({ limit }, { noNullPrototype: true }));
@@ -130,5 +130,5 @@ it('does not mistake a key in the input for the limit key', () => {
     const task = { ...plain.task, limit: own, executor: { kind: 'function', name: 'send', input: given } } as const;
     expect(namesOnlyLimit(packRun({ ...plain, task })!, asked)).toBe(given === null && own.key === asked);
   });
-  fc.assert(holds);
+  await fc.assert(holds);
 });

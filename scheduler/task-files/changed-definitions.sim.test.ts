@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { parseSource } from '../../service/parsing/source-text.js';
@@ -128,7 +128,7 @@ function read(fields: unknown): DefinitionsRead {
 
 it.each(Object.entries(GOOD))(
   'mutated %s are either rejected with a position or accepted by the validator',
-  (_what, good) => {
+  async (_what, good) => {
     expect(read(good).faults).toEqual([]);
     const counts = new Set<number>();
     const check = (fields: unknown): void => {
@@ -142,7 +142,7 @@ it.each(Object.entries(GOOD))(
           expect(nextTickOf(calendar, task.schedule, NOW_MS) ?? Infinity).toBeGreaterThan(NOW_MS);
       }
     };
-    fc.assert(fc.property(changed(good), check), { numRuns: 300 });
+    await fc.assert(fc.property(changed(good), check), { numRuns: 300 });
     expect(counts).toEqual(new Set([0, 1]));
   },
 );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, test } from 'vitest';
 import { readJson } from './json.js';
 import { formatFault, type SourceNode } from './source.js';
@@ -72,8 +72,8 @@ describe('readJson', () => {
   });
 });
 
-test('reads any JSON to the same value as JSON.parse', () => {
-  fc.assert(
+test('reads any JSON to the same value as JSON.parse', async () => {
+  await fc.assert(
     fc.property(fc.json({ maxDepth: 5 }), fc.constantFrom(undefined, 1, '\t', ' \r'), (text, space) => {
       const expected: unknown = JSON.parse(text);
       const read = readJson('f', JSON.stringify(expected, null, space));
@@ -83,7 +83,7 @@ test('reads any JSON to the same value as JSON.parse', () => {
   );
 });
 
-test('rejects exactly the strings that JSON.parse rejects', () => {
+test('rejects exactly the strings that JSON.parse rejects', async () => {
   const parts = fc.array(
     fc.constantFrom(
       '{',
@@ -108,7 +108,7 @@ test('rejects exactly the strings that JSON.parse rejects', () => {
     ),
     { maxLength: 8 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (words) => {
       const text = words.join('');
       // JSON.parse turns an exponent that is out of range into 0 or Infinity.

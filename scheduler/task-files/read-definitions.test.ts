@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { readDefinitionsFile } from '../../service/definitions/definitions-file.js';
@@ -372,8 +372,8 @@ const { node } = fc.letrec<{ node: SourceNode }>((tie) => ({
   ),
 }));
 
-test('any document yields either valid definitions or errors', () => {
-  fc.assert(
+test('any document yields either valid definitions or errors', async () => {
+  await fc.assert(
     fc.property(node, (document) => {
       const { tasks, faults } = readDefinitions('f', document, calendar);
       if (faults.length > 0) expect(tasks).toEqual([]);
@@ -385,12 +385,12 @@ test('any document yields either valid definitions or errors', () => {
   );
 });
 
-test('any string is either read or rejected with a position', () => {
+test('any string is either read or rejected with a position', async () => {
   const texts = fc.oneof(
     fc.string(),
     fc.array(fc.constantFrom('tasks:', ' ', '\n', '- ', '{', '}', '&a', '*a', 'id: a')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (parts) => {
       const text = Array.isArray(parts) ? parts.join('') : parts;
       try {

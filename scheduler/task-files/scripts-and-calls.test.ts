@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
@@ -48,13 +48,13 @@ it.each([
   expect(read(work).faults).toMatchObject([{ field: `tasks[0].${field}` }]);
 });
 
-it('any value in a field is either reported or accepted by the validator', () => {
+it('any value in a field is either reported or accepted by the validator', async () => {
   const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.array(fc.string()), fc.dictionary(fc.string(), fc.string()));
   const runs = fc.oneof(
     fc.tuple(fc.constantFrom(...SCRIPT_FIELDS), value).map(([name, one]) => ({ script: { ...script, [name]: one } })),
     fc.tuple(fc.constantFrom(...GRPC_FIELDS), value).map(([name, one]) => ({ grpc: { ...grpc, [name]: one } })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(runs, (run) => {
       const { tasks, faults } = read({ run });
       expect(tasks.map((task) => findDefinitionFault(task, calendar))).toEqual(faults.length > 0 ? [] : [undefined]);

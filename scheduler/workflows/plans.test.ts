@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { done, DrivenRun, failed, flowOf, wrote } from '../../service/node/driven-run.fixture.js';
 import { stepsToRetry } from './retry.js';
@@ -48,7 +48,7 @@ test.each<[string, unknown]>([
   expect([driven.open.size, driven.reason]).toEqual([0, expect.stringContaining(reason)]);
 });
 
-test('for any plan, the run ends and executes only templates from its definition', () => {
+test('for any plan, the run ends and executes only templates from its definition', async () => {
   const name = fc.oneof({ arbitrary: fc.constantFrom('a', 'b', 'copy', 'undo', '1'), weight: 5 }, fc.string());
   const fields = {
     id: name,
@@ -60,7 +60,7 @@ test('for any plan, the run ends and executes only templates from its definition
     fc.jsonValue(),
     fc.array(fc.record(fields, { requiredKeys: ['id', 'use'] }), { maxLength: 3 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(plans, (plan) => {
       const driven = following(plan);
       driven.finish((step) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { wrote } from '../../service/node/driven-run.fixture.js';
 import { isPlain, type Plain } from '../../runtime/schema/data.js';
@@ -22,8 +22,8 @@ const elementsIn = (end: StepEnd, path?: string): readonly Plain[] | string =>
 const holds = (end: StepEnd, comparison: Omit<Comparison, 'step'>): boolean | string =>
   evaluateCondition({ needs: 'all', of: [{ step: 'a', ...comparison }] }, outcomesOf(end));
 
-test("parses a command's JSON output regardless of indentation", () => {
-  fc.assert(
+test("parses a command's JSON output regardless of indentation", async () => {
+  await fc.assert(
     fc.property(data, fc.nat(4), (value, indent) => {
       expect(answerIn(written(value, indent).result)).toMatchObject({ text: JSON.stringify(value, null, indent) });
       expect(answerIn(written(value, indent).result)).toHaveProperty('value', value);
@@ -31,8 +31,8 @@ test("parses a command's JSON output regardless of indentation", () => {
   );
 });
 
-test("uses a JSON array in a command's output as the elements, regardless of indentation", () => {
-  fc.assert(
+test("uses a JSON array in a command's output as the elements, regardless of indentation", async () => {
+  await fc.assert(
     fc.property(fc.array(data), fc.nat(4), (list, indent) => {
       expect(elementsIn(written(list, indent))).toEqual(list);
     }),
@@ -45,8 +45,8 @@ test.each([18, 40, 62, 64])('rejects a list nested %i levels deep, whose element
   expect(elementsIn(nested(levels))).toBe('a wrote an element nested more than 16 levels deep; flatten it');
 });
 
-test('finds a nested list by its path, and does not split a JSON object into lines', () => {
-  fc.assert(
+test('finds a nested list by its path, and does not split a JSON object into lines', async () => {
+  await fc.assert(
     fc.property(fc.array(data), fc.nat(4), (items, indent) => {
       const end = written({ data: { items } }, indent);
       expect(elementsIn(end, 'data.items')).toEqual(items);
@@ -58,8 +58,8 @@ test('finds a nested list by its path, and does not split a JSON object into lin
   );
 });
 
-test('a large integer id keeps all its digits as an element and in a comparison, next to any string', () => {
-  fc.assert(
+test('a large integer id keeps all its digits as an element and in a comparison, next to any string', async () => {
+  await fc.assert(
     fc.property(fc.bigInt(-(2n ** 70n), 2n ** 70n), fc.string(), (id, text) => {
       const combined = `${text}${id}`;
       const end = wrote(`[${JSON.stringify(combined)}, ${id}, -0.0]`);
@@ -75,9 +75,9 @@ test('a large integer id keeps all its digits as an element and in a comparison,
   expect(holds(wrote('"3"'), { path: '', operator: 'below', value: 5 })).toBe('a returned no number');
 });
 
-test('any other output has one element per non-empty line', () => {
+test('any other output has one element per non-empty line', async () => {
   const line = fc.stringMatching(/^\w[ -~]*$/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), fc.constantFrom('\n', '\r\n', '\n\n'), (lines, end) => {
       expect(elementsIn(wrote(lines.map((one) => one + end).join('')))).toEqual(lines);
     }),
@@ -92,9 +92,9 @@ test('does not split unsupported JSON into lines, or mistake user data with an o
   expect(elementsIn(job)).toContain('returned no list');
 });
 
-test('a path finds exactly the value stored at that path', () => {
+test('a path finds exactly the value stored at that path', async () => {
   const names = fc.array(fc.stringMatching(/^[a-z]{1,6}$/), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.integer(), (path, value) => {
       const end = written(path.reduceRight<Plain>((inner, name) => ({ [name]: inner }), value));
       expect(holds(end, { path: path.join('.'), operator: 'equals', value })).toBe(true);
@@ -104,8 +104,8 @@ test('a path finds exactly the value stored at that path', () => {
   );
 });
 
-test('never evaluates an output whose beginning was truncated', () => {
-  fc.assert(
+test('never evaluates an output whose beginning was truncated', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         noJson,
@@ -122,9 +122,9 @@ test('never evaluates an output whose beginning was truncated', () => {
   );
 });
 
-test('JSON Lines output has the same elements as a JSON array', () => {
+test('JSON Lines output has the same elements as a JSON array', async () => {
   const items = data.filter((value) => !JSON.stringify(value).includes('\uFFFD'));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ id: items }, { noNullPrototype: true })),
       fc.constantFrom('\n', '\r\n'),

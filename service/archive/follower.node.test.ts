@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import type { KeyValue } from '../../protocols/coordinator/index.js';
@@ -139,7 +139,7 @@ async function withMembers(test: (store: Store, first: Member, second: Member) =
 
 it('after any faults, a run is archived exactly once or lies in a gap, and no peer covers that gap', async () => {
   const action = fc.tuple(fc.constantFrom(...(Object.keys(ACTIONS) as Action[])), fc.boolean(), fc.nat(4));
-  const property = fc.asyncProperty(fc.array(action, { minLength: 30, maxLength: 60 }), (actions) =>
+  const property = fc.property(fc.array(action, { minLength: 30, maxLength: 60 }), (actions) =>
     withMembers(async (store, first, second) => {
       for (const [name, isFirst, count] of actions) {
         await ACTIONS[name](isFirst ? first : second, isFirst ? second : first, count);

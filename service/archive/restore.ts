@@ -14,7 +14,7 @@ import type { Call } from './database/operations.js';
 import { connectPostgresql, loadPostgresql } from './database/postgresql.js';
 import { readRewinds } from './database/runs.js';
 import type { Database } from './database/sql.js';
-import { loadSqlite, SqliteDatabase } from './database/sqlite.js';
+import { SqliteDatabase } from './database/sqlite.js';
 import { hasOwner, locationOf } from './location.js';
 
 /**
@@ -44,7 +44,7 @@ export async function needsArchiveRestore(config: NodeConfig, takenMs: number): 
 
 async function openExisting({ file, url }: Location): Promise<Database | undefined> {
   if (url !== undefined) return connectPostgresql(loadPostgresql(), url, true);
-  return existsSync(file) ? new SqliteDatabase(loadSqlite(), file) : undefined;
+  return existsSync(file) ? new SqliteDatabase(file) : undefined;
 }
 
 /**

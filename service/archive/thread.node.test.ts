@@ -10,13 +10,13 @@ test.each([
   ['an uncaught exception', 'throw new Error()', 1],
 ])('%s does not abort the process while SQLite is working', (_, end, status) => {
   const file = JSON.stringify(join(temporaryFolder(), 'runs.sqlite'));
-  // Another connection holds the write lock, so the thread is inside the addon until that lock is released.
+  // Another connection holds the write lock, so the thread is inside SQLite until that lock is released.
   const program = `
     import { ArchiveThread } from ${built('thread.js')};
-    import { loadSqlite } from ${built('database/sqlite.js')};
+    import { DatabaseSync } from 'node:sqlite';
     const thread = new ArchiveThread({ cluster: 'test', file: ${file} });
     await thread.call('coverage');
-    const other = new (loadSqlite().DatabaseSync)(${file});
+    const other = new DatabaseSync(${file});
     other.exec('BEGIN IMMEDIATE');
     void thread.call('append', { ids: [], values: [] }, 0, { from: 0, to: 1 });
     process.prependListener('exit', () => other.close());

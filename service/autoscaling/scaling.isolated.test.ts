@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { dueKey, queuedKey, queuePrefix } from '../../scheduler/store/keys.js';
 import { Signals } from '../self-healing/signals.js';
@@ -35,10 +35,10 @@ it.each([
 it('a condition must persist for forSeconds', () =>
   expect(slotsAfter([HOT, BACKLOG, HOT, BACKLOG, BACKLOG, BACKLOG], 2)).toEqual([8, 8, 8, 8, 16, 16]));
 
-it('under any load, slots stay within bounds, grow only with spare capacity, and wait between steps', () => {
+it('under any load, slots stay within bounds, grow only with spare capacity, and wait between steps', async () => {
   const load = fc.constantFrom<Partial<Load>>(BACKLOG, HOT, FULL, IDLE, { cpuPercent: 80 }, { waiting: undefined });
   const spells = fc.array(fc.tuple(load, fc.integer({ min: 1, max: 12 })));
-  fc.assert(
+  await fc.assert(
     fc.property(spells, fc.integer({ min: 1, max: 4 }), (drawn, forSeconds) => {
       const loads = drawn.flatMap(([one, seconds]) => new Array<Partial<Load>>(seconds).fill(one));
       let last = { slots: 8, second: -1 };
@@ -61,7 +61,7 @@ it('rejects watermarks in the wrong order', () => {
 it('counts due runs in every queue, even behind queues of delayed runs', async () => {
   const queues = fc.array(fc.record({ due: fc.nat(80), later: fc.nat(200) }), { maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(queues, fc.integer({ min: 1, max: 150 }), async (drawn, most) => {
+    fc.property(queues, fc.integer({ min: 1, max: 150 }), async (drawn, most) => {
       const keyOf = (queue: number, ms: number, id: string) =>
         queue === 0 ? dueKey(ms, id) : queuedKey(queuePrefix('', queue), ms, id);
       const keys = drawn

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
@@ -25,7 +25,7 @@ it('a backup returns its records in order, and is identified by the hash of its 
   const value = fc.oneof(fc.constant(null), fc.maxSafeInteger(), fc.string({ unit: 'binary' }), fc.uint8Array());
   const record = fc.oneof(value, fc.record({ entries: fc.array(value) }, { noNullPrototype: true }));
   await fc.assert(
-    fc.asyncProperty(fc.array(record), async (written) => {
+    fc.property(fc.array(record), async (written) => {
       const bytes = await write(written);
       const { digest, records } = readBackupFile(file);
       expect([...records]).toEqual(written);
@@ -55,7 +55,7 @@ it('rejects a modified backup before reading any record, and does not reveal its
     new NodeSetupError(`${file} is not a backup that this build can read; create one with "orrery backup"`),
     new NodeSetupError(`${file} is damaged or incomplete; copy it again, or take another backup`),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(changed, (bytes) => {
       writeFileSync(file, bytes);
       const hasValidHeader = Buffer.from(bytes.subarray(0, 16)).toString() === 'orrery backup 1\n';

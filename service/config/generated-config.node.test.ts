@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { stringify } from 'yaml';
 import { FileFaultsError } from '../parsing/yaml-text.js';
@@ -52,7 +52,7 @@ function outcomeOf(text: string, format: string): NodeConfig | FileFaultsError {
   }
 }
 
-it('a configuration is read as written, for any node names', () => {
+it('a configuration is read as written, for any node names', async () => {
   // YAML could misread some of these names, and `constructor` exists on every object.
   const name = fc.oneof(fc.stringMatching(/^[a-z\d][\w.-]{0,20}$/), fc.constantFrom('null', '007', 'constructor'));
   const drawn = fc.record({
@@ -61,7 +61,7 @@ it('a configuration is read as written, for any node names', () => {
     port: fc.nat(65_535),
     slots: fc.integer({ min: 1, max: 1024 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(drawn, format, ({ names: [node, ...others], cluster, port, slots }, format) => {
       const peersAt = (address: unknown): object => Object.fromEntries(others.map((other) => [other, address]));
       const values = { ...LEAST, node, cluster, slots, listen: `127.0.0.1:${port}`, peers: peersAt(`[::1]:${port}`) };
@@ -76,7 +76,7 @@ it('a configuration is read as written, for any node names', () => {
   );
 });
 
-it('a short form gives the same result or error as its long form', () => {
+it('a short form gives the same result or error as its long form', async () => {
   const word = fc.constantFrom('', 'a', '127.0.0.1:7200');
   const words = fc.oneof(word, fc.array(fc.oneof(word, fc.constantFrom(1, null)), { maxLength: 2 }));
   const interpreter = (python: unknown): object => ({ executors: { interpreters: { python } } });
@@ -86,7 +86,7 @@ it('a short form gives the same result or error as its long form', () => {
     word.map((module) => [{ executors: { threads: module } }, { executors: { threads: { module } } }]),
     words.map((command) => [interpreter(command), interpreter({ command: [command].flat() })]),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(forms, (both) => {
       const [short, long] = both
         .map((form) => outcomeOf(JSON.stringify({ ...LEAST, ...form }), 'json'))
@@ -99,7 +99,7 @@ it('a short form gives the same result or error as its long form', () => {
   );
 });
 
-it('a corrupted configuration is either read, or rejected with positions and without revealing secrets', () => {
+it('a corrupted configuration is either read, or rejected with positions and without revealing secrets', async () => {
   expect(outcomeOf(textOf(RICH, 'yaml'), 'yaml')).toMatchObject({ node: 'n1' });
   const changed = fc.tuple(damagedValue(RICH), format).map(([values, format]) => {
     // Writing deeply nested values as YAML is slow, and JSON is valid YAML.
@@ -109,7 +109,7 @@ it('a corrupted configuration is either read, or rejected with positions and wit
     const text = textOf(RICH, format);
     return [text.slice(0, length % text.length), format] as const;
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof({ weight: 3, arbitrary: changed }, cutOff), ([text, format]) => {
       const outcome = outcomeOf(text, format);
       if (!(outcome instanceof FileFaultsError)) return void expect(outcome.dataDirectory).toMatch(/^\//);

@@ -62,7 +62,7 @@ export class ControlClient {
   private constructor(private readonly socket: Socket) {
     this.#writer = new LineWriter(socket);
     const reader = new LineReader(MAX_RESPONSE_BYTES, (line) => this.#line(line));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       if (!reader.push(chunk)) socket.destroy(new Error('the response is too long'));
     });
     socket.on('error', (error) => this.#lost(error.message));

@@ -113,7 +113,7 @@ class ControlSession {
     // Flush with `nextTick`, so that the client can process these responses while the node prepares the next ones.
     this.#writer = new LineWriter(socket, (flush) => nextTick(flush));
     const reader = new LineReader(MAX_LINE_BYTES, (line) => this.#serve(line));
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       if (!reader.push(chunk)) this.#hangUp(`a request is longer than ${MAX_LINE_BYTES} bytes`);
     });
   }

@@ -1,12 +1,12 @@
 import { PassThrough } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { LineReader, LineWriter } from './lines.js';
 
-it('reads complete lines up to the first overlong one, however the bytes are chunked', () => {
+it('reads complete lines up to the first overlong one, however the bytes are chunked', async () => {
   const line = fc.string({ unit: fc.constantFrom('a', 'ü', '€', '🪐', '\r') });
   const chunkLength = fc.integer({ min: 1, max: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), chunkLength, fc.nat(30), (lines, chunkBytes, maxBytes) => {
       const bytes = Buffer.from(lines.map((text) => `${text}\n`).join(''));
       const read: string[] = [];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { functionCall, type StoredValue } from '../../scheduler/model/index.js';
 import { encodeValue } from '../values/encode.js';
@@ -22,8 +22,8 @@ const value = fc.oneof(
   fc.record({ parts: fc.array(part, { maxLength: 3 }), padding: fc.constant('x'.repeat(200)) }),
 );
 
-test('a reader that knows the markers gets the opaque text, and any other gets the expanded value', () => {
-  fc.assert(
+test('a reader that knows the markers gets the opaque text, and any other gets the expanded value', async () => {
+  await fc.assert(
     fc.property(messageKind, fc.array(value, { minLength: 1 }), (messageOf, given) => {
       const expanded = given.map((one) => encodeValue(one, 'input', 16));
       const opaque = given.map((one) => encodeValue(one, 'input', 16, { isOpaque: true }));
@@ -36,8 +36,8 @@ test('a reader that knows the markers gets the opaque text, and any other gets t
   );
 });
 
-test('a malformed text does not affect the other values of its message', () => {
-  fc.assert(
+test('a malformed text does not affect the other values of its message', async () => {
+  await fc.assert(
     fc.property(awkward, (text) => {
       const message = commandsOf([{ value: text, types: ['json'] }, { value: 7 }]);
       const expected = { commands: [expect.anything(), message.commands[1]] };

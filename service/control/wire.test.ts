@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeLine, encodeLine } from './wire.js';
 
@@ -12,9 +12,9 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-it('a message with bytes survives the round trip, on one line', () => {
+it('a message with bytes survives the round trip, on one line', async () => {
   const large = Uint8Array.from({ length: 20_000 }, (_, n) => n);
-  fc.assert(
+  await fc.assert(
     fc.property(value, (input) => {
       const line = encodeLine({ input });
       expect(line).not.toContain('\n');

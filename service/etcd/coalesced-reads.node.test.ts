@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import { EtcdFailure } from './errors.js';
@@ -21,7 +21,7 @@ test('each read has the same outcome as it would alone', async () => {
   const key = fc.oneof({ weight: 200, arbitrary: fc.string() }, fc.constant(FORBIDDEN));
   const reads = fc.array(fc.array(key, { maxLength: 80, size: 'medium' }).map(gets));
   await fc.assert(
-    fc.asyncProperty(reads, async (all) => {
+    fc.property(reads, async (all) => {
       const joined = new CoalescedReads(echo);
       const together = await Promise.allSettled(all.map((operations) => joined.read(operations)));
       expect(together).toEqual(await Promise.allSettled(all.map(echo)));

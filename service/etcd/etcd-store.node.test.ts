@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import type { WatchEvent } from '../../protocols/coordinator/index.js';
@@ -38,7 +38,7 @@ describe.skipIf(!hasPrograms('the comparison of etcd with the embedded store', '
     const comparable = reportsLeasesOfKeysOnly() ? <T>(result: T): T => result : withoutLeasesOfKeysOnly;
     let count = 0;
     await fc.assert(
-      fc.asyncProperty(sequence, async (steps) => {
+      fc.property(sequence, async (steps) => {
         count += 1;
         const { revision: base } = (await asked.read()) as { readonly revision: number };
         await watching.reach(base + 1);

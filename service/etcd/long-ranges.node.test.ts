@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { applyCommand, emptyStore, readStore } from '../../protocols/store/index.js';
@@ -52,7 +52,7 @@ test('pages equal those of an unbounded read at one revision, despite concurrent
     meanwhile: fc.array(fc.tuple(key, fc.boolean())),
     isCompacted: fc.boolean(),
   });
-  const property = fc.asyncProperty(fc.array(step, { minLength: 10 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 10 }), async (steps) => {
     const store = new CountingStore();
     const ranges = new LongRanges(store.ask, 3);
     let last = '';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isPlain, type Plain } from '../../runtime/schema/data.js';
 import { comparePlain, plainEqual } from '../../runtime/schema/plain-value.js';
@@ -31,8 +31,8 @@ const plain = fc.letrec<{ value: Plain }>((tie) => ({
 const ordered = scalar.filter((value) => typeof value !== 'string' || !/[\ud800-\udfff]/.test(value));
 
 describe('values in etcd', () => {
-  it('round-trip', () => {
-    fc.assert(
+  it('round-trip', async () => {
+    await fc.assert(
       fc.property(plain, (value) => {
         const decoded = decodeValue(encodeValue(value));
         expect(isPlain(decoded)).toBe(true);
@@ -42,8 +42,8 @@ describe('values in etcd', () => {
     );
   });
 
-  it('have equal bytes exactly when they are equal', () => {
-    fc.assert(
+  it('have equal bytes exactly when they are equal', async () => {
+    await fc.assert(
       fc.property(plain, plain, (left, right) => {
         expect(encodeValue(left).equals(encodeValue(right))).toBe(plainEqual(left, right));
       }),
@@ -52,8 +52,8 @@ describe('values in etcd', () => {
     expect(encodeValue({ b: 1, a: [2] })).toEqual(encodeValue({ a: [2], b: 1 }));
   });
 
-  it('have bytes that sort like the values', () => {
-    fc.assert(
+  it('have bytes that sort like the values', async () => {
+    await fc.assert(
       fc.property(ordered, ordered, (left, right) => {
         const order = Buffer.compare(encodeValue(left), encodeValue(right));
         expect(Math.sign(order)).toBe(Math.sign(comparePlain(left, right)));
@@ -63,8 +63,8 @@ describe('values in etcd', () => {
     expect(Buffer.compare(encodeValue(new Uint8Array([255])), encodeValue([]))).toBe(-1);
   });
 
-  it('lie within the bounds of their type, and outside those of other types', () => {
-    fc.assert(
+  it('lie within the bounds of their type, and outside those of other types', async () => {
+    await fc.assert(
       fc.property(ordered, plain, (one, other) => {
         const bounds = boundsOfKind(one);
         if (bounds === undefined) return;

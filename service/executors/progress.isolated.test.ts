@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { exampleRun } from '../../scheduler/single-node.fixture.js';
@@ -72,13 +72,13 @@ it('a hand-over is reported with the last progress', async () => {
   expect(done.mock.calls).toMatchObject([[{ outcome: 'handed-over', progress: 1 }]]);
 });
 
-it('the last line round-trips, however the pipe splits it into chunks', () => {
+it('the last line round-trips, however the pipe splits it into chunks', async () => {
   const line = fc.oneof(
     fc.stringMatching(/^[\w. "-]+$/),
     fc.bigInt().map(String),
     fc.array(fc.integer()).map((list) => JSON.stringify({ list })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { minLength: 1 }), fc.integer({ min: 1, max: 40 }), (written, size) => {
       let last: Plain = null;
       const lines = new ProgressLines((value) => (last = value ?? last), expect.unreachable);

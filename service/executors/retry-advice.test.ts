@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { adviceOfResponse } from './retry-advice.js';
 
@@ -39,11 +39,11 @@ function formsOf(nowMs: number, seconds: number): string[] {
 
 const seconds = fc.integer({ min: -1000, max: 100_000 });
 
-it('every retry-after format yields the same delay, capped at one day, in any time zone', () => {
+it('every retry-after format yields the same delay, capped at one day, in any time zone', async () => {
   vi.stubEnv('TZ', 'Asia/Tokyo');
   onTestFinished(() => void vi.useRealTimers().unstubAllEnvs());
   const now = fc.integer({ min: 1e9, max: 2.5e9 }).map((second) => 1000 * second);
-  fc.assert(
+  await fc.assert(
     fc.property(now, seconds, (nowMs, seconds) => {
       vi.setSystemTime(nowMs);
       const waitMs = seconds > 0 ? Math.min(1000 * seconds, DAY_MS) : undefined;
@@ -52,13 +52,13 @@ it('every retry-after format yields the same delay, capped at one day, in any ti
   );
 });
 
-it('a corrupted retry-after is either ignored or yields an integer delay of at most one day', () => {
+it('a corrupted retry-after is either ignored or yields an integer delay of at most one day', async () => {
   const nowMs = Date.UTC(2026, 0, 1);
   vi.setSystemTime(nowMs);
   onTestFinished(() => void vi.useRealTimers());
   const written = seconds.chain((seconds) => fc.constantFrom(...formsOf(nowMs, seconds)));
   const slip = fc.oneof(fc.string({ maxLength: 3 }), fc.constantFrom('-', '.0001', 'e9', '9'.repeat(400)));
-  fc.assert(
+  await fc.assert(
     fc.property(written, fc.nat(), fc.nat(40), slip, (text, place, cut, put) => {
       const at = place % (text.length + 1);
       const waitMs = waitMsOf(text.slice(0, at) + put + text.slice(at + cut));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Strings that code often mishandles. */
 export const oddText: fc.Arbitrary<string> = fc.oneof(

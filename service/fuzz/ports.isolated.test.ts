@@ -6,7 +6,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { FRAME, FrameReader } from '../../runtime/node/transport/frame.js';
 import { refusalIn, type Frame } from '../../runtime/node/transport/raw-peer.fixture.js';
@@ -106,7 +106,7 @@ async function fuzz<T>(
 ): Promise<void> {
   const outcomes: Record<string, number> = {};
   const tookMs: number[] = [];
-  const property = fc.asyncProperty(inputs, async (input) => {
+  const property = fc.property(inputs, async (input) => {
     const startedMs = performance.now();
     const outcome = await send(input);
     tookMs.push(Math.round(performance.now() - startedMs));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import type { Plain } from '../../runtime/schema/data.js';
 import { createCalendar } from '../../runtime/node/index.js';

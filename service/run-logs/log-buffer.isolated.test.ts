@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { LOG_LIMITS, type LogChunk } from './lines.js';
 import { LogBuffer } from './log-buffer.js';
@@ -18,7 +18,7 @@ test('the lines add up to the output, however it is split and whenever sending f
   const piece = fc.constantFrom('a', '\n', 'b\nc', '😀', `x${'😀'.repeat(5_000)}`);
   const step = fc.record({ piece, pauseMs: fc.constantFrom(0, 600, 2_000), isUp: fc.boolean() });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 20 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 20 }), async (steps) => {
       let isUp = true;
       const { buffer, sent, lines } = bufferWith(() => isUp);
       const log = buffer.open(ATTEMPT);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Healer } from './healer.js';
 import type { HealingRule } from '../config/healing-config.js';
@@ -26,9 +26,9 @@ it.each([
   expect(slotsOver(new Healer([ruleTo(action)], 8), seconds).join('')).toBe(slots);
 });
 
-it('a degraded node keeps one slot, and regains all after ten calm periods', () => {
+it('a degraded node keeps one slot, and regains all after ten calm periods', async () => {
   const seconds = fc.string({ unit: fc.constantFrom('#', '#', '#', '.'), maxLength: 200, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1024 }), seconds, (full, drawn) => {
       const slots = slotsOver(new Healer([ruleTo('degrade', 1), ruleTo('degrade', 3)], full), drawn + '.'.repeat(30));
       expect(slots.filter((count) => count < 1 || count > full)).toEqual([]);

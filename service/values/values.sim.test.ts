@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isPlain } from '../../runtime/schema/data.js';
 import { bytesOfValue } from '../../scheduler/model/values/opaque.js';
@@ -43,8 +43,8 @@ const { value: values } = fc.letrec<{ value: unknown; element: unknown }>((tie) 
   ),
 }));
 
-test('every supported value is stored as plain data, and comes back with its types', () => {
-  fc.assert(
+test('every supported value is stored as plain data, and comes back with its types', async () => {
+  await fc.assert(
     fc.property(values, (given) => {
       expect(isPlain(encoded(given))).toBe(true);
       expect(isDeepStrictEqual(restored(given), given)).toBe(true);
@@ -53,9 +53,9 @@ test('every supported value is stored as plain data, and comes back with its typ
   );
 });
 
-test('plain data is stored as it is, without types', () => {
+test('plain data is stored as it is, without types', async () => {
   const plain = fc.jsonValue({ maxDepth: 4 }).filter((value) => isPlain(value));
-  fc.assert(fc.property(plain, (value) => void expect(encoded(value)).toEqual({ value })));
+  await fc.assert(fc.property(plain, (value) => void expect(encoded(value)).toEqual({ value })));
   expect(encoded(new Uint8Array([1]))).toStrictEqual({ value: new Uint8Array([1]) });
 });
 
@@ -88,12 +88,12 @@ test('the stored form stays compatible with existing data', () => {
   });
 });
 
-test('types that do not fit their value never make decoding throw', () => {
+test('types that do not fit their value never make decoding throw', async () => {
   const types = fc.oneof(
     fc.jsonValue(),
     values.map((other) => encoded(other).types),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(values, types, (given, other) => {
       expect(() => decodeValue(encoded(given).value, other as never)).not.toThrow();
     }),
@@ -158,7 +158,7 @@ test.each([
   expect(() => encoded(value)).toThrow(message);
 });
 
-test('the codec measures a value as the scheduler does, and its opaque form decodes to the same value', () => {
+test('the codec measures a value as the scheduler does, and its opaque form decodes to the same value', async () => {
   const property = fc.property(values, (part) => {
     const given = { part, padding: 'x'.repeat(200) };
     const plain = encoded(given);
@@ -169,7 +169,7 @@ test('the codec measures a value as the scheduler does, and its opaque form deco
     expect(expandedValue(opaque)).toEqual(plain);
     expect(encoded(decodeValue(opaque.value, opaque.types))).toEqual(plain);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test.each([

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { formatArtifact, parseArtifact, readArtifact, writeArtifact, type Artifact } from './artifact.js';
@@ -102,9 +102,9 @@ describe('an artifact', () => {
     expect(parseArtifact(inVersion(6, withPlan({ version: 2, order: 1 })), 'a.json')).toEqual(withPlan({ order: 1 }));
   });
 
-  it('is rejected with a reason if any byte is flipped', () => {
+  it('is rejected with a reason if any byte is flipped', async () => {
     const bytes = Buffer.from(text);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), (at, mask) => {
         const damaged = Buffer.from(bytes);
         damaged[at] = damaged[at]! ^ mask;
@@ -116,16 +116,16 @@ describe('an artifact', () => {
     );
   });
 
-  it('is rejected with a reason if it is truncated anywhere', () => {
-    fc.assert(
+  it('is rejected with a reason if it is truncated anywhere', async () => {
+    await fc.assert(
       fc.property(fc.nat(text.length - 2), (length) => {
         expect(messageOf(() => parseArtifact(text.slice(0, length), 'cut.json'))).toMatch(/cut\.json: .+/);
       }),
     );
   });
 
-  it('never crashes the parser, whatever JSON it contains', () => {
-    fc.assert(
+  it('never crashes the parser, whatever JSON it contains', async () => {
+    await fc.assert(
       fc.property(fc.json(), fc.json(), (whole, part) => {
         expect(messageOf(() => parseArtifact(whole, 'a.json'))).not.toBe('');
         const grafted = text.replace(/"(seed|setup|plan|violations)": [^\n]+/, (_all, key) => `"${key}": ${part},`);
@@ -198,8 +198,8 @@ describe('plain data in JSON', () => {
     ),
   }));
 
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(plain, (value) => {
         expect(fromJson(JSON.parse(JSON.stringify(toJson(value))))).toEqual({ value });
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DRIFT_MAX_PPM, DRIFT_MIN_PPM, gainUs, trueSpanUs } from './drift.js';
 import { NodeClock } from './node-clock.js';
@@ -8,8 +8,8 @@ const span = fc.oneof(fc.nat(5_000_000), fc.integer({ min: 0, max: 1_000_000_000
 const LONGEST_US = 8_000_000_000_000_000;
 
 describe('drift arithmetic', () => {
-  it('is exact for a hundred years', () => {
-    fc.assert(
+  it('is exact for a hundred years', async () => {
+    await fc.assert(
       fc.property(span, ppm, (spanUs, rate) => {
         const product = BigInt(spanUs) * BigInt(rate);
         const million = 1_000_000n;
@@ -19,8 +19,8 @@ describe('drift arithmetic', () => {
     );
   });
 
-  it('finds the first moment at which a clock has advanced by a given amount', () => {
-    fc.assert(
+  it('finds the first moment at which a clock has advanced by a given amount', async () => {
+    await fc.assert(
       fc.property(span, ppm, (ownUs, rate) => {
         const spanUs = trueSpanUs(ownUs, rate);
         if (spanUs === LONGEST_US) {
@@ -37,8 +37,8 @@ describe('drift arithmetic', () => {
 describe('a clock whose rate changes', () => {
   const steps = fc.array(fc.record({ rate: ppm, forUs: fc.nat(20_000_000) }), { minLength: 1, maxLength: 8 });
 
-  it('never goes backwards, keeps its offset, and predicts when it will reach a time', () => {
-    fc.assert(
+  it('never goes backwards, keeps its offset, and predicts when it will reach a time', async () => {
+    await fc.assert(
       fc.property(steps, fc.oneof(fc.nat(3), fc.nat(1_000_000)), (changes, waitUs) => {
         const clock = new NodeClock(1_000_000);
         let last = clock.monotonicUs();

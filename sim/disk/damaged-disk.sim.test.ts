@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { AssertionFailure } from '../../runtime/assert.js';
 import { ActiveDiskFaults, type DiskFaultStart } from '../faults/active-disk-faults.js';
@@ -120,7 +120,10 @@ interface Tally {
   zeros: number;
 }
 
-function tally(faults: DiskFaultStart, options: { runs: number; crashes: number; honestLast: boolean }): Tally {
+async function tally(
+  faults: DiskFaultStart,
+  options: { runs: number; crashes: number; honestLast: boolean },
+): Promise<Tally> {
   const seen: Tally = { whole: 0, refused: 0, lost: 0, tornTails: 0, zeros: 0 };
   const incarnations = fc.record({
     seed: fc.integer(),
@@ -128,7 +131,7 @@ function tally(faults: DiskFaultStart, options: { runs: number; crashes: number;
     during: steps(14, options.crashes),
     after: steps(6, 0),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(incarnations, (given) => {
       const outcome = live(faults, given, options.honestLast);
       if (outcome.kind === 'refused' && hasManyZeros(given)) seen.zeros++;
@@ -152,8 +155,8 @@ describe('power loss', () => {
     ['torn-sectors of 512 bytes', { crashBias: { sectorBytes: 512 } }],
     ['torn-sectors of 4096 bytes', { crashBias: { sectorBytes: 4096 } }],
     ['torn-sectors with the full file length', { crashBias: { sectorBytes: 512, bytes: 'all' } }],
-  ])('%s: the log opens and has all acknowledged data', (name, faults) => {
-    const seen = tally(faults, { runs: 250, crashes: 2, honestLast: false });
+  ])('%s: the log opens and has all acknowledged data', async (name, faults) => {
+    const seen = await tally(faults, { runs: 250, crashes: 2, honestLast: false });
     expect({ refused: seen.refused, lost: seen.lost }).toEqual({ refused: 0, lost: 0 });
     if (name.startsWith('torn')) expect(seen.tornTails).toBeGreaterThan(60);
     expect(seen.zeros).toBeLessThan(5);
@@ -168,8 +171,8 @@ describe('detectable corruption', () => {
     ['sector-rot of large sectors', { rot: { what: 'sector', count: 1, sectorBytes: 4096 } }],
     ['short-reads', { shortReads: { ppm: 500_000 } }],
     ['corrupt-reads', { corruptReads: { ppm: 300_000 } }],
-  ])('%s: the log has all acknowledged data or refuses to open', (_name, faults) => {
-    const seen = tally(faults, { runs: 150, crashes: 1, honestLast: false });
+  ])('%s: the log has all acknowledged data or refuses to open', async (_name, faults) => {
+    const seen = await tally(faults, { runs: 150, crashes: 1, honestLast: false });
     expect(seen.lost).toBe(0);
     expect(seen.refused + seen.zeros).toBeGreaterThan(10);
     expect(seen.whole).toBeGreaterThan(3);
@@ -178,8 +181,8 @@ describe('detectable corruption', () => {
   test.each<[string, DiskFaultStart]>([
     ['misdirected-write', { misdirects: { ppm: 300_000, most: 2 } }],
     ['phantom-write', { phantoms: { ppm: 300_000, most: 2 } }],
-  ])('%s followed by a healthy write: the log has all acknowledged data or refuses to open', (_name, faults) => {
-    const seen = tally(faults, { runs: 150, crashes: 0, honestLast: true });
+  ])('%s followed by a healthy write: the log has all acknowledged data or refuses to open', async (_name, faults) => {
+    const seen = await tally(faults, { runs: 150, crashes: 0, honestLast: true });
     expect(seen.lost).toBe(0);
     expect(seen.refused + seen.zeros).toBeGreaterThan(30);
   });
@@ -209,8 +212,8 @@ describe('corruption that a single log cannot detect', () => {
     ['lying-sync, later', { syncLies: 'later' }],
     ['phantom-write of the last record', { phantoms: { ppm: 1_000_000 } }],
     ['misdirected-write of the last record', { misdirects: { ppm: 1_000_000 } }],
-  ])('%s: a suffix of the acknowledged data can be lost', (_name, faults) => {
-    expect(tally(faults, { runs: 100, crashes: 0, honestLast: false }).lost).toBeGreaterThan(0);
+  ])('%s: a suffix of the acknowledged data can be lost', async (_name, faults) => {
+    expect((await tally(faults, { runs: 100, crashes: 0, honestLast: false })).lost).toBeGreaterThan(0);
   });
 
   test.each(['later', 'never'] as const)(

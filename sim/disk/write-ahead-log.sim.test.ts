@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { LogTrial, recoverImage, type TrialWrite } from './log-trial.fixture.js';
@@ -77,9 +77,9 @@ function obey(trial: LogTrial, commands: readonly Command[]): void {
 }
 
 describe('the write-ahead log on a disk that crashes', () => {
-  test('recovers a prefix of its writes that includes everything reported durable', () => {
+  test('recovers a prefix of its writes that includes everything reported durable', async () => {
     const seen = { recoveries: 0, tornTails: 0, lostRecords: 0, unreportedRecords: 0, checkpoints: 0, snapshots: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.array(command, { maxLength: 60, size: 'max' }), (seed, commands) => {
         const trial = new LogTrial({ seed, log: SMALL_LOG, check });
         trial.settle();
@@ -102,7 +102,7 @@ describe('the write-ahead log on a disk that crashes', () => {
     for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(40);
   });
 
-  test('recovers either a complete prepared snapshot or the previous one', () => {
+  test('recovers either a complete prepared snapshot or the previous one', async () => {
     const seen = { preparedStored: 0, snapshots: 0, recoveries: 0 };
     const large = fc
       .record({ before: plain, byte: fc.nat(255), length: fc.integer({ min: 65_530, max: 70_000 }), after: plain })
@@ -120,7 +120,7 @@ describe('the write-ahead log on a disk that crashes', () => {
       { weight: 3, arbitrary: fc.record({ kind: fc.constant('store' as const), actor: fc.nat(1) }) },
       { weight: 3, arbitrary: fc.record({ kind: fc.constant('run' as const), callbacks: fc.constant(60) }) },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.array(prepared, { maxLength: 60, size: 'max' }), (seed, commands) => {
         const trial = new LogTrial({ seed, log: SMALL_LOG, check: compareLarge });
         trial.settle();
@@ -146,9 +146,9 @@ describe('the write-ahead log on a disk that crashes', () => {
     for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(40);
   });
 
-  test('loses no durable record when file and directory syncs fail', () => {
+  test('loses no durable record when file and directory syncs fail', async () => {
     const seen = { failedSyncs: 0, lostRecords: 0, recoveries: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.array(commandOrFailure, { maxLength: 60, size: 'max' }), (seed, commands) => {
         const trial = new LogTrial({ seed, log: SMALL_LOG, check });
         trial.settle();
@@ -166,9 +166,9 @@ describe('the write-ahead log on a disk that crashes', () => {
     for (const [what, count] of Object.entries(seen)) expect(count, what).toBeGreaterThan(40);
   });
 
-  test('a changed byte anywhere in any file is either detected or was never durable', () => {
+  test('a changed byte anywhere in any file is either detected or was never durable', async () => {
     const outcomes = { refused: 0, unharmed: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.array(command, { minLength: 10, maxLength: 40, size: 'max' }), (seed, commands) => {
         const trial = new LogTrial({ seed, log: SMALL_LOG, check });
         trial.settle();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
@@ -207,8 +207,8 @@ describe('a user-supplied plan', () => {
     expect(() => readPlan(plan, setup)).toThrow(message);
   });
 
-  it('never crashes the validator', () => {
-    fc.assert(
+  it('never crashes the validator', async () => {
+    await fc.assert(
       fc.property(fc.anything(), fc.anything(), (fault, field) => {
         for (const plan of [
           fault,

@@ -1,7 +1,7 @@
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { BadInputError } from '../artifact/bad-input.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
@@ -144,8 +144,8 @@ const wanted = fc.constantFrom(1, 2, 4, Infinity);
 const piecesOf = fc.array(fc.nat(12), { maxLength: 4 });
 
 describe('the result of a hunt', () => {
-  it('is the same after interruptions, with any number of workers', () => {
-    fc.assert(
+  it('is the same after interruptions, with any number of workers', async () => {
+    await fc.assert(
       fc.property(ranges, courses, wanted, piecesOf, fc.nat(400), (seeds, course, failures, pieces, tornBytes) => {
         const rules = rulesOf(seeds, failures, undefined);
         const whole = huntUntil(rules, { ...course, workers: 1, picks: [0] }, Infinity, undefined);
@@ -155,9 +155,9 @@ describe('the result of a hunt', () => {
     );
   });
 
-  it('is the same when merged from interrupted and resumed shards', () => {
+  it('is the same when merged from interrupted and resumed shards', async () => {
     const shardCounts = fc.integer({ min: 1, max: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(ranges, courses, wanted, shardCounts, piecesOf, (seeds, course, failures, of, pieces) => {
         const single = huntUntil(rulesOf(seeds, failures, undefined), course, Infinity, undefined);
         const parts = Array.from({ length: of }, (_, n) => {
@@ -178,8 +178,8 @@ describe('the result of a hunt', () => {
     );
   });
 
-  it('has each seed in exactly one shard', () => {
-    fc.assert(
+  it('has each seed in exactly one shard', async () => {
+    await fc.assert(
       fc.property(ranges, fc.integer({ min: 1, max: 300 }), (seeds, of) => {
         const all: number[] = [];
         for (let index = 1; index <= of; index++) {
@@ -233,10 +233,10 @@ describe('the state file of a hunt', () => {
     expect(() => opened({}, file)).toThrow(/line 2: invalid states/);
   });
 
-  it('stores states losslessly', () => {
+  it('stores states losslessly', async () => {
     const state32 = fc.integer({ min: 0, max: 0xffff_ffff });
     const sets = fc.uniqueArray(state32, { maxLength: 40 }).map((states) => states.sort((a, b) => a - b));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(sets, { maxLength: 6 }), (runs) => {
         const written = new StateDictionary();
         const read = new StateDictionary();

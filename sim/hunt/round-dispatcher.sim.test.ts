@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { exploreInline } from '../exploration/explore-inline.js';
@@ -81,10 +81,10 @@ it.each<[StrategyName, Scenario]>([
   ['coverage', copierScenario],
   ['portfolio', copierScenario],
   ['exhaustive', forgetfulBookingScenario],
-])('the result does not depend on the number or speed of the workers: %s', (explore, scenario) => {
+])('the result does not depend on the number or speed of the workers: %s', async (explore, scenario) => {
   const alone = huntWith(scenario, explore, 1, [0]);
   const turns = fc.array(fc.nat(7), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 7 }), turns, (workers, order) => {
       expect(huntWith(scenario, explore, workers, order)).toEqual(alone);
     }),

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BadInputError } from '../artifact/bad-input.js';
 import { parseSeedRange } from './seed-range.js';
 
-test('parses a range and a count', () => {
-  fc.assert(
+test('parses a range and a count', async () => {
+  await fc.assert(
     fc.property(fc.nat(1_000_000), fc.nat(9_999_999), (first, more) => {
       expect(parseSeedRange(`${first}..${first + more}`)).toEqual({ first, last: first + more });
       expect(parseSeedRange(String(more + 1))).toEqual({ first: 1, last: more + 1 });
@@ -12,9 +12,9 @@ test('parses a range and a count', () => {
   );
 });
 
-test('any other input either parses or is rejected with the input in the message', () => {
+test('any other input either parses or is rejected with the input in the message', async () => {
   const parts = fc.constantFrom('1', '7', '..', '.', '-', ' ', 'x', '1e3', '0x1', '9007199254740993', '', '0');
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

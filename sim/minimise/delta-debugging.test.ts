@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { minimalItems } from './delta-debugging.js';
 
@@ -25,9 +25,9 @@ const range = (length: number): number[] => Array.from({ length }, (_, index) =>
 const without = (items: readonly number[], at: number): readonly number[] => items.filter((_, index) => index !== at);
 
 describe('delta debugging', () => {
-  it('finds exactly the required items, in their original order', () => {
+  it('finds exactly the required items, in their original order', async () => {
     const cases = fc.nat(80).chain((length) => fc.tuple(fc.constant(length), fc.subarray(range(length))));
-    fc.assert(
+    await fc.assert(
       fc.property(cases, ([length, needed]) => {
         const { result } = minimise(range(length), (kept) => needed.every((item) => kept.includes(item)));
         expect(result).toEqual(needed);
@@ -35,8 +35,8 @@ describe('delta debugging', () => {
     );
   });
 
-  it('returns a failing, 1-minimal result for any oracle', () => {
-    fc.assert(
+  it('returns a failing, 1-minimal result for any oracle', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 14 }),
         fc.integer(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { PlannedFault } from '../faults/plan.js';
 import type { RunResult } from '../run.js';
@@ -88,8 +88,8 @@ describe('minimising with an oracle instead of real runs', () => {
     need.clients.every((n) => clientsOf(runCase).includes(`c${n}`)) &&
     runCase.plan.faults.every(({ forMs = 0 }) => forMs >= need.shortestMs);
 
-  it('keeps exactly the required faults, requests and clients, with the shortest durations', () => {
-    fc.assert(
+  it('keeps exactly the required faults, requests and clients, with the shortest durations', async () => {
+    await fc.assert(
       fc.property(needs, (need) => {
         const minimiser = new Minimiser(cluster, caseOf(12, 30, 4), target, { runsMax: 5000 });
         expect(runSearch(minimiser, (trial) => madeUp(trial, isMet(trial.runCase, need)))).toBe(true);
@@ -105,8 +105,8 @@ describe('minimising with an oracle instead of real runs', () => {
     );
   });
 
-  it('is deterministic and always returns a failing run, for any oracle and budget', () => {
-    fc.assert(
+  it('is deterministic and always returns a failing run, for any oracle and budget', async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.integer({ min: 1, max: 300 }), (salt, runsMax) => {
         const whole = JSON.stringify(caseOf(8, 12, 2));
         const fails = ({ runCase: { cutAtMs: _cut, ...rest } }: Trial): boolean => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { findNotPlain, type Message, type Plain } from '../../runtime/schema/data.js';
 import type { Envelope } from '../../runtime/actor/envelope.js';
@@ -52,8 +52,8 @@ function countStrings(value: Plain): number {
   return (inside as readonly Plain[]).reduce<number>((sum, item) => sum + countStrings(item), 0);
 }
 
-test('the computed size matches the real frame to within two bytes per string', () => {
-  fc.assert(
+test('the computed size matches the real frame to within two bytes per string', async () => {
+  await fc.assert(
     fc.property(plain, fc.nat(2 ** 45), fc.string({ maxLength: 60 }), (value, number, text) => {
       fc.pre(findNotPlain(value) === undefined);
       const envelope = envelopeOf(value, number, text);

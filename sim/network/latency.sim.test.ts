@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashText } from '../fate.js';
 import type { Scenario } from '../scenario.js';
@@ -27,7 +27,7 @@ const mean = (values: readonly number[]): number => values.reduce((sum, value) =
 const quantile = (sorted: readonly number[], share: number): number => sorted[Math.floor(sorted.length * share)]!;
 
 describe('a latency model', () => {
-  it('always gives integer microseconds within its bounds', () => {
+  it('always gives integer microseconds within its bounds', async () => {
     const us = fc.integer({ min: 1, max: 3_600_000_000 });
     const models = fc.record({
       kind: fc.constantFrom('uniform' as const, 'exponential' as const, 'bimodal' as const),
@@ -39,7 +39,7 @@ describe('a latency model', () => {
       slowSpanUs: fc.nat(1_000_000),
       linkOffsetUs: fc.nat(1_000_000),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(models, fc.integer(), fc.nat(), ({ spanUs, slowSpanUs, ...rest }, key, occurrence) => {
         const latency = { ...rest, maxUs: rest.minUs + spanUs, slowMaxUs: rest.slowMinUs + slowSpanUs };
         const drawn = drawLatencyUs(latency, key, 1, TYPE, occurrence);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { hashText } from '../fate.js';
 import { SeededLatency, type Latency } from './latency.js';
@@ -55,8 +55,8 @@ const effect: fc.Arbitrary<LinkEffect> = fc.oneof(
 );
 
 describe('links', () => {
-  it('are never faster than the minimum latency, under any faults', () => {
-    fc.assert(
+  it('are never faster than the minimum latency, under any faults', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.array(effect, { maxLength: 4 }), (seed, effects) => {
         const links = linksOf(seed, ...effects.map((one, index) => rule(`fault-${index}`, one)));
         for (const { latencyUs, copyLatencyUs } of fates(links, 50)) {
@@ -121,8 +121,8 @@ describe('links', () => {
     expect(passes(0, 1)).toBe(true);
   });
 
-  it('keep all other outcomes unchanged when one fault is removed', () => {
-    fc.assert(
+  it('keep all other outcomes unchanged when one fault is removed', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 900_000 }), (seed, ppm) => {
         const kept = rule('drop-2', { kind: 'drop', ppm });
         const gone = rule('drop-1', { kind: 'drop', ppm: 500_000 });

@@ -39,7 +39,7 @@ export class SimulationThread {
     });
     this.worker.unref();
     this.worker.on('message', (response: ThreadResponse) => this.settle(response));
-    this.worker.on('error', (error) => this.die(`crashed: ${error.message}`));
+    this.worker.on('error', (error: Error) => this.die(`crashed: ${error.message}`));
     this.worker.on('exit', (code) => this.die(`exited with code ${code}`));
   }
 

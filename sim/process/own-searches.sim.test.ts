@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { smallerCases } from '../../props/arbitraries/smaller-cases.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
@@ -49,7 +49,7 @@ test('exploreInline throws after an await, where it could not run a process', as
 
 test('fast-check shrinks a failing run to the two requests that race', async () => {
   const { candidate, result } = (await fromEventLoop(() => explore('swarm'))).found!;
-  const passes = fc.asyncProperty(smallerCases(result), async (smaller) => {
+  const passes = fc.property(smallerCases(result), async (smaller) => {
     const { verdict } = await runInlineAsync(scenario, { ...candidate.spec, ...smaller }, { calendar });
     return verdict === 'passed';
   });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import { FingerprintChains, foldFingerprint } from './fingerprint.js';
@@ -14,24 +14,24 @@ function fingerprintOf(chain: (chains: FingerprintChains) => void): string {
 }
 
 describe('the fingerprint', () => {
-  it('has 16 hexadecimal digits', () => {
-    fc.assert(
+  it('has 16 hexadecimal digits', async () => {
+    await fc.assert(
       fc.property(fc.integer(), (word) => {
         expect(fingerprintOf((chains) => chains.word(0, word))).toMatch(/^[0-9a-f]{16}$/);
       }),
     );
   });
 
-  it('is the same for a plain value and its deep copy', () => {
-    fc.assert(
+  it('is the same for a plain value and its deep copy', async () => {
+    await fc.assert(
       fc.property(plain, (value) => {
         expect(fingerprintOf((c) => c.plain(0, structuredClone(value)))).toBe(fingerprintOf((c) => c.plain(0, value)));
       }),
     );
   });
 
-  it('differs for different plain values', () => {
-    fc.assert(
+  it('differs for different plain values', async () => {
+    await fc.assert(
       fc.property(plain, plain, (a, b) => {
         fc.pre(JSON.stringify(a) !== JSON.stringify(b));
         expect(fingerprintOf((c) => c.plain(0, a))).not.toBe(fingerprintOf((c) => c.plain(0, b)));
@@ -40,8 +40,8 @@ describe('the fingerprint', () => {
     );
   });
 
-  it('changes if any bit of a byte array is flipped', () => {
-    fc.assert(
+  it('changes if any bit of a byte array is flipped', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 40 }), fc.nat(), fc.nat(7), (bytes, at, bit) => {
         const flipped = bytes.slice();
         flipped[at % bytes.length]! ^= 1 << bit;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TraceRecord } from '../run.js';
 import { findFirstDifference } from './first-difference.js';
@@ -13,16 +13,16 @@ const traces = fc
   .array(fc.nat(9), { maxLength: 30 })
   .map((values) => values.map((value, step) => observed(step, value)));
 
-test('equal traces have no difference', () => {
-  fc.assert(
+test('equal traces have no difference', async () => {
+  await fc.assert(
     fc.property(traces, (trace) => {
       expect(findFirstDifference(trace, structuredClone(trace))).toBeUndefined();
     }),
   );
 });
 
-test('finds the first record with a nested change, and detects a trace that ends early', () => {
-  fc.assert(
+test('finds the first record with a nested change, and detects a trace that ends early', async () => {
+  await fc.assert(
     fc.property(traces, fc.nat(29), (trace, at) => {
       fc.pre(at < trace.length);
       const changed = trace.map((record, index) => (index < at ? record : observed(index, 10)));

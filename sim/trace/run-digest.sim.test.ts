@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { TraceRecord } from '../run.js';
 import { run } from '../world/probe.fixture.js';
@@ -22,9 +22,9 @@ describe('the digest of a run', () => {
     expect(digestOf(trace).stride).toBe(1);
   });
 
-  it('names the first differing step at any position', () => {
+  it('names the first differing step at any position', async () => {
     const digest = digestOf(trace);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...steps), (index) => {
         const found = findDivergence(digest, changed(index));
         const step = stepOf(trace[index]!);

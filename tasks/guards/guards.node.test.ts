@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { compileFunction } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import sqlite from 'node-sqlite3-wasm';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -24,7 +24,7 @@ const attempts = fc.array(
 
 async function checksAgainstCommittedState(dialect: 'postgresql' | 'sqlite', query: SqlQuery): Promise<void> {
   const guard = new SqlGuard(dialect, query);
-  const property = fc.asyncProperty(attempts, async (drawn) => {
+  const property = fc.property(attempts, async (drawn) => {
     for (const table of ['orrery_effects', 'orrery_fences']) await query(`DELETE FROM ${table}`, []);
     for (const [n, attempt] of drawn.entries()) {
       const before = drawn.slice(0, n).filter(({ commits }) => commits);
@@ -201,9 +201,9 @@ it('reads the attempt from request headers, if they are valid', () => {
   }
 });
 
-it('arbitrary headers give either a valid attempt or undefined', () => {
+it('arbitrary headers give either a valid attempt or undefined', async () => {
   const token = fc.oneof(fc.maxSafeNat().map(String), fc.bigInt().map(String), fc.string());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ maxLength: 1_100, size: 'max' }), token, (key, text) => {
       const isRight = key.length > 0 && key.length <= 1_024 && /^\d+$/.test(text) && BigInt(text) < 2n ** 53n;
       expect(attemptOfRequest({ 'idempotency-key': key, 'orrery-fencing-token': text })).toEqual(

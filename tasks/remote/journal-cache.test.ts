@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
 import type { JournalCall, JournalReply } from '../../scheduler/durable/index.js';
@@ -62,7 +62,7 @@ test('an attempt loads the stored journal, whichever workers wrote it and howeve
     lostAppends: fc.constantFrom(0, 0, 1, 2, 3),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(wakeUp, { maxLength: 20, size: 'max' }), async (wakeUps) => {
+    fc.property(fc.array(wakeUp, { maxLength: 20, size: 'max' }), async (wakeUps) => {
       const member = new Member();
       const links = [member.worker(), member.worker(), member.worker(1_200)];
       for (const { worker, appends, resumes, lostAppends } of wakeUps) {

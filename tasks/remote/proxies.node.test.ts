@@ -6,7 +6,7 @@ import { connect as dial, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { runHere } from '../../dist/cli/command-line.fixture.js';
@@ -65,7 +65,7 @@ const plans = fc.record(
 test('no run is lost, doubled or given a wrong outcome, whatever a proxy does', async () => {
   let trials = 0;
   const direct = new Client({ url: cluster.urls, token });
-  const property = fc.asyncProperty(plans, fc.boolean(), async (plan, buffers) => {
+  const property = fc.property(plans, fc.boolean(), async (plan, buffers) => {
     const left = structuredClone(plan);
     const url = await faultyProxy(cluster.urls, (body) => {
       const kind = KINDS.find((one) => body.subarray(0, 40).includes(`"${one}"`));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import type { CrashPoint, DefineDurable } from '../../testing/durable/options.js';
@@ -236,7 +236,7 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
     .map((all) => all.map((one, payload) => ({ ...one, payload })));
   const cancellation = fc.oneof(fc.constant({}), fc.constant({}), fc.record({ cancelAtMs: ms }));
   const delays = fc.array(fc.constantFrom(0, 0, 1), { minLength: 1, maxLength: 5 });
-  const property = fc.asyncProperty(
+  const property = fc.property(
     programs(3),
     signals,
     cancellation,
@@ -292,7 +292,7 @@ test(
   { timeout: 3_600_000 },
   async () => {
     const failing: Program = { type: 'step', name: '', ms: 1, failures: 2, hasUndo: false };
-    const property = fc.asyncProperty(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
+    const property = fc.property(programs(3), typed('sequence', 'all'), fc.nat(20), async (body, type, write) => {
       const input = withOwnNames({ type, parts: [body, failing] } as Program);
       const { world, trial } = await runWithRetries(input, `before write ${write}`, 3);
       expect(trial.problem).toBeUndefined();

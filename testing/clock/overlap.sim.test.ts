@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
@@ -10,7 +10,7 @@ const HOUR_MS = 3_600_000;
 test('handlers that are slow or never settle do not overlap within the hour, and every run ends', async () => {
   const durations = fc.array(fc.constantFrom(10, 300_000, Infinity), { minLength: 1, maxLength: 4 });
   const bounds = fc.constantFrom({ slots: 1 }, { limit: { concurrency: 1 } }, { orderKey: 'one' });
-  const property = fc.asyncProperty(durations, bounds, async (durationsMs, { slots = 8, ...options }) => {
+  const property = fc.property(durations, bounds, async (durationsMs, { slots = 8, ...options }) => {
     const { scheduler } = await startedScheduler({ slots, stuckAfterMs: 1 });
     const calls: { index: number; startMs: number; durationMs: number }[] = [];
     const work = (index: number): Promise<unknown> => {
@@ -53,7 +53,7 @@ test.each(['fails once', 'is slow'])('the last debounced input is written last i
 
 test("a submission's limit applies together with its task's", async () => {
   const keys = fc.array(fc.constantFrom(undefined, 'a', 'b', 'c', 'work'), { minLength: 4, maxLength: 16 });
-  const property = fc.asyncProperty(keys, fc.boolean(), async (customers, isByName) => {
+  const property = fc.property(keys, fc.boolean(), async (customers, isByName) => {
     const { scheduler } = await startedScheduler();
     const running: string[] = [];
     const seen: string[][] = [];

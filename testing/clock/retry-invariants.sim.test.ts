@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { defineTask, PermanentFailure, type DurableContext, type StepContext } from '../../tasks/index.js';
@@ -275,7 +275,7 @@ async function check(program: Program, seed: number): Promise<string> {
 const seeds = fc.noShrink(fc.nat());
 
 test('retries of any program keep the three invariants', { timeout: 3_600_000 }, async () => {
-  const property = fc.asyncProperty(programs(3, EVERYTHING), seeds, async (program, seed) => {
+  const property = fc.property(programs(3, EVERYTHING), seeds, async (program, seed) => {
     await check(program, seed);
   });
   await fc.assert(property, { numRuns: sized(40, 2_000) });
@@ -285,7 +285,7 @@ test.each([
   ['no step has an undo', WITHOUT_UNDO],
   ['every step has an undo', ALL_UNDONE],
 ])('a function that does not go on after a failure is never refused if %s', { timeout: 3_600_000 }, (_if, grammar) => {
-  const property = fc.asyncProperty(programs(3, grammar), seeds, async (program, seed) => {
+  const property = fc.property(programs(3, grammar), seeds, async (program, seed) => {
     expect(await check(program, seed)).toBe('succeeded');
   });
   return fc.assert(property, { numRuns: sized(10, 2_000) });

@@ -14,9 +14,9 @@ it.each([
   expect(escapeText(text)).toBe(written);
 });
 
-it('writes only valid XML 1.0 characters in content and attributes', () => {
+it('writes only valid XML 1.0 characters in content and attributes', async () => {
   const text = fc.string({ unit: fc.nat(0xffff).map((code) => String.fromCharCode(code)), maxLength: 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, (input) => {
       const markup = element('g', { 'aria-label': input }, textElement(1, 2, input));
       expect(markup.isWellFormed()).toBe(true);

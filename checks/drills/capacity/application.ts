@@ -78,4 +78,4 @@ while (open.size > 0) {
   await sleep(250);
 }
 await scheduler.close();
-process.disconnect();
+process.disconnect?.();

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import type { CronSchedule } from '../../../scheduler/index.js';
 import { calendar } from '../../../service/definitions/definitions.fixture.js';
@@ -52,7 +52,7 @@ it('any command and value survive the task file, and a comment cannot alter it',
   const unit = fc.constantFrom(...' \t"\'#:{}[]&*!|>-?@`,$=0aé\u001b\u007f\u0085\u2028\u202e\ufeff😀');
   const texts = fc.array(fc.string({ unit, maxLength: 8 }), { minLength: 20, maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(texts, async (values) => {
+    fc.property(texts, async (values) => {
       const lines = values.map((value) => `V='${value}'\n#${value}\n* * * * * x${value}\n`);
       const { tasks } = await imported(lines.join(''), 'jobs', '--no-system');
       expect(tasks.map(({ executor }) => executor)).toMatchObject(

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Member } from './member.fixture.js';
 import type { Rumour } from './messages.js';
@@ -19,7 +19,7 @@ function viewAfter(rumours: readonly Rumour[]): readonly string[] {
   return MEMBERS.map((name) => `${name} ${member.statusOf(name)}`);
 }
 
-it('a member reaches the same view regardless of the order and duplication of rumours', () => {
+it('a member reaches the same view regardless of the order and duplication of rumours', async () => {
   const rumours = fc.array(rumour, { minLength: 2, maxLength: 8 });
   const orders = rumours.chain((heard) =>
     fc.tuple(
@@ -27,7 +27,7 @@ it('a member reaches the same view regardless of the order and duplication of ru
       fc.shuffledSubarray([...heard, ...heard], { minLength: 2 * heard.length, maxLength: 2 * heard.length }),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(orders, ([heard, again]) => {
       expect(viewAfter(again)).toEqual(viewAfter(heard));
     }),

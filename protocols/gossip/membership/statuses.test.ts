@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { alive, dead, Member, suspect } from './member.fixture.js';
 import type { Rumour } from './messages.js';
@@ -27,9 +27,9 @@ function expectConsistent({ state }: Member): void {
 }
 
 describe('member statuses', () => {
-  it('stay consistent with suspicions, tombstones and the probe order under any rumours and timing', () => {
+  it('stay consistent with suspicions, tombstones and the probe order under any rumours and timing', async () => {
     const step = fc.record({ heard: fc.array(rumour, { maxLength: 3 }), passesMs: fc.constantFrom(0, 0, 300, 2500) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
         const member = new Member(['n1', 'n2', 'n3'], { tombstoneMs: 2000 });
         for (const { heard, passesMs } of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   compareStandings,
@@ -58,8 +58,8 @@ describe('precedence (SWIM section 4.2)', () => {
     },
   );
 
-  it('merges commutatively, associatively and idempotently', () => {
-    fc.assert(
+  it('merges commutatively, associatively and idempotently', async () => {
+    await fc.assert(
       fc.property(memberStatus, memberStatus, memberStatus, (a, b, c) => {
         expect(merge(a, b)).toEqual(merge(b, a));
         expect(merge(a, merge(b, c))).toEqual(merge(merge(a, b), c));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextReading, READING_MAX, TICKS_PER_MS } from './clock.js';
 
@@ -10,8 +10,8 @@ describe('the hybrid logical clock', () => {
     expect(nextReading(5000 * TICKS_PER_MS, 1000)).toBe(5000 * TICKS_PER_MS + 1);
   });
 
-  it('exceeds every earlier timestamp for any wall clock, and orders writes by time', () => {
-    fc.assert(
+  it('exceeds every earlier timestamp for any wall clock, and orders writes by time', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: READING_MAX - 1 }), fc.double({ noNaN: true }), (last, wallMs) => {
         const reading = nextReading(last, wallMs);
         expect(reading).toBeGreaterThan(last);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareVersions, isConflict, mergeRegisters, writtenOver, type Register } from './register.js';
 
@@ -13,8 +13,8 @@ const register: fc.Arbitrary<Register> = fc
   });
 
 describe('merging registers: the last writer wins', () => {
-  it('is commutative, associative and idempotent', () => {
-    fc.assert(
+  it('is commutative, associative and idempotent', async () => {
+    await fc.assert(
       fc.property(register, register, register, (a, b, c) => {
         expect(mergeRegisters(a, b)).toEqual(mergeRegisters(b, a));
         expect(mergeRegisters(a, mergeRegisters(b, c))).toEqual(mergeRegisters(mergeRegisters(a, b), c));
@@ -23,9 +23,9 @@ describe('merging registers: the last writer wins', () => {
     );
   });
 
-  it('converges regardless of order and duplicates', () => {
+  it('converges regardless of order and duplicates', async () => {
     const heard = fc.array(register, { minLength: 1, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         heard.chain((all) =>
           fc.tuple(fc.constant(all), fc.shuffledSubarray([...all, ...all], { minLength: all.length * 2 })),
@@ -39,8 +39,8 @@ describe('merging registers: the last writer wins', () => {
     );
   });
 
-  it('lets a write win over the value that its writer had seen', () => {
-    fc.assert(
+  it('lets a write win over the value that its writer had seen', async () => {
+    await fc.assert(
       fc.property(register, fc.constantFrom('n0', 'n2', 'z9'), (before, writer) => {
         const after = writtenOver(before, writer, before.counter + 1, {
           key: 'k',

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import {
@@ -57,8 +57,8 @@ describe('a replica', () => {
     expect(liveAt(replica, 'b')).toMatchObject({ createRevision: 1, modRevision: 1 });
   });
 
-  it('keeps its indexes consistent, and is restored unchanged from its cells', () => {
-    fc.assert(
+  it('keeps its indexes consistent, and is restored unchanged from its cells', async () => {
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const replica = newReplica('n1');
         for (const { kind, key, lease } of actions) {
@@ -143,7 +143,7 @@ describe('a replica', () => {
     expect(changed.map(({ register }) => register.value)).toEqual([1995, 1996, 1997, 1998, 1999]);
   });
 
-  it('converges by pulls in any order', () => {
+  it('converges by pulls in any order', async () => {
     const script = fc.array(
       fc.tuple(
         fc.constantFrom(0, 1, 2),
@@ -153,7 +153,7 @@ describe('a replica', () => {
       ),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(script, (steps) => {
         const replicas = ['n1', 'n2', 'n3'].map(newReplica) as [Replica, Replica, Replica];
         steps.forEach(([at, from, what, key], index) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   covers,
@@ -51,8 +51,8 @@ function play(steps: typeof script extends fc.Arbitrary<infer S> ? S : never): {
 }
 
 describe('siblings', () => {
-  it('merge commutatively, associatively and idempotently', () => {
-    fc.assert(
+  it('merge commutatively, associatively and idempotently', async () => {
+    await fc.assert(
       fc.property(script, (steps) => {
         const [a = NOTHING, b = NOTHING, c = NOTHING] = play(steps).replicas;
         expect(mergeSiblings(a, b)).toEqual(mergeSiblings(b, a));
@@ -62,8 +62,8 @@ describe('siblings', () => {
     );
   });
 
-  it('are exactly the writes that no other write had seen', () => {
-    fc.assert(
+  it('are exactly the writes that no other write had seen', async () => {
+    await fc.assert(
       fc.property(script, (steps) => {
         const { replicas, events } = play(steps);
         const all = replicas.reduce(mergeSiblings, NOTHING);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Durable } from '../../../runtime/actor/actor.js';
 import type { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
@@ -56,7 +56,7 @@ describe.each(kinds)('$name: requests', ({ storeNode, storeOf }) => {
     expect(node.types()).toContain('request-repeated');
   });
 
-  it('recovers the same state from snapshot and log', () => {
+  it('recovers the same state from snapshot and log', async () => {
     const command = fc.oneof(
       fc
         .record({ n: fc.nat(20), key: fc.constantFrom('a', 'b', 'c'), lease: fc.constantFrom('', 'lease-1') })
@@ -65,7 +65,7 @@ describe.each(kinds)('$name: requests', ({ storeNode, storeOf }) => {
       fc.nat(20).map((n): StoreCommand => ({ kind: 'lease-revoke', requestId: `v#${n}`, leaseId: 'lease-1' })),
       fc.nat(9).map((n): StoreCommand => ({ kind: 'compact', requestId: `k#${n}`, revision: n })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 40 }), fc.integer({ min: 1, max: 9 }), (commands, snapshotEvery) => {
         const first = storeNode({ snapshotEvery });
         for (const next of commands) execute(first, next);

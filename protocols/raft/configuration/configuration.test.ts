@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { changeSimply, enterJoint, leaveJoint, type ConfigurationChange } from './changer.js';
 import {
   committedIndex,
@@ -51,8 +51,8 @@ function walk(steps: readonly { readonly how: number; readonly changes: readonly
 const steps = fc.array(fc.record({ how: fc.nat(2), changes }), { maxLength: 12 });
 
 describe('configurations', () => {
-  it('that are consecutive have overlapping quorums', () => {
-    fc.assert(
+  it('that are consecutive have overlapping quorums', async () => {
+    await fc.assert(
       fc.property(steps, (given) => {
         for (const { before, after } of walk(given)) expect(overlap(before, after)).toBe(true);
       }),
@@ -60,8 +60,8 @@ describe('configurations', () => {
     );
   });
 
-  it('keep their invariants', () => {
-    fc.assert(
+  it('keep their invariants', async () => {
+    await fc.assert(
       fc.property(steps, (given) => {
         for (const { after } of walk(given)) {
           const { voters, outgoing, learners, learnersNext, autoLeave } = after;
@@ -79,13 +79,13 @@ describe('configurations', () => {
     );
   });
 
-  it('commit exactly what a majority of each half has replicated', () => {
+  it('commit exactly what a majority of each half has replicated', async () => {
     const halves = fc.record({
       voters: fc.uniqueArray(fc.constantFrom(...NODES), { minLength: 1 }),
       outgoing: fc.uniqueArray(fc.constantFrom(...NODES)),
       reached: fc.array(fc.nat(6), { minLength: NODES.length, maxLength: NODES.length }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(halves, ({ voters, outgoing, reached }) => {
         const configuration = { ...configurationOf(voters), outgoing };
         const reachedBy = (node: string): number => reached[NODES.indexOf(node)] ?? 0;
@@ -97,13 +97,13 @@ describe('configurations', () => {
     );
   });
 
-  it('win a vote with a quorum, and lose it once a quorum is impossible', () => {
+  it('win a vote with a quorum, and lose it once a quorum is impossible', async () => {
     const given = fc.record({
       voters: fc.uniqueArray(fc.constantFrom(...NODES), { minLength: 1 }),
       outgoing: fc.uniqueArray(fc.constantFrom(...NODES)),
       votes: fc.array(fc.constantFrom(true, false, undefined), { minLength: NODES.length, maxLength: NODES.length }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(given, ({ voters, outgoing, votes }) => {
         const configuration = { ...configurationOf(voters), outgoing };
         const known = new Map(NODES.flatMap((node, n) => (votes[n] === undefined ? [] : [[node, votes[n]] as const])));

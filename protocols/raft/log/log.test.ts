@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest, digestedBytes } from './digest.js';
@@ -31,8 +31,8 @@ const risingTerms = fc
   .map((terms) => terms.sort((a, b) => a - b));
 
 describe('log', () => {
-  it('equal prefixes have equal hashes; one changed entry changes all that follow', () => {
-    fc.assert(
+  it('equal prefixes have equal hashes; one changed entry changes all that follow', async () => {
+    await fc.assert(
       fc.property(risingTerms, fc.nat(), (terms, at) => {
         fc.pre(terms.length > 0);
         const changed = at % terms.length;
@@ -44,8 +44,8 @@ describe('log', () => {
     );
   });
 
-  it('truncating and appending the same entries restores the log', () => {
-    fc.assert(
+  it('truncating and appending the same entries restores the log', async () => {
+    await fc.assert(
       fc.property(risingTerms, fc.nat(), (terms, at) => {
         fc.pre(terms.length > 0);
         const log = logOf(terms);
@@ -59,8 +59,8 @@ describe('log', () => {
     );
   });
 
-  it('compaction keeps the remaining entries and their hashes', () => {
-    fc.assert(
+  it('compaction keeps the remaining entries and their hashes', async () => {
+    await fc.assert(
       fc.property(risingTerms, fc.nat(30), (terms, at) => {
         const whole = logOf(terms);
         const index = Math.min(at, terms.length);
@@ -106,8 +106,8 @@ describe('log', () => {
     expect(new Set(hashes).size).toBe(others.length);
   });
 
-  it('binary search for a term agrees with a linear scan', () => {
-    fc.assert(
+  it('binary search for a term agrees with a linear scan', async () => {
+    await fc.assert(
       fc.property(risingTerms, fc.nat(35), fc.nat(8), (terms, index, term) => {
         let expected = Math.min(index, terms.length);
         while (expected > 0 && (terms[expected - 1] ?? 0) > term) expected--;
@@ -116,8 +116,8 @@ describe('log', () => {
     );
   });
 
-  it('the up-to-date comparison (§5.4.1) is a total order', () => {
-    fc.assert(
+  it('the up-to-date comparison (§5.4.1) is a total order', async () => {
+    await fc.assert(
       fc.property(risingTerms, risingTerms, (a, b) => {
         const sees = isUpToDate(logOf(a), b.length, b.at(-1) ?? 0);
         const seen = isUpToDate(logOf(b), a.length, a.at(-1) ?? 0);
@@ -137,8 +137,8 @@ describe('quorum', () => {
     for (let voters = 1; voters <= 15; voters++) expect(2 * quorumOf(voters)).toBeGreaterThan(voters);
   });
 
-  it('the quorum index agrees with sorting', () => {
-    fc.assert(
+  it('the quorum index agrees with sorting', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(9), { minLength: 1, maxLength: 9 }), (reached) => {
         const sorted = [...reached].sort((a, b) => b - a);
         expect(quorumIndex(reached)).toBe(sorted[quorumOf(reached.length) - 1]);
@@ -187,9 +187,9 @@ describe('parameters', () => {
   });
 });
 
-it('digestedBytes agrees with the digest’s byte count', () => {
+it('digestedBytes agrees with the digest’s byte count', async () => {
   const bytes = fc.uint8Array().map((value) => ({ bytes: value }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.jsonValue(), bytes), (value) => {
       const digest = new Digest();
       digest.plain(value as Plain);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { StorageWrite } from '../../../runtime/storage/storage.js';
 import { changeSimply } from '../configuration/changer.js';
@@ -99,9 +99,9 @@ function take(member: MemberUnderTest, taken: Exclude<Step, { kind: 'crash' }>, 
 }
 
 describe('after a crash', () => {
-  it('a member recovers its durable state, and its replicated state once the same entries commit', () => {
+  it('a member recovers its durable state, and its replicated state once the same entries commit', async () => {
     let compacted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 40, size: 'max' }), (steps) => {
         let member = new MemberUnderTest(undefined, undefined, SMALL);
         member.from('n3', { type: 'introduce', disk: 'of n3' });

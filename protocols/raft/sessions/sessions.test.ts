@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MemberUnderTest } from '../member.fixture.js';
 import type { RaftMessageOf } from '../messages.js';
@@ -277,12 +277,12 @@ describe('the session table', () => {
     }
   });
 
-  it('applies each number at most once and keeps its outcomes, across a snapshot at any point', () => {
+  it('applies each number at most once and keeps its outcomes, across a snapshot at any point', async () => {
     const steps = fc.array(
       fc.record({ register: fc.nat(9), session: fc.nat(3), number: fc.integer({ min: 1, max: 6 }), back: fc.nat(3) }),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, fc.nat(60), (drawn, snapshotAt) => {
         let table: SessionTable = noSessions();
         const ids: number[] = [];

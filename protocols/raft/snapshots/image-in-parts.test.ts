@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
@@ -9,10 +9,10 @@ import type { RaftMessageOf } from '../messages.js';
 import { sliceOf, wholeOf, withoutParts } from './image-in-parts.js';
 import { makeSnapshot } from './snapshot.js';
 
-it('any slice of an image in parts equals the same slice of the whole image', () => {
+it('any slice of an image in parts equals the same slice of the whole image', async () => {
   const codec = new RecordCodec();
   const lists = fc.array(fc.array(fc.string(), { minLength: 1, maxLength: 20 }), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, fc.nat(), fc.nat(300), (items, someOffset, length) => {
       const whole = codec.encodePlain([items.flat(), 'end']);
       const partsAt = items.flat().length < 16 ? 2 : 4;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
@@ -29,12 +29,12 @@ function put(store: Store, key: string, value: Plain): Plain {
   return machine.apply(store, { kind: 'txn', requestId: '', compare: [], then, else: [] }, 1).result;
 }
 
-it('produces the same bytes as a single-pass encoding while commands are applied', () => {
-  fc.assert(
+it('produces the same bytes as a single-pass encoding while commands are applied', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.string({ minLength: 1, maxLength: 20 }), value), { maxLength: 80 }),
       fc.integer({ min: 1, max: 3000 }),
-      fc.infiniteStream(fc.boolean()),
+      fc.iterator(fc.boolean()),
       (entries, stepBytes, timeIsOver) => {
         const store = emptyStore();
         const requests: Replica['requests'] = new Map();
@@ -74,9 +74,9 @@ it('keeps its steps short when a list of large items follows one of small items'
   expect(Math.max(...writing.pieces.map((step) => Buffer.concat(step).length))).toBeLessThan(131_000);
 });
 
-it('keeps its steps short when the items of one list become large', () => {
+it('keeps its steps short when the items of one list become large', async () => {
   const heavy = 'x'.repeat(300_000);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 300 }), (light) => {
       const history = Array.from({ length: light + 30 }, (_, n) => (n < light ? n : { events: [heavy] }));
       const writing = startImage({ entries: [] }, { name: 'entries', length: 0 }, { history });
@@ -120,9 +120,9 @@ it('ends a step when time runs out, but always makes progress', () => {
   expect(writing.pieces.filter((step) => Buffer.concat(step).length === 0)).toEqual([]);
 });
 
-it('round-trips any mix of plain and encoded items', () => {
+it('round-trips any mix of plain and encoded items', async () => {
   const codec = new RecordCodec();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.boolean(), { minLength: 1, maxLength: 20 }), (areEncoded) => {
       const items = [...areEncoded.keys()];
       let given = 0;

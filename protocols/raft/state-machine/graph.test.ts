@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { anyValue } from '../../../props/values.fixture.js';
@@ -11,8 +11,8 @@ const codec = new RecordCodec();
 const stored = (value) => fromGraph(codec.decodePlain(codec.encodePlain(toGraph(value, 'state'))));
 
 describe('a value of a stateMachine', () => {
-  it('is plain data on the way, and comes back equal', () => {
-    fc.assert(
+  it('is plain data on the way, and comes back equal', async () => {
+    await fc.assert(
       fc.property(anyValue, (value) => {
         expect(isPlain(encode(value, 'input'))).toBe(true);
         expect(isDeepStrictEqual(decode(encode(value, 'input')), value)).toBe(true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../coordinator/index.js';
 import { newStoreClient, type Mirror, type StoreContext } from './client.js';
@@ -11,8 +11,8 @@ const key = fc.integer({ min: 10, max: 49 }).map((number) => `k${number}`);
 const writes = fc.array(fc.tuple(key, fc.option(fc.nat(9), { freq: 2 })), { maxLength: 120 });
 const steps = fc.array(fc.record({ isReading: fc.boolean(), ahead: fc.nat(5) }), { maxLength: 120 });
 
-test('a first-keys mirror holds the first keys of a past store state, in order, and runs low only if the store does', () => {
-  fc.assert(
+test('a first-keys mirror holds the first keys of a past store state, in order, and runs low only if the store does', async () => {
+  await fc.assert(
     fc.property(writes, steps, (written, schedule) => {
       const history = historyOf(written);
       const { context } = contextOfTest();

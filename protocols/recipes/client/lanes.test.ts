@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CoordinatorRequest, Operation } from '../../coordinator/index.js';
 import { applyCommand, emptyStore, packTransaction, type Store } from '../../store/index.js';
@@ -89,8 +89,8 @@ const commands = fc.array(
   { maxLength: 60 },
 );
 
-test('each batched transaction gets exactly one result, and the first one to create a key wins', () => {
-  fc.assert(
+test('each batched transaction gets exactly one result, and the first one to create a key wins', async () => {
+  await fc.assert(
     fc.property(commands, (drawn) => {
       const owner = new Owner(emptyStore());
       const wanted: string[] = [];
@@ -161,10 +161,10 @@ test('keeps the text of large batches under 128 KiB and their values within the 
 const isAbsent = (key: string) => ({ key, target: 'create', operator: '=', operand: 0 }) as const;
 const put = (key: string, value = '') => ({ kind: 'put', key, value, leaseId: '' }) as const;
 
-test('merging changes neither the results nor the store', () => {
+test('merging changes neither the results nor the store', async () => {
   const guard = fc.record({ key: fc.constantFrom('taken', 'free'), operator: fc.constantFrom('=', '>') });
   const rarely = fc.oneof({ arbitrary: fc.constant([]), weight: 12 }, fc.array(guard, { maxLength: 2 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(rarely, { maxLength: 150, size: 'max' }), (guards) => {
       const [merged, separate] = [MERGE, undefined].map((merging) => {
         const owner = new Owner(emptyStore());

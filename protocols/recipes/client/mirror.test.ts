@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { newStoreClient, type Mirror, type StoreClient, type StoreContext } from './client.js';
@@ -20,8 +20,8 @@ const writes = fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.option(fc.na
 /** Each step either reloads the watch cache or delivers the next watch events, which can lag far behind the store. */
 const steps = fc.array(fc.record({ isReading: fc.boolean(), ahead: fc.nat(5) }), { maxLength: 40 });
 
-test('a mirror always shows a past state of the store and never goes back, however loads and events interleave', () => {
-  fc.assert(
+test('a mirror always shows a past state of the store and never goes back, however loads and events interleave', async () => {
+  await fc.assert(
     fc.property(writes, steps, (written, schedule) => {
       const history = historyOf(written);
       const { context } = contextOfTest();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { CoordinatorRequest, KeyValue } from '../../coordinator/index.js';
 import { newStoreClient, type Mirror, type StoreContext } from './client.js';
@@ -16,8 +16,8 @@ const steps = fc.array(
   { minLength: 20, maxLength: 60 },
 );
 
-test('for any page sizes, no key is older than its page, and the mirror equals the store once the watch has caught up', () => {
-  fc.assert(
+test('for any page sizes, no key is older than its page, and the mirror equals the store once the watch has caught up', async () => {
+  await fc.assert(
     fc.property(writes, steps, (written, schedule) => {
       const store = historyOf(written);
       const last = store.length - 1;

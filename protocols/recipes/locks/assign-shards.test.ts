@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { shardOfKey } from './shard-of-key.js';
 import { assignShards } from './assign-shards.js';
@@ -11,8 +11,8 @@ function countsOf(owners: readonly string[], among: readonly string[]): readonly
   return among.map((member) => owners.filter((owner) => owner === member).length);
 }
 
-test('shard counts differ by at most one, and adding or removing a member moves only its share', () => {
-  fc.assert(
+test('shard counts differ by at most one, and adding or removing a member moves only its share', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 64 }),
       fc.array(members, { minLength: 1, maxLength: 6 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Operation } from '../../coordinator/index.js';
 import {
@@ -74,9 +74,9 @@ const command: fc.Arbitrary<StoreCommand> = fc.oneof(
   fc.constant({ kind: 'lease-expire' as const, leaseId: [...filled(1).leases.keys()][0]! }),
 );
 
-it('gives the same results and snapshots as a store without pages', () => {
+it('gives the same results and snapshots as a store without pages', async () => {
   const round = fc.record({ commands: fc.array(command, { maxLength: 25, size: 'max' }), restarts: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(1, 37), fc.array(round, { minLength: 2, maxLength: 4 }), (stride, rounds) => {
       const plain = filled(stride);
       let paged = filled(stride);

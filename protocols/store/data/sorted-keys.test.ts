@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   addKey,
@@ -14,9 +14,9 @@ import {
   type Span,
 } from './sorted-keys.js';
 
-it('behaves like a sorted set', () => {
+it('behaves like a sorted set', async () => {
   const change = fc.record({ add: fc.boolean(), key: fc.nat(3000).map(String) });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(change, { minLength: 0, maxLength: 3000, size: 'max' }),
       fc.record(
@@ -51,9 +51,9 @@ it('behaves like a sorted set', () => {
   );
 });
 
-it('adds keys in bulk at any position and keeps blocks small', () => {
+it('adds keys in bulk at any position and keeps blocks small', async () => {
   const run = fc.record({ from: fc.nat(2000), count: fc.nat(400), step: fc.integer({ min: 1, max: 7 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 8 }), (runs) => {
       const keys = emptyKeys();
       const model = new Set<string>();
@@ -68,8 +68,8 @@ it('adds keys in bulk at any position and keeps blocks small', () => {
   );
 });
 
-it('removes keys in bulk with the same result as one by one', () => {
-  fc.assert(
+it('removes keys in bulk with the same result as one by one', async () => {
+  await fc.assert(
     fc.property(fc.nat(500), fc.nat(500), fc.integer({ min: 1, max: 3 }), (from, count, step) => {
       const all = Array.from({ length: 500 }, (_, n) => String(n));
       const together = emptyKeys();

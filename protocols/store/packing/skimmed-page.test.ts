@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
@@ -14,8 +14,8 @@ const entry = fc
   .record({ key: fc.string({ maxLength: 300, size: 'max' }), value, createRevision: revision, version: fc.nat(1) })
   .map((one) => ({ ...one, modRevision: one.createRevision + one.version, version: one.version + 1, leaseId: '' }));
 
-it('builds the same page as decoding does', () => {
-  fc.assert(
+it('builds the same page as decoding does', async () => {
+  await fc.assert(
     fc.property(fc.array(entry, { minLength: 1, maxLength: 20 }), (entries) => {
       const page = pageOf(entries);
       expect(skimPage(page.bytes)).toEqual(page);

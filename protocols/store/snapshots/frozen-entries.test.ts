@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import {
   applyCommand,
@@ -20,8 +20,8 @@ function apply(store: Store, { key, value, isDelete }: { key: string; value: num
   applyCommand(store, { kind: 'txn', requestId: '', compare: [], then: [operation], else: [] });
 }
 
-it('returns a point-in-time view in key order while the store changes', () => {
-  fc.assert(
+it('returns a point-in-time view in key order while the store changes', async () => {
+  await fc.assert(
     fc.property(
       fc.array(change, { maxLength: 60 }),
       fc.array(fc.array(change, { maxLength: 12 }), { minLength: 1, maxLength: 30 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findNotPlain, type Plain } from '../../schema/data.js';
 import type { ObservedRecord } from '../../actor/observation.js';
@@ -99,7 +99,7 @@ const { plain } = fc.letrec<{ plain: Plain }>((tie) => ({
 
 describe('simulated and real nodes', () => {
   it('carry any plain data unchanged', async () => {
-    const contents = fc.sample(
+    const contents = await fc.sample(
       plain.filter((value) => findNotPlain(value) === undefined),
       { numRuns: 300, seed: 12 },
     );

@@ -50,7 +50,7 @@ export class Connection {
       limits.handshakeMs,
     );
     socket.setNoDelay(true);
-    socket.on('data', (chunk) => this.#read(chunk));
+    socket.on('data', (chunk: Buffer) => this.#read(chunk));
     socket.on('error', (error) => (this.#reason ||= error.message));
     socket.on('close', () => this.#over(this.#reason || 'closed by the other end'));
   }

@@ -24,7 +24,7 @@ export function rawPeerOn(socket: Socket): RawPeer {
   const frames: Frame[] = [];
   const reader = new FrameReader(1 << 20, (kind, body) => frames.push({ kind, body }));
   let closed = false;
-  socket.on('data', (chunk) => void reader.push(chunk));
+  socket.on('data', (chunk: Buffer) => void reader.push(chunk));
   socket.on('error', () => undefined);
   socket.on('close', () => (closed = true));
   return { socket, frames, closed: () => closed };

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SendQueue } from './send-queue.js';
 
 describe('the queue of a peer', () => {
-  it('keeps its order, respects its bounds, and drops old frames', () => {
+  it('keeps its order, respects its bounds, and drops old frames', async () => {
     const command = fc.oneof(
       { weight: 3, arbitrary: fc.record({ push: fc.integer({ min: 1, max: 12 }) }) },
       { weight: 2, arbitrary: fc.constant('shift' as const) },
       fc.record({ maxAgeMs: fc.nat(4) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 50 }), (commands) => {
         const queue = new SendQueue(4, 10);
         let model: { frame: Uint8Array; atMs: number }[] = [];

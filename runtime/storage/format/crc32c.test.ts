@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { crc32c, joinedCrc32c } from './crc32c.js';
 
@@ -14,8 +14,8 @@ describe('CRC-32C', () => {
     expect(crc32c(new Uint8Array(0))).toBe(0);
   });
 
-  test('gives the same result for a long range as byte by byte', () => {
-    fc.assert(
+  test('gives the same result for a long range as byte by byte', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 90, maxLength: 300 }), fc.nat(9), fc.nat(9), (buffer, offset, start) => {
         const bytes = buffer.subarray(offset);
         const oneByOne = bytes.subarray(start).reduce((crc, byte) => crc32c(Uint8Array.of(byte), 0, 1, crc), 0);
@@ -24,9 +24,9 @@ describe('CRC-32C', () => {
     );
   });
 
-  test('of a concatenation can be computed from the CRCs of its parts', () => {
+  test('of a concatenation can be computed from the CRCs of its parts', async () => {
     const stretch = fc.uint8Array({ maxLength: 70_000, size: 'large' });
-    fc.assert(
+    await fc.assert(
       fc.property(stretch, stretch, (first, second) => {
         const whole = Buffer.concat([first, second]);
         expect(joinedCrc32c(crc32c(first), crc32c(second), second.length)).toBe(crc32c(whole));
@@ -34,8 +34,8 @@ describe('CRC-32C', () => {
     );
   });
 
-  test('continues from a seed at any offset', () => {
-    fc.assert(
+  test('continues from a seed at any offset', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), fc.nat(64), fc.nat(64), (bytes, first, second) => {
         const start = Math.min(first, second, bytes.length);
         const middle = Math.min(Math.max(first, second), bytes.length);

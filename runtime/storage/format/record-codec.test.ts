@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Plain } from '../../schema/data.js';
 import type { LogWrite } from '../durable-image.js';
@@ -37,9 +37,9 @@ const write: fc.Arbitrary<LogWrite> = fc.oneof(
 );
 
 describe('records', () => {
-  test('round-trip every plain value', () => {
+  test('round-trip every plain value', async () => {
     const codec = new RecordCodec();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(write, { minLength: 1 }), (writes) => {
         expect(codec.decode(codec.encode(writes))).toEqual(writes);
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { RecordCodec } from './record-codec.js';
 import { inPartsOf, payloadInPieces } from './snapshot-payload.js';
@@ -12,8 +12,8 @@ it("matches the codec's output, and does not copy large byte arrays in fields or
   expect(pieces.includes(field) && pieces.includes(item)).toBe(true);
 });
 
-it('regroups pieces of any length into equal parts', () => {
-  fc.assert(
+it('regroups pieces of any length into equal parts', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array()), fc.integer({ min: 1, max: 12 }), (pieces, partBytes) => {
       const parts = [...inPartsOf(partBytes, pieces)].map((part) => Buffer.concat(part));
       expect(Buffer.concat(parts)).toEqual(Buffer.concat(pieces));

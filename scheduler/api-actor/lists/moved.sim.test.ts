@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { qualified } from '../../model/namespaces/names.js';
@@ -15,7 +15,7 @@ it.each<[string, Omit<ListQuery, 'limit'>, readonly Where[]]>([
   ['a task', { task: 'a' }, ['due', 'queued', 'work', 'done']],
   ['a namespace', { namespace: 'acme' }, ['due', 'queued', 'work', 'done']],
   ['waiting runs', { state: 'PENDING' }, ['due', 'queued']],
-])('a list of %s under its limit contains each run exactly once, however the runs move', (_, query, places) => {
+])('a list of %s under its limit contains each run exactly once, however the runs move', async (_, query, places) => {
   const task = qualified(query.namespace ?? '', 'a');
   const moving = ids(8, task);
   const move = fc.tuple(fc.subarray([...moving]), fc.constantFrom(...places), fc.integer({ min: 98, max: 102 }));
@@ -29,10 +29,10 @@ it.each<[string, Omit<ListQuery, 'limit'>, readonly Where[]]>([
     const { open, done } = node.listAmid({ limit: 100, ...query }, (n) => later[n] && node.move(...later[n]));
     expect(idsOf([...open, ...done]).sort()).toEqual([...moving, ...resting]);
   });
-  fc.assert(property, { numRuns: sized(50, 300), seed: 1 });
+  await fc.assert(property, { numRuns: sized(50, 300), seed: 1 });
 });
 
-it('misses no run when whole pages of runs move', () => {
+it('misses no run when whole pages of runs move', async () => {
   const all = ids(100);
   const moving = fc.tuple(fc.nat(30), fc.nat(70)).map(([from, count]) => all.slice(from, from + count));
   const move = fc.tuple(moving, fc.constantFrom<Where>('due', 'due', 'work'), fc.integer({ min: 99, max: 103 }));
@@ -44,7 +44,7 @@ it('misses no run when whole pages of runs move', () => {
     const { open } = node.listAmid({ limit: 101 }, (n) => moves[n] && node.move(...moves[n]));
     expect(idsOf(open).sort()).toEqual(all);
   });
-  fc.assert(property, { numRuns: sized(10, 60), seed: 1 });
+  await fc.assert(property, { numRuns: sized(10, 60), seed: 1 });
 });
 
 it.each(EACH_READING)('the next page skips no run if other runs are postponed after read %i', (at) => {

@@ -1,15 +1,15 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ACCOUNTS_MAX, countFirstAttempt, countRetry, newBudgets, budgetWaitMs } from './budgets.js';
 
 const BUDGET = { percent: 20, floor: 2, perMs: 1_000 };
 
-test('retries in any interval stay within the floor plus the credit earned since one period before it', () => {
+test('retries in any interval stay within the floor plus the credit earned since one period before it', async () => {
   const moments = fc.array(fc.record({ afterMs: fc.nat(900), firsts: fc.nat(20), retries: fc.nat(6) }), {
     minLength: 20,
     maxLength: 40,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(moments, fc.nat(150), (drawn, percent) => {
       const [budgets, budget] = [newBudgets(0), { ...BUDGET, percent }];
       let nowMs = 0;

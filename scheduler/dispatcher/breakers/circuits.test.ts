@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   CIRCUITS_MAX,
@@ -12,8 +12,8 @@ import {
   type Circuits,
 } from './circuits.js';
 
-test('a breaker is open exactly when the last N attempts failed, and reports each change once', () => {
-  fc.assert(
+test('a breaker is open exactly when the last N attempts failed, and reports each change once', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 4 }), fc.array(fc.boolean(), { maxLength: 40 }), (failures, outcomes) => {
       const circuits: Circuits = new Map();
       const rule = { failures, pauseMs: 100 };

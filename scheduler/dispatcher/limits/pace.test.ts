@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { paceOf } from './pace.js';
 
@@ -10,12 +10,12 @@ test.each([
   expect(paceOf({ key: 'k', starts, perMs })).toEqual(pace);
 });
 
-test('pacing never exceeds the limit in any period, and allows at least half of it', () => {
+test('pacing never exceeds the limit in any period, and allows at least half of it', async () => {
   const rates = fc.record({
     starts: fc.integer({ min: 1, max: 100_000 }),
     perMs: fc.integer({ min: 1_000, max: 1e8 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(rates, ({ starts, perMs }) => {
       const { count, everyMs } = paceOf({ key: 'k', starts, perMs })!;
       // In the worst case, `count` runs start in every interval.

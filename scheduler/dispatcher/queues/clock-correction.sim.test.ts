@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { MAIL, Member } from '../../api-actor/member.fixture.js';
@@ -95,13 +95,13 @@ describe('after clocks that were ahead are set back', () => {
     expect(member.running).toEqual(['mail=urgent']);
   });
 
-  it('all affected runs are found in any mix of queues, and no other run is moved', () => {
+  it('all affected runs are found in any mix of queues, and no other run is moved', async () => {
     const group = fc.record({
       priority: fc.constantFrom(3, 5, 8),
       delayMs: fc.constantFrom(0, 0, -HOUR_MS, -HOUR_MS / 2, 1, 9 * HOUR_MS),
       count: fc.constantFrom(1, 70, 150),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(group, { minLength: 2, maxLength: 5 }), (groups) => {
         const runs = groups.flatMap(({ priority, delayMs, count }, of) => {
           const schedule = delayMs === 0 ? MAIL.schedule : ({ kind: 'delay', delayMs: HOUR_MS + delayMs } as const);

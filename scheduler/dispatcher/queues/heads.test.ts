@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { TaskDefinition } from '../../model/task.js';
@@ -87,8 +87,8 @@ const tenants = fc.array(
   },
 );
 
-test('tenants that have waiting runs get starts by weight, whatever their numbers of queues', () => {
-  fc.assert(
+test('tenants that have waiting runs get starts by weight, whatever their numbers of queues', async () => {
+  await fc.assert(
     fc.property(tenants, fc.boolean(), fc.boolean(), (all, areNamespaces, isLimited) => {
       const backlog = new Backlog();
       const start = (): number => Number.parseInt((isLimited ? backlog.startThroughGate() : backlog.start())!);
@@ -163,7 +163,7 @@ function largestLead(starts: readonly number[], weights: readonly number[], ahea
   return largest;
 }
 
-test('tenants under a limit keep their shares while the limit fills and empties beside other work', () => {
+test('tenants under a limit keep their shares while the limit fills and empties beside other work', async () => {
   const allWeights = fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 3, maxLength: 5 });
   const phase = fc.record({
     whileFull: fc.nat(4),
@@ -171,7 +171,7 @@ test('tenants under a limit keep their shares while the limit fills and empties 
     arrivals: fc.nat(3),
     releases: fc.integer({ min: 1, max: 2 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       allWeights,
       fc.boolean(),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import type { CoordinatorAnswer, CoordinatorError } from '../../../protocols/coordinator/index.js';
@@ -202,7 +202,7 @@ const happening = fc.oneof(
   fc.record({ kind: fc.constant('read-all') }),
 );
 
-test('no run stays queued while slots are free, even if pages arrive late or out of order', () => {
+test('no run stays queued while slots are free, even if pages arrive late or out of order', async () => {
   const run = (happenings: readonly (typeof happening extends fc.Arbitrary<infer T> ? T : never)[]): void => {
     const readings = new DelayedReads();
     const tight = new Cluster({ ...DEFAULT_SCHEDULER_OPTIONS, dueInMemory: 8 }, readings.of(raftCoordinator));
@@ -224,5 +224,7 @@ test('no run stays queued while slots are free, even if pages arrive late or out
     tight.passMs(1_000, 20);
     expect(tight.read(KEYS.queued).map(({ key }) => key)).toEqual([]);
   };
-  fc.assert(fc.property(fc.array(happening, { minLength: 8, maxLength: 30 }), run), { numRuns: sized(30, 1_000) });
+  await fc.assert(fc.property(fc.array(happening, { minLength: 8, maxLength: 30 }), run), {
+    numRuns: sized(30, 1_000),
+  });
 });

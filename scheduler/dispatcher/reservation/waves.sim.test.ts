@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import type { Message } from '../../../runtime/schema/data.js';
@@ -75,13 +75,13 @@ describe('a slot that is freed while requests are waiting', () => {
     expect(givenAfter(busyMember(2), [0, 1], 1)).toBe(2));
 });
 
-it('for any arrival and completion times, slots are never overbooked and never idle for long', () => {
+it('for any arrival and completion times, slots are never overbooked and never idle for long', async () => {
   const fields = fc.record(
     { priority: fc.constantFrom(3, 5, 8), limit: fc.constant({ key: 'wide', atOnce: 2 * SLOTS }) },
     { requiredKeys: [] },
   );
   const step = fc.record({ fields, comes: fc.nat(9), ends: fc.nat(SLOTS), pauseMs: fc.constantFrom(0, 1, 2, 5, 30) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 8, maxLength: 20 }), (steps) => {
       const member = new Member(SLOTS);
       let open = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { withFieldsInBody } from './body-template.js';
 
@@ -7,10 +7,10 @@ function sent(body: string, reason: string, type?: string) {
   return withFieldsInBody({ kind: 'http', url: '', method: 'POST', done: [], headers, body }, { reason, attempts: 2 });
 }
 
-it('any text arrives unchanged in JSON and in a form, with or without a content type', () => {
+it('any text arrives unchanged in JSON and in a form, with or without a content type', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'"\\\n&=+%a👍', '{{attempts}}', '$&') });
   const json = '{"a":"\\"{{reason}}","b":{{reason}},"c":{{attempts}}}';
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.constantFrom(undefined, 'application/json', 'text/plain'), (reason, type) => {
       expect(JSON.parse(sent(json, reason, type).body)).toEqual({ a: `"${reason}`, b: reason, c: 2 });
       expect(new URLSearchParams(sent('to=ann&text={{reason}}', reason).body).get('text')).toBe(reason);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { randomStream } from '../../../runtime/random.js';
 import { backoffMs, retryDelayMs } from './backoff.js';
@@ -11,7 +11,7 @@ test('delays grow by the multiplier up to the maximum', () => {
   ]);
 });
 
-test('jitter only shortens the delay, by at most its percentage', () => {
+test('jitter only shortens the delay, by at most its percentage', async () => {
   const parameters = fc.record({
     maxAttempts: fc.integer({ min: 1, max: 100 }),
     initialMs: fc.integer({ min: 1, max: 86_400_000 }),
@@ -19,7 +19,7 @@ test('jitter only shortens the delay, by at most its percentage', () => {
     multiplier: fc.integer({ min: 1, max: 10 }),
     jitterPercent: fc.integer({ min: 0, max: 100 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(parameters, fc.integer({ min: 1, max: 100 }), fc.string(), (given, attempt, seed) => {
       const delayMs = retryDelayMs(given, attempt, randomStream(seed));
       const wholeMs = backoffMs(given, attempt);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { taskOf } from '../../single-node.fixture.js';
 import { ownerOf, ringOf } from './ring.js';
@@ -6,8 +6,8 @@ import { routeClassOf } from './route-class.js';
 
 const names = fc.uniqueArray(fc.stringMatching(/^[a-z]{1,6}\d{0,2}$/), { minLength: 2, maxLength: 8 });
 
-test('a new worker takes about its share, and no partition moves between the other workers', () => {
-  fc.assert(
+test('a new worker takes about its share, and no partition moves between the other workers', async () => {
+  await fc.assert(
     fc.property(names, (workers) => {
       const before = ringOf(workers.slice(1).toReversed());
       const moved = ringOf(workers).filter((owner, partition) => owner !== before[partition]);

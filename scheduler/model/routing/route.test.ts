@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { taskOf } from '../../single-node.fixture.js';
@@ -18,12 +18,12 @@ function read(task: object, file: object = {}): DefinitionsRead {
 
 const text = fc.oneof(fc.stringMatching(/^[a-z]{1,40}([=:][a-z]{1,40})?$/), fc.string());
 
-test('the file reader and the validator accept the same routes', () => {
+test('the file reader and the validator accept the same routes', async () => {
   const routes = fc.record(
     { labels: fc.array(text, { maxLength: 2 }), queue: text, node: text, shard: text },
     { requiredKeys: [] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(routes, (drawn) => {
       const route = { ...drawn };
       const isTaken = findDefinitionFault({ ...taskOf('report'), route }, calendar) === undefined;
@@ -32,12 +32,12 @@ test('the file reader and the validator accept the same routes', () => {
   );
 });
 
-test('any route, id and namespace yield either an error or a valid task in that namespace', () => {
+test('any route, id and namespace yield either an error or a valid task in that namespace', async () => {
   const route = fc.oneof(
     fc.constant(undefined),
     fc.dictionary(fc.constantFrom('labels', 'shard'), fc.jsonValue({ maxDepth: 2 })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ id: text, route }), text, (task, namespace) => {
       const { tasks, faults } = read({ ...task, limit: { atOnce: 1 } }, { namespace });
       const checked = tasks.map((one) => [findDefinitionFault(one, calendar), namespaceOf(one.id)]);

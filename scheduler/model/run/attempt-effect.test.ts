@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { flowOf } from '../../../service/node/driven-run.fixture.js';
 import { exampleRun } from '../../single-node.fixture.js';
@@ -36,9 +36,9 @@ test('wasGivenBack reads the field, and falls back to the detail in an old recor
   expect(attempts.map(wasGivenBack)).toEqual([true, false, false, true]);
 });
 
-test("the executor's report is preserved for any error message", () => {
+test("the executor's report is preserved for any error message", async () => {
   const details = fc.tuple(fc.constantFrom('', ...LEGACY_DETAILS.map(([detail]) => detail)), fc.string());
-  fc.assert(
+  await fc.assert(
     fc.property(details, fc.boolean(), (parts, isUncertain) => {
       const history = [attemptOf('failed', parts.join(''))];
       const step = { ...exampleRun('a=1', 'FAILED', 1), canBeUndone: true, history };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { randomStream } from '../../../runtime/random.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type TaskDefinition } from '../task.js';
@@ -39,8 +39,8 @@ function fresh(): RunRecord {
   return newRun({ executionId: 'e', task, generation: 0, nominalMs: 0, createdMs: 1, notBeforeMs: 1 });
 }
 
-test('any sequence of events follows the state machine and records every attempt', () => {
-  fc.assert(
+test('any sequence of events follows the state machine and records every attempt', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...Object.keys(events)), { maxLength: 15 }), (names) => {
       let run = fresh();
       names.forEach((name, index) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { flowOf, readFlow } from '../../../service/node/driven-run.fixture.js';
@@ -57,7 +57,7 @@ test('the validator applies the same rules at any depth', () => {
   );
 });
 
-test("any value in a step's fields is either reported or accepted by the validator", () => {
+test("any value in a step's fields is either reported or accepted by the validator", async () => {
   const names = fc.constantFrom('step', 'path', 'equals', 'in', 'above', 'any', 'count', 'atOnce', 'grace');
   const leaf = fc.oneof(fc.constantFrom('a', '', '5s', 2, true), fc.jsonValue({ maxDepth: 1 }));
   const value = fc.oneof(
@@ -65,7 +65,7 @@ test("any value in a step's fields is either reported or accepted by the validat
     fc.dictionary(names, leaf, { maxKeys: 2 }),
     fc.tuple(names, leaf).map(([name, given]) => ({ step: 'a', [name]: given })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('if', 'shards', 'broadcast', 'plannedBy'), value, (field, given) => {
       const written = JSON.stringify(given);
       fc.pre(!/RUN|UNDO|__proto__/.test(written));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, type CronSchedule, type TaskDefinition } from '../../model/task.js';
@@ -265,8 +265,8 @@ const checks = fc.array(
   { maxLength: 12 },
 );
 
-test('every tick has exactly one outcome, whatever the planner does and however often the schedule changes', () => {
-  fc.assert(
+test('every tick has exactly one outcome, whatever the planner does and however often the schedule changes', async () => {
+  await fc.assert(
     fc.property(policies, policies, fc.option(fc.nat(20_000), { nil: 1 }), checks, (first, other, windowMs, steps) => {
       const second = { ...other, misfireWindowMs: windowMs + 1 };
       const ledger = new Map<string, Tick>();
@@ -317,9 +317,9 @@ test('every tick has exactly one outcome, whatever the planner does and however 
   );
 });
 
-test('skips ticks older than the retention period unless they must run, and records all other ticks', () => {
+test('skips ticks older than the retention period unless they must run, and records all other ticks', async () => {
   const situations = fc.record({ lateMs: fc.nat(200_000), retentionMs: fc.nat(100_000), maxTicks: fc.constant(500) });
-  fc.assert(
+  await fc.assert(
     fc.property(policies, situations, (policy, { lateMs, ...situation }) => {
       // The other policies coalesce ticks even when none is late.
       fc.pre(policy.overlap === 'skip' || policy.overlap === 'allow');
@@ -339,10 +339,10 @@ test('skips ticks older than the retention period unless they must run, and reco
   );
 });
 
-test('skips the old ticks that would only be coalesced, and creates the same runs', () => {
+test('skips the old ticks that would only be coalesced, and creates the same runs', async () => {
   const situations = fc.record({ lateMs: fc.nat(200_000), retentionMs: fc.nat(100_000) });
   const overlaps = fc.constantFrom('replace', 'cancel-running', 'queue-one');
-  fc.assert(
+  await fc.assert(
     fc.property(overlaps, fc.boolean(), situations, (overlap, isOpen, { lateMs, retentionMs }) => {
       const nowMs = START_MS + lateMs;
       const cursor = newSchedule(taskOf({ misfire: 'run-all', misfireGraceMs: 0, overlap }), START_MS, 's');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../../options.js';
 import { LEASE_STAGES, leaseFor, leaseHandlers, leaseStage, untilNextStageMs } from './leases.js';
@@ -16,8 +16,8 @@ test('stages follow in order, and a lease is lost when its TTL has passed', () =
   ]);
 });
 
-test('waking after untilNextStageMs observes every stage on time', () => {
-  fc.assert(
+test('waking after untilNextStageMs observes every stage on time', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 500, max: 3_600_000 }), fc.nat(1_000_000), (ttlMs, confirmedMs) => {
       const seen: string[] = [];
       for (let nowMs = confirmedMs; ; nowMs += untilNextStageMs(nowMs, confirmedMs, ttlMs)) {

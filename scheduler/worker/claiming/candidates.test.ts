@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';
@@ -17,8 +17,8 @@ const step = fc.record({
   passedMs: fc.constantFrom(0, 0.5, 9),
 });
 
-test('the candidates match a full scan of the mirror, in the same order', () => {
-  fc.assert(
+test('the candidates match a full scan of the mirror, in the same order', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const mirror = new Map<string, KeyValue>();
       const candidates = noCandidates();

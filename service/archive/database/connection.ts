@@ -2,7 +2,7 @@ import { OPERATIONS, type OperationName } from './operations.js';
 import { connectPostgresql, loadPostgresql } from './postgresql.js';
 import { prepareTables, requireOwner } from './schema.js';
 import type { Database } from './sql.js';
-import { loadSqlite, SqliteDatabase } from './sqlite.js';
+import { SqliteDatabase } from './sqlite.js';
 
 /** Where an archive is: in PostgreSQL if `url` is set, and otherwise in the SQLite `file`. */
 export type Location = {
@@ -26,8 +26,7 @@ export class Connection {
   constructor({ cluster, file, url, isRestore }: Location) {
     this.#cluster = cluster;
     if (url === undefined) {
-      const library = loadSqlite();
-      this.#connect = async () => new SqliteDatabase(library, file);
+      this.#connect = async () => new SqliteDatabase(file);
     } else {
       const library = loadPostgresql();
       this.#connect = () => connectPostgresql(library, url, isRestore);

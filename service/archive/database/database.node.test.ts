@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
@@ -15,7 +15,7 @@ import { archived, finishedRun, openArchive, storeListing, type RunSketch } from
 import type { Location } from './connection.js';
 import type { Call } from './operations.js';
 import { recordOf } from './records.js';
-import { loadSqlite, SqliteDatabase } from './sqlite.js';
+import { SqliteDatabase } from './sqlite.js';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -101,7 +101,7 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
   (_, locate) => {
     it('the pages of a search hold the same runs as a search of the store', async () => {
       const call = opened(await locate());
-      const runs = fc.sample(someRun, { numRuns: 150, seed: 1 }).map(finishedRun).sort(inOrder);
+      const runs = (await fc.sample(someRun, { numRuns: 150, seed: 1 })).map(finishedRun).sort(inOrder);
       // The first release stores runs unpacked.
       await call(
         'copy',
@@ -110,7 +110,7 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
       );
       await call('copy', [...runs, ...runs].map(archived), NOW_MS);
       expect((await call('search', { limit: 1_000 })).runs).toEqual(runs);
-      const property = fc.asyncProperty(someQuery, async (query) => {
+      const property = fc.property(someQuery, async (query) => {
         const found: RunRecord[] = [];
         for (let page = await call('search', query); ; page = await call('search', { ...query, before: page.next })) {
           found.push(...page.runs);
@@ -310,7 +310,7 @@ it('a file whose header is intact is replaced when a query reaches a damaged pag
   const location = await inSqlite();
   const { call, close } = openArchive(location);
   await add(call, Array(60).fill({ task: 'a', endedMs: NOW_MS, error: 'x'.repeat(999) })).finally(close);
-  const db = new SqliteDatabase(loadSqlite(), location.file);
+  const db = new SqliteDatabase(location.file);
   await db.query('PRAGMA wal_checkpoint(TRUNCATE)').finally(() => db.close());
   writeFileSync(location.file, readFileSync(location.file).fill(7, 25 * 4096));
   await expect(opened(location)('search', { limit: 99 })).rejects.toThrow(`renamed to ${location.file}.damaged`);

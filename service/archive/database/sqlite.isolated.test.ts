@@ -5,12 +5,12 @@ import { temporaryFolder } from '../../../tasks/open-schedulers.fixture.js';
 import { archived, finishedRun } from '../runs.fixture.js';
 import { OPERATIONS } from './operations.js';
 import { prepareTables } from './schema.js';
-import { loadSqlite, SqliteDatabase } from './sqlite.js';
+import { SqliteDatabase } from './sqlite.js';
 
 vi.mock('node:fs', { spy: true });
 
 async function emptyDatabase(): Promise<SqliteDatabase> {
-  const db = new SqliteDatabase(loadSqlite(), join(temporaryFolder(), 'runs.sqlite'));
+  const db = new SqliteDatabase(join(temporaryFolder(), 'runs.sqlite'));
   onTestFinished(() => db.close());
   await prepareTables(db, 'c');
   return db;

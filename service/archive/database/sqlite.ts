@@ -1,13 +1,10 @@
 import { closeSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { isMainThread } from 'node:worker_threads';
-import type * as Sqlite from '@photostructure/sqlite';
+import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { diskSpaceOf } from '../../../runtime/node/directory/space.js';
-import { requireInstalled } from '../../packaging/package-files.js';
 import { inTransaction, withoutNul, type Database, type SqlValue } from './sql.js';
 import { IS_WINDOWS, moveSync } from '../../../runtime/node/platform.js';
 
-const PACKAGE = '@photostructure/sqlite';
 const STATEMENTS_MAX = 500;
 
 const SETTINGS = `
@@ -24,40 +21,24 @@ const SETTINGS = `
 const SQLITE_BUSY = 5;
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const DAMAGED = new Set([11, 26]);
-/** A full disk or a lock usually fails one of these statements. With `run()`, the error has a code and needs no check. */
-const TRANSACTION_CONTROL = /^(BEGIN|COMMIT|ROLLBACK)/;
 
-/** The package is optional, so the published declarations must not name its types. */
-export interface SqliteLibrary {
-  readonly DatabaseSync: unknown;
-}
-
-type SqliteError = Error & { readonly errcode?: number };
-
-export function loadSqlite(): SqliteLibrary {
-  try {
-    return requireInstalled(PACKAGE) as SqliteLibrary;
-  } catch (error) {
-    const [reason] = (error as Error).message.split('\n');
-    throw new Error(`cannot load ${PACKAGE} (${reason}); install Orrery with its optional dependencies`);
-  }
+/** The low byte of SQLite's error code names the kind of error. */
+function primaryCodeOf(error: unknown): number {
+  return ((error as { readonly errcode?: number }).errcode ?? 0) & 0xff;
 }
 
 export class SqliteDatabase implements Database {
   readonly dialect = 'sqlite';
-  readonly #connection: Sqlite.DatabaseSyncInstance;
-  readonly #statements = new Map<string, Sqlite.StatementSyncInstance>();
+  readonly #connection: DatabaseSync;
+  readonly #statements = new Map<string, StatementSync>();
   readonly #inode: number;
 
-  constructor(
-    library: SqliteLibrary,
-    private readonly file: string,
-  ) {
+  constructor(private readonly file: string) {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     // Inputs may hold secrets. SQLite gives its other files the same mode.
     closeSync(openSync(file, 'a', 0o600));
     this.#inode = statSync(file).ino;
-    this.#connection = new (library as typeof Sqlite).DatabaseSync(file, { timeout: 5_000 });
+    this.#connection = new DatabaseSync(file, { timeout: 5_000 });
     try {
       this.#connection.exec(SETTINGS);
     } catch (error) {
@@ -68,10 +49,7 @@ export class SqliteDatabase implements Database {
 
   async query<Row>(sql: string, parameters: readonly SqlValue[] = []): Promise<Row[]> {
     try {
-      const statement = this.#prepared(sql);
-      if (!TRANSACTION_CONTROL.test(sql)) return statement.all(...parameters.map(withoutNul)) as Row[];
-      statement.run();
-      return [];
+      return this.#prepared(sql).all(...parameters.map(withoutNul)) as Row[];
     } catch (error) {
       throw this.#explained(error);
     }
@@ -92,32 +70,25 @@ export class SqliteDatabase implements Database {
     );
   }
 
+  /** In WAL mode, even an idle connection holds a lock, so leaving that mode fails while there is another. */
   async isInUse(): Promise<boolean> {
-    return this.#leaveWalMode() === SQLITE_BUSY;
+    try {
+      this.#connection.exec('PRAGMA busy_timeout = 0; PRAGMA journal_mode = DELETE');
+      return false;
+    } catch (error) {
+      return primaryCodeOf(error) === SQLITE_BUSY;
+    }
   }
 
   async close(): Promise<void> {
-    if (!this.#connection.isOpen) return;
-    // The driver cannot finalize statements, so a closed connection keeps its lock until its thread exits.
-    if (isMainThread) this.#leaveWalMode();
-    this.#connection.close();
-  }
-
-  /** In WAL mode, even an idle connection holds a lock, so this fails while there is another. Returns the error's code. */
-  #leaveWalMode(): number {
-    try {
-      this.#connection.exec('PRAGMA busy_timeout = 0; PRAGMA journal_mode = DELETE');
-      return 0;
-    } catch (error) {
-      return ((error as SqliteError).errcode ?? 0) & 0xff;
-    }
+    if (this.#connection.isOpen) this.#connection.close();
   }
 
   #isInPlace(): boolean {
     return statSync(this.file, { throwIfNoEntry: false })?.ino === this.#inode;
   }
 
-  #prepared(sql: string): Sqlite.StatementSyncInstance {
+  #prepared(sql: string): StatementSync {
     const known = this.#statements.get(sql);
     if (known !== undefined) return known;
     if (this.#statements.size === STATEMENTS_MAX) this.#statements.clear();
@@ -126,23 +97,10 @@ export class SqliteDatabase implements Database {
     return statement;
   }
 
-  /** The driver's `all()` reports errors without SQLite's code, so the file itself has to be checked. */
-  #failsIntegrityCheck(): boolean {
-    const sql = 'PRAGMA integrity_check(1)';
-    try {
-      // `exec()` has the code of an error, but discards the result.
-      this.#connection.exec(sql);
-      return (this.#connection.prepare(sql).get() as { integrity_check: string }).integrity_check !== 'ok';
-    } catch (error) {
-      return DAMAGED.has(((error as SqliteError).errcode ?? 0) & 0xff);
-    }
-  }
-
   /** Adds the file name to an error. A damaged file is moved away, so that the next connection creates a new one. */
   #explained(error: unknown): Error {
-    const { message, errcode } = error as SqliteError;
-    const isDamaged = errcode === undefined ? this.#failsIntegrityCheck() : DAMAGED.has(errcode & 0xff);
-    if (!isDamaged || !this.#isInPlace()) return new Error(`${this.file}: ${message}`);
+    const { message } = error as Error;
+    if (!DAMAGED.has(primaryCodeOf(error)) || !this.#isInPlace()) return new Error(`${this.file}: ${message}`);
     // On Windows, SQLite opens its files so that they cannot be renamed.
     if (IS_WINDOWS) void this.close();
     moveSync(this.file, `${this.file}.damaged`);

@@ -12,7 +12,7 @@ import {
   type ServiceDefinition,
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import { DEFAULT_SIMULATE } from '../../../scheduler/model/task.js';
 import type { AttemptResult, WorkInput } from '../../../scheduler/model/executors/work.js';
@@ -214,14 +214,14 @@ it('no call is made if a missing field may have been in truncated output', async
   expect([steps?.[1]?.reason, calls]).toEqual([expect.stringContaining('not started: a '), []]);
 });
 
-it("every request either fails validation with the field's path or can be encoded", () => {
+it("every request either fails validation with the field's path or can be encoded", async () => {
   const { request: type } = loadMethods(loadLibraries(), [proto]).get('shop.Billing/Charge')!;
   const value = fc.oneof(
     fc.jsonValue({ maxDepth: 2 }),
     fc.array(fc.integer()),
     fc.dictionary(fc.nat().map(String), fc.base64String()),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...Object.keys(type.fields)), value, (name, given) => {
       const error = validateMessage(type, { [name]: given }, 'request');
       if (error !== undefined) expect(error).toContain(`request.${name}`);

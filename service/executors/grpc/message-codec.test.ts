@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { expect, it } from 'vitest';
 import { decodeMessage, encodeMessage } from './message-codec.js';
@@ -34,8 +34,8 @@ function stock(depth: number): fc.Arbitrary<object> {
   return fc.record({ ...fields, below, extra: fc.oneof(packed, unknown) });
 }
 
-it('any decoded message is a valid request and round-trips unchanged', () => {
-  fc.assert(
+it('any decoded message is a valid request and round-trips unchanged', async () => {
+  await fc.assert(
     fc.property(stock(1), (message) => {
       expect(validateMessage(type, message, 'request')).toBeUndefined();
       expect(decodeMessage(type, encodeMessage(type, message))).toEqual(message);

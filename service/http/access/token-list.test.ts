@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import { FileFaultsError } from '../../parsing/yaml-text.js';
 import { damagedValue } from '../../fuzz/damage.fixture.js';
@@ -28,14 +28,14 @@ function outcomeOf(name: string, text: string): readonly ListedToken[] | FileFau
   }
 }
 
-it('a token list is read as written', () => {
+it('a token list is read as written', async () => {
   const name = fc.stringMatching(/^[a-z][a-z\d]{0,20}$/);
   const time = fc.integer({ min: 0, max: 4e12 }).map((ms) => new Date(ms).toISOString());
   const token = fc.record(
     { name, role: fc.constantFrom(...ROLES), namespace: name, sha256: name.map(hashOf), created: time, expires: time },
     { requiredKeys: ['name', 'role', 'sha256', 'created'] },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fileName, fc.array(token), (name, tokens) => {
       writeTokenList(join(folder, name), tokens);
       expect(readTokenList(join(folder, name))).toEqual(tokens);
@@ -45,10 +45,10 @@ it('a token list is read as written', () => {
   );
 });
 
-it('a corrupted list grants exactly what it contains, or is rejected with a position', () => {
+it('a corrupted list grants exactly what it contains, or is rejected with a position', async () => {
   const changed = damagedValue(LIST).map((list) => JSON.stringify(list));
   const cutOff = fc.nat(TEXT.length).map((length) => TEXT.slice(0, length));
-  fc.assert(
+  await fc.assert(
     fc.property(fileName, fc.oneof({ weight: 3, arbitrary: changed }, cutOff), (name, text) => {
       const outcome = outcomeOf(name, text);
       if (outcome instanceof FileFaultsError) expect(outcome.message).toMatch(/tokens(\.json)?:\d+:\d+: \S/);
@@ -57,7 +57,7 @@ it('a corrupted list grants exactly what it contains, or is rejected with a posi
   );
 });
 
-it('never reveals a token that was pasted into the list or replaces it', () => {
+it('never reveals a token that was pasted into the list or replaces it', async () => {
   const token = fc
     .uint8Array({ minLength: 32, maxLength: 32 })
     .map((bytes) => Buffer.from(bytes))
@@ -65,7 +65,7 @@ it('never reveals a token that was pasted into the list or replaces it', () => {
   const dressed = fc.constantFrom('$', '"$"', '"$": 1,', '"$": ,', '!$ ', '*$ ');
   const pasted = fc.nat(TEXT.length).map((at) => [TEXT.slice(0, at), TEXT.slice(at)]);
   const around = fc.oneof({ weight: 3, arbitrary: pasted }, fc.constant(['', '\n']));
-  fc.assert(
+  await fc.assert(
     fc.property(fileName, token, dressed, around, (name, token, dress, around) => {
       const outcome = outcomeOf(name, around.join(dress.replace('$', token)));
       fc.pre(outcome instanceof FileFaultsError);

@@ -39,23 +39,26 @@ describe('sequential consistency', () => {
   it.each([
     ['a register', casRegister() as AnyModel, registerCall],
     ['two keys', keyValue() as AnyModel, keyedCall],
-  ])('matches brute force on small random histories of %s, and is implied by linearizability', (_, model, call) => {
-    const found = { legal: 0, illegal: 0, unknown: 0, onlySequential: 0 };
-    fc.assert(
-      fc.property(arbitraryHistory(call, 6), (operations) => {
-        const { verdict, order } = checkSequential(model, operations);
-        found[verdict]++;
-        expect(verdict).toBe(isSequentialByForce(model, operations) ? 'legal' : 'illegal');
-        const isLinearizable = checkLinearizable(model, operations).verdict === 'legal';
-        if (isLinearizable) expect(verdict).toBe('legal');
-        else if (verdict === 'legal') found.onlySequential++;
-        if (verdict === 'legal')
-          expect(operations.filter((one) => one.returnedAt !== Infinity && !order.includes(one))).toEqual([]);
-      }),
-      { numRuns: 1500, seed: 5 },
-    );
-    expect(Math.min(found.legal, found.illegal, found.onlySequential)).toBeGreaterThan(20);
-  });
+  ])(
+    'matches brute force on small random histories of %s, and is implied by linearizability',
+    async (_, model, call) => {
+      const found = { legal: 0, illegal: 0, unknown: 0, onlySequential: 0 };
+      await fc.assert(
+        fc.property(arbitraryHistory(call, 6), (operations) => {
+          const { verdict, order } = checkSequential(model, operations);
+          found[verdict]++;
+          expect(verdict).toBe(isSequentialByForce(model, operations) ? 'legal' : 'illegal');
+          const isLinearizable = checkLinearizable(model, operations).verdict === 'legal';
+          if (isLinearizable) expect(verdict).toBe('legal');
+          else if (verdict === 'legal') found.onlySequential++;
+          if (verdict === 'legal')
+            expect(operations.filter((one) => one.returnedAt !== Infinity && !order.includes(one))).toEqual([]);
+        }),
+        { numRuns: 1500, seed: 5 },
+      );
+      expect(Math.min(found.legal, found.illegal, found.onlySequential)).toBeGreaterThan(20);
+    },
+  );
 
   it('allows stale reads but not a process reading backwards, and returns unknown at its limits', () => {
     const late = history('0 write 1', '1 read nil', '1 read 1');
@@ -104,9 +107,9 @@ describe('session guarantees', () => {
     expect(findSessionViolation([first, ...rest], ['read-your-writes'], null)).toBeDefined();
   });
 
-  it('matches a brute-force search over write orders, for any set of guarantees', () => {
+  it('matches a brute-force search over write orders, for any set of guarantees', async () => {
     const verdicts = { kept: 0, broken: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(
         arbitrarySessions,
         fc.subarray([...SESSION_GUARANTEES], { minLength: 1 }),
@@ -156,9 +159,9 @@ describe('session guarantees', () => {
     );
   });
 
-  it('hold for every linearizable history with unique written values', () => {
+  it('hold for every linearizable history with unique written values', async () => {
     let [checked, refused] = [0, 0];
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryHistory(registerCall, 7), (drawn) => {
         // Use the operation's index as its value, so that each value is written once.
         const operations = drawn

@@ -40,9 +40,9 @@ it.each<[string, readonly string[], readonly WatchResponse[], number]>([
   expect(broken(fromRevision, ...responses)).toEqual(expected);
 });
 
-it('detects any single event removed from a correct watch', () => {
+it('detects any single event removed from a correct watch', async () => {
   const cuts = fc.uniqueArray(fc.integer({ min: 1, max: 5 }));
-  fc.assert(
+  await fc.assert(
     fc.property(cuts, fc.integer({ min: 1, max: 3 }), (at, left) => {
       const own = history.filter(({ key }) => key.startsWith('k/'));
       const groups = [1, 2, 4, 5].reduce<StoreEvent[][]>((made, revision) => {

@@ -78,12 +78,12 @@ describe('EDN values', () => {
 });
 
 describe('moments', () => {
-  it('are converted to UTC in the same way as by Date', () => {
+  it('are converted to UTC in the same way as by Date', async () => {
     const moment = fc.record({
       ms: fc.integer({ min: -62_135_596_800_000, max: 253_402_000_000_000 }),
       offset: fc.integer({ min: -840, max: 840 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(moment, ({ ms, offset }) => {
         const local = new Date(Math.min(253_402_300_799_000, Math.max(-62_135_596_800_000, ms + offset * 60_000)));
         const [hours, minutes] = [Math.floor(Math.abs(offset) / 60), Math.abs(offset) % 60].map((part) =>
@@ -121,7 +121,7 @@ describe('JSON numbers', () => {
     expect(isSame(read, written, 'json')).toBe(same);
   });
 
-  it('are equal exactly when their values are equal, regardless of notation', () => {
+  it('are equal exactly when their values are equal, regardless of notation', async () => {
     const written = fc
       .tuple(fc.constantFrom('', '-'), fc.bigInt(0n, 10n ** 22n), fc.nat(24), fc.integer({ min: -30, max: 30 }))
       .map(([sign, digits, places, exponent]) => {
@@ -130,7 +130,7 @@ describe('JSON numbers', () => {
         const value = { digits: sign === '' ? digits : -digits, exponent: exponent - places };
         return { text: `${sign}${text}${exponent === 0 ? '' : `e${exponent}`}`, value };
       });
-    fc.assert(
+    await fc.assert(
       fc.property(written, written, (left, right) => {
         const lowest = Math.min(left.value.exponent, right.value.exponent);
         const [first, second] = [left, right].map(({ value }) => value.digits * 10n ** BigInt(value.exponent - lowest));

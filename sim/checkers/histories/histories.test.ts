@@ -55,9 +55,9 @@ describe('EDN', () => {
     }
   });
 
-  it('returns a value or throws a HistoryError for any input', () => {
+  it('returns a value or throws a HistoryError for any input', async () => {
     const soup = fc.string({ unit: fc.constantFrom(...'{}[]()"\\#_:;^ \n1a-nil~@'), maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(soup, fc.string()), (text) => {
         try {
           const reader = new EdnReader(text, 'h');

@@ -23,8 +23,8 @@ function operation(f: string, result: Operation['result'], calledAt: number, ret
 }
 
 describe.each(ALGORITHMS)('%s never gives a wrong verdict', (algorithm) => {
-  it('when the budget runs out at any step', () => {
-    fc.assert(
+  it('when the budget runs out at any step', async () => {
+    await fc.assert(
       fc.property(arbitraryHistory(tickCall, 6), (operations) => {
         const { verdict, steps } = checkLinearizable(counter, operations, { algorithm });
         expect(verdict).toBe(isLinearizableByForce(counter, operations) ? 'legal' : 'illegal');
@@ -42,9 +42,9 @@ describe.each(ALGORITHMS)('%s never gives a wrong verdict', (algorithm) => {
     );
   });
 
-  it('when another search runs in the middle of it', () => {
+  it('when another search runs in the middle of it', async () => {
     const history = arbitraryHistory(tickCall, 6);
-    fc.assert(
+    await fc.assert(
       fc.property(history, history, (outer, inner) => {
         const alone = [outer, inner].map((one) => checkLinearizable(counter, one, { algorithm }).verdict);
         let within = alone[1];
@@ -67,7 +67,7 @@ describe.each(ALGORITHMS)('%s never gives a wrong verdict', (algorithm) => {
     }
   });
 
-  it('when the model mutates its state', () => {
+  it('when the model mutates its state', async () => {
     const inPlace: Model<{ count: number }> = {
       name: 'counter in place',
       initial: () => ({ count: 0 }),
@@ -77,7 +77,7 @@ describe.each(ALGORITHMS)('%s never gives a wrong verdict', (algorithm) => {
       },
       stateKey: ({ count }) => count,
     };
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryHistory(tickCall, 6), (operations) => {
         try {
           const { verdict } = checkLinearizable(inPlace, operations, { algorithm });

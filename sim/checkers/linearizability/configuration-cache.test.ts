@@ -19,8 +19,8 @@ const configuration: fc.Arbitrary<Configuration> = fc
     return { hash, state, words, openWords, low, high, openHigh: openWords.findLastIndex((word) => word !== 0) + 1 };
   });
 
-it('recognises exactly the configurations that were added, despite hash collisions', () => {
-  fc.assert(
+it('recognises exactly the configurations that were added, despite hash collisions', async () => {
+  await fc.assert(
     fc.property(fc.array(configuration, { maxLength: 60 }), (configurations) => {
       const cache = new ConfigurationCache();
       const known = new Set<string>();

@@ -63,9 +63,9 @@ function isUnequal(operations: readonly Operation[]): boolean {
 describe.each(SUBJECTS)('small random histories of a $name', ({ model, call, runs = RUNS }) => {
   const history = arbitrary.arbitraryHistory(call, OPERATIONS_MAX);
 
-  it.each(ALGORITHMS)('get the same verdict from %s as from brute force, with a valid order', (algorithm) => {
+  it.each(ALGORITHMS)('get the same verdict from %s as from brute force, with a valid order', async (algorithm) => {
     const verdicts = { legal: 0, illegal: 0, unknown: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(history, (operations) => {
         const { verdict, parts } = checkLinearizable(model, operations, { algorithm });
         verdicts[verdict]++;
@@ -85,8 +85,8 @@ describe.each(SUBJECTS)('small random histories of a $name', ({ model, call, run
     expect(verdicts.unknown).toBe(0);
   });
 
-  it('get the same culprit from both searches, with a valid prefix', () => {
-    fc.assert(
+  it('get the same culprit from both searches, with a valid prefix', async () => {
+    await fc.assert(
       fc.property(history, (operations) => {
         const [wgl, jit] = ALGORITHMS.map(
           (algorithm) => checkLinearizable(model, operations, { algorithm }).counterexample,

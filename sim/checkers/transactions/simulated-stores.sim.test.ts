@@ -40,8 +40,8 @@ describe('a store passes the check for its own isolation level', () => {
     (Object.keys(allowed) as Isolation[]).map((isolation) => [workload, isolation] as const),
   );
 
-  it.each(cases)('%s, %s', (workload, isolation) => {
-    fc.assert(
+  it.each(cases)('%s, %s', async (workload, isolation) => {
+    await fc.assert(
       fc.property(sizes, (size) => {
         const { operations, failed } = simulateTransactions({ workload, isolation, ...size });
         const { verdict, anomalies } = checkTransactions(workload, operations, { failed, consistency: isolation });
@@ -88,9 +88,9 @@ describe('compared with a brute-force search for a serial order', () => {
     ['strict-serializable', true],
   ] as const;
 
-  it.each(WORKLOADS)('%s: a history with a serial order is legal', (workload) => {
+  it.each(WORKLOADS)('%s: a history with a serial order is legal', async (workload) => {
     let illegal = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(small, (size) => {
         const options = { ...size, workload, writesPerKey: 9, abortedEvery: 5 };
         const { operations, failed } = simulateTransactions(options);
@@ -105,9 +105,9 @@ describe('compared with a brute-force search for a serial order', () => {
     expect(illegal).toBeGreaterThan(100);
   });
 
-  it('list-append: a history without a serial order is illegal if every list is read at the end', () => {
+  it('list-append: a history without a serial order is illegal if every list is read at the end', async () => {
     let illegal = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(small, (size) => {
         const options = { ...size, workload: 'list-append' as const, writesPerKey: 9, abortedEvery: 5 };
         const { operations, failed } = simulateTransactions(options);

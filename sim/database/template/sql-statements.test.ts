@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { splitStatements } from './sql-statements.js';
 
@@ -14,8 +14,8 @@ const STATEMENTS = [
   'end',
 ];
 
-it('splits a script only between its statements', () => {
-  fc.assert(
+it('splits a script only between its statements', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.constantFrom(...STATEMENTS)),
       fc.constantFrom(';', ';;\n', "; -- it's\r\n"),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Traffic } from './traffic.js';
 
@@ -88,7 +88,7 @@ test('a message is received in the step that reads its last byte', () => {
   ]);
 });
 
-test('any bytes become short texts of one line', () => {
+test('any bytes become short texts of one line', async () => {
   const parts = [
     'GET / HTTP/1.1\r\n',
     'HTTP/1.1 200 OK\r\n',
@@ -104,7 +104,7 @@ test('any bytes become short texts of one line', () => {
     fc.uint8Array({ maxLength: 500 }),
   );
   const stream = fc.array(part, { maxLength: 10 }).map((chunks) => Buffer.concat(chunks));
-  fc.assert(
+  await fc.assert(
     fc.property(stream, stream, (client, server) => {
       for (const text of textsOf(client, server)) expect(text).toMatch(/^[^\n]{1,2500}$/);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { statementNames } from './statement-names.js';
 
@@ -24,8 +24,8 @@ it.each([
     [command('auth', 'secret'), command('set', 'lock:17', command('GET').repeat(2_000)), command('exec')],
     ['AUTH', 'SET lock:*', 'EXEC'],
   ],
-] as const)('names the statements of %s however the stream is split', (kind, messages, expected) => {
-  fc.assert(
+] as const)('names the statements of %s however the stream is split', async (kind, messages, expected) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { size: 'medium' }), (lengths) => {
       const [names, stream] = [statementNames(kind), messages.join('')];
       let offset = 0;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Reduction } from './reduction.js';
 import type { SeedOutcome, Verdict } from './seed-outcome.js';
@@ -33,8 +33,8 @@ const finished = verdicts.chain((list) => {
   return fc.tuple(fc.constant(outcomes), fc.shuffledSubarray(outcomes, { minLength: outcomes.length }));
 });
 
-test('the result does not depend on the order in which seeds finish', () => {
-  fc.assert(
+test('the result does not depend on the order in which seeds finish', async () => {
+  await fc.assert(
     fc.property(finished, fc.constantFrom(1, 2, 3, Infinity), ([ordered, shuffled], failuresWanted) => {
       const emitted: number[] = [];
       const reduction = new Reduction({ first: 5, last: 4 + ordered.length }, failuresWanted, ({ run }) =>
@@ -70,8 +70,8 @@ test('the result does not depend on the order in which seeds finish', () => {
   );
 });
 
-test('after an interruption, the finished seeds are reported in seed order', () => {
-  fc.assert(
+test('after an interruption, the finished seeds are reported in seed order', async () => {
+  await fc.assert(
     fc.property(finished, fc.nat(40), ([ordered, shuffled], known) => {
       const emitted: number[] = [];
       const reduction = new Reduction({ first: 5, last: 4 + ordered.length }, Infinity, ({ run }) =>

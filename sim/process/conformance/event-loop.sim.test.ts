@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { runBothWays } from './compare.fixture.js';
 
@@ -107,7 +107,7 @@ describe('the event loop behaves as on real Node', () => {
   });
 
   test('200 random programs of ticks, microtasks and immediates', async () => {
-    const programs = fc.sample(calls, 200).map((list, index) => `() => { ${codeOf(list, String(index))} }`);
+    const programs = (await fc.sample(calls, 200)).map((list, index) => `() => { ${codeOf(list, String(index))} }`);
     const { real, simulated } = await runBothWays(`
       const { log } = console;
       const then = (f) => Promise.resolve().then(f);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { runBothWays } from './compare.fixture.js';
@@ -99,7 +99,7 @@ const INTERPRETER = `
 test.runIf(process.platform === 'linux')(
   'random sequences of file operations have the same results and errors as on Node',
   async () => {
-    const sequences = fc.sample(sequence, sized(50, 1500));
+    const sequences = await fc.sample(sequence, sized(50, 1500));
     const { real, simulated } = await runBothWays({
       'main.mjs': INTERPRETER,
       'sequences.json': JSON.stringify(sequences),

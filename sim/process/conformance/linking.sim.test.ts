@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { runBothWays } from './compare.fixture.js';
@@ -88,7 +88,7 @@ test('random graphs of imports and re-exports link and evaluate as on Node', asy
       .map((parts) => parts.flat().join(' '));
   // Only the first module exports a function. In the simulator, a function does not exist before its module starts.
   const [first, other] = [module('export function a() {}'), module('export var a = true;')];
-  const graphs = fc.sample(fc.tuple(first, other, other), { numRuns: sized(40, 600), seed: 1 });
+  const graphs = await fc.sample(fc.tuple(first, other, other), { numRuns: sized(40, 600), seed: 1 });
   const files = graphs.flatMap((texts, graph) => [
     ...texts.map((text, index) => [`${graph}/${index}.mjs`, text]),
     [`${graph}/3.cjs`, `exports.a = 'a';`],

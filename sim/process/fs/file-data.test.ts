@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { randomStream } from '../../../runtime/random.js';
 import { FileData } from './file-data.js';
@@ -15,9 +15,9 @@ function apply(data: FileData, { offset, length }: { offset: number; length?: nu
   return Buffer.from(data.view());
 }
 
-test('after a power loss, every byte and the size are as they were at the last sync or at a later moment', () => {
+test('after a power loss, every byte and the size are as they were at the last sync or at a later moment', async () => {
   const changes = fc.array(change, { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, changes, bias, fc.nat(), (synced, unsynced, crashBias, seed) => {
       const data = new FileData(Buffer.from('initial'));
       for (const each of synced) apply(data, each);
@@ -55,8 +55,8 @@ test('an overwrite within one sector is atomic', () => {
   expect(outcomes('old', 0, 'new')).toEqual(['new', 'old']);
 });
 
-test('reverting changes in reverse order restores the contents', () => {
-  fc.assert(
+test('reverting changes in reverse order restores the contents', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 5 }), (changes) => {
       const data = new FileData(Buffer.alloc(1000, 99));
       const reverts = changes.map(({ offset, length }: { offset: number; length?: number }) => {

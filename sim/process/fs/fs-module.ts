@@ -61,7 +61,10 @@ export function fsModule(process: Process): Exports {
       { [promisify.custom]: promised(process, 'exists', exists) },
     ),
     openAsBlob: async (path: unknown, options?: { type?: string }) =>
-      new Blob([runSync(process, PATH_OPERATIONS.readFile(process.local(SystemCalls), path)) as Buffer], options),
+      new Blob(
+        [runSync(process, PATH_OPERATIONS.readFile(process.local(SystemCalls), path)) as Buffer<ArrayBuffer>],
+        options,
+      ),
     watch: watch.bind(null, process),
     watchFile: (path: unknown, options: unknown, listener: unknown) =>
       process.local(FilePollers).watch(path, options, listener),

@@ -92,7 +92,7 @@ function redirectTimeStamp(): () => void {
 
 /** `File`, whose `lastModified` defaults to the node's wall clock. */
 const SimulatedFile = new Proxy(buffer.File, {
-  construct(type, [parts, name, options]: [unknown, unknown, buffer.FileOptions | undefined], target) {
+  construct(type, [parts, name, options]: [unknown, unknown, buffer.FilePropertyBag | undefined], target) {
     const lastModified = options?.lastModified ?? Math.floor(currentProcess().wallUs() / 1000);
     const given = [parts, name, { type: options?.type, endings: options?.endings, lastModified }];
     return Reflect.construct(type, given, target) as object;

@@ -11,7 +11,7 @@ import { isPackageFile } from './source-places.js';
 import { isTypeScript, projectOf } from './tsconfig.js';
 
 export type RequestKind = 'import' | 'require';
-type Found = string | Pick<NodeJS.ErrnoException, 'message' | 'code'>;
+type Found = string | { readonly message: string; readonly code: string | undefined };
 
 const CONDITIONS = {
   import: new Set(['node', 'import', 'module-sync']),

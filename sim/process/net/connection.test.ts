@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { resetFor, type TcpSegment } from '../../network/tcp-segments.js';
@@ -60,7 +60,7 @@ const program = fc.record({
 const delayUs = fc.oneof(fc.integer({ min: 1, max: 5000 }), fc.integer({ min: 1, max: 5_000_000 }));
 const fates = fc.array(fc.array(delayUs, { maxLength: 2 }), { maxLength: 60, size: 'max' });
 
-test('each side reads exactly what the other wrote, whatever is lost, duplicated or reordered', () => {
+test('each side reads exactly what the other wrote, whatever is lost, duplicated or reordered', async () => {
   const property = fc.property(program, program, fates, (client, server, fateList) => {
     const link = new Link((index) => fateList[index]);
     const sides = [client, server].map((side) => ({ ...side, left: [...side.writes], written: 0, read: 0 }));
@@ -89,7 +89,7 @@ test('each side reads exactly what the other wrote, whatever is lost, duplicated
     }
   });
   // 60 lost segments of a handshake stay just below its timeout.
-  fc.assert(property, { numRuns: sized(150, 5000) });
+  await fc.assert(property, { numRuns: sized(150, 5000) });
 });
 
 function established(): Link {

@@ -95,7 +95,9 @@ function readMapping(file: string, source: string): Mapping | undefined {
     return {
       map: new SourceMap(payload as SourceMapPayload),
       folder: resolve(dirname(path), payload.sourceRoot ?? ''),
-      contents: new Map(payload.sources?.map((name, index) => [name, payload.sourcesContent?.[index]])),
+      contents: new Map(
+        payload.sources?.map((name, index) => [name ?? '', payload.sourcesContent?.[index] ?? undefined]),
+      ),
     };
   });
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { simulate } from '../../process/simulate.fixture.js';
@@ -58,7 +58,7 @@ describe.skipIf(!hasDatabases)('the change log', () => {
   ])('of %s has rows exactly if the data changed, and undoes them', async (_name, database, prelude, writes) => {
     const trials = [
       ...writes.map((one) => [one]),
-      ...fc.sample(fc.array(fc.constantFrom(...writes), { maxLength: 5 }), sized(10, 200)),
+      ...(await fc.sample(fc.array(fc.constantFrom(...writes), { maxLength: 5 }), sized(10, 200))),
     ];
     const client = `${prelude} const before = await dump();
       for (const [index, trial] of ${JSON.stringify(trials)}.entries()) {

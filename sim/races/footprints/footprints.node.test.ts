@@ -1,5 +1,5 @@
 // The servers are the reference: statements that do not conflict must give the same results and data in both orders.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import type { Access } from '../access/access.js';
@@ -112,11 +112,11 @@ const REDIS = `get|k#
 
 type Pair = readonly [string, string];
 
-function pairsOf(templates: readonly string[], count: number): readonly Pair[] {
+function pairsOf(templates: readonly string[], count: number): Promise<readonly Pair[]> {
   const statement = fc
-    .tuple(fc.constantFrom(...templates), fc.infiniteStream(fc.constantFrom('1', '2', '3')))
+    .tuple(fc.constantFrom(...templates), fc.iterator(fc.constantFrom('1', '2', '3')))
     .map(([text, numbers]) => text.replaceAll('#', () => numbers.next().value));
-  return fc.sample(fc.tuple(statement, statement), { numRuns: count, unbiased: true });
+  return fc.sample(fc.tuple(statement, statement), { numRuns: count, plugins: [fc.unbiased()] });
 }
 
 const CLIENTS = {
@@ -235,7 +235,7 @@ describe.skipIf(!hasDatabases)('what a statement touches', () => {
     const results = await compare(kind, [
       ...INDEPENDENT[kind],
       ...(kind === 'postgres' ? RARE : HIDDEN_KEYS),
-      ...pairsOf(templates, sized(150, 3000)),
+      ...(await pairsOf(templates, sized(150, 3000))),
     ]);
     expect(results.filter(({ isMissed }) => isMissed)).toEqual([]);
     expect(results.slice(0, INDEPENDENT[kind].length).filter(({ isConflict }) => isConflict)).toEqual([]);

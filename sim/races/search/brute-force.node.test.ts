@@ -1,5 +1,5 @@
 // Compares the search on real servers with a model that tries every order with one interruption.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { hasDatabases, serviceScenario } from '../../database/database.fixture.js';
@@ -106,7 +106,7 @@ function scenarioOf(program: Program, onOutcome: (outcome: string) => void) {
 }
 
 it.skipIf(!hasDatabases)('reaches every outcome that one interruption can have', { timeout: 1_800_000 }, async () => {
-  const property = fc.asyncProperty(programs, async (program) => {
+  const property = fc.property(programs, async (program) => {
     const missing = bruteForce(program);
     const scenario = scenarioOf(program, (outcome) => missing.delete(outcome));
     // Only a branch can hide a conflict from the observed runs. Otherwise the counted orders must be enough.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Agenda } from '../agenda.js';
 import { EventQueue, orderOf, sequenceOf, sourceOf } from './event-queue.js';
@@ -24,8 +24,8 @@ function drain(queue: EventQueue): Pushed[] {
 }
 
 describe('EventQueue', () => {
-  it('pops events by (time, source, sequence), regardless of insertion order', () => {
-    fc.assert(
+  it('pops events by (time, source, sequence), regardless of insertion order', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(pushed, { selector: key, maxLength: 200 }), (events) => {
         const queue = new EventQueue(2);
         for (const event of events) push(queue, event);
@@ -34,8 +34,8 @@ describe('EventQueue', () => {
     );
   });
 
-  it('stays ordered under interleaved pushes and pops', () => {
-    fc.assert(
+  it('stays ordered under interleaved pushes and pops', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.option(pushed), { maxLength: 300 }), (actions) => {
         const queue = new EventQueue(2);
         const model: Pushed[] = [];
@@ -56,8 +56,8 @@ describe('EventQueue', () => {
     );
   });
 
-  it('packs source and sequence without loss', () => {
-    fc.assert(
+  it('packs source and sequence without loss', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(0x7fff),
         fc.maxSafeNat().map((n) => n % 0x40_0000_0000),
@@ -72,8 +72,8 @@ describe('EventQueue', () => {
 });
 
 describe('Agenda', () => {
-  it('returns entries by window, then by node', () => {
-    fc.assert(
+  it('returns entries by window, then by node', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(50), fc.nat(6)), { maxLength: 200 }), (entries) => {
         const agenda = new Agenda(7);
         for (const [window, node] of entries) agenda.add(window, node);

@@ -100,6 +100,7 @@ function withSources(code: string, payload: SourceMapPayload, folder: string): S
   const sources: { name: string; text: string }[] = [];
   const indexes = new Map<string, number>();
   payload.sources.forEach((source, place) => {
+    if (source === null) return;
     const [name, text] = [shownName(source, folder), payload.sourcesContent[place]];
     if (name !== undefined && typeof text === 'string') indexes.set(source, sources.push({ name, text }) - 1);
   });

@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { changesBetween } from '../../../sim/explanation/index.js';
 import { differences } from './differences.js';
 import { snapshotOf } from './snapshot.js';
 
-it('finds the same changes as the plain comparison', () => {
+it('finds the same changes as the plain comparison', async () => {
   const value = fc.anything({
     key: fc.constantFrom('a', 'b'),
     values: [fc.constantFrom(0, 1, null)],
@@ -13,7 +13,7 @@ it('finds the same changes as the plain comparison', () => {
     withMap: true,
     withSet: true,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, value, (same, old, now) => {
       const [before, after] = [
         { same, changed: old },

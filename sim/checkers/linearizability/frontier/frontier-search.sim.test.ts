@@ -98,9 +98,9 @@ describe.each<[string, models.AnyModel, fc.Arbitrary<arbitrary.Call>]>([
   ['list', models.appendOnly(), arbitrary.appendCall],
   ['misleading model', misleading, misleadingCall],
 ])('small histories of a %s', (_, model, call) => {
-  it('get the same verdict as from brute force, with and without hints', () => {
+  it('get the same verdict as from brute force, with and without hints', async () => {
     const verdicts = new Set<string>();
-    fc.assert(
+    await fc.assert(
       fc.property(crowdedHistory(call), (operations) => {
         const expected = isLinearizableByForce(model, operations) ? 'legal' : 'illegal';
         verdicts.add(expected);

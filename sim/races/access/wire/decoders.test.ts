@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decoderFor } from '../connection.js';
 import type { Exchange } from './exchange.js';
@@ -74,7 +74,7 @@ test('pairs Redis commands with their replies, and not with published messages',
 test.each([
   ['PostgreSQL', POSTGRES],
   ['Redis', REDIS],
-])('a damaged or cut %s stream gives printable messages that lie within it', (_name, streams) => {
+])('a damaged or cut %s stream gives printable messages that lie within it', async (_name, streams) => {
   const damaged = (bytes: string) =>
     fc
       .tuple(fc.nat(bytes.length), fc.nat(255), fc.nat(2 * bytes.length))
@@ -84,5 +84,5 @@ test.each([
     expect(linesOf(exchanges).join('')).not.toMatch(/\p{Cc}/u);
     return !exchanges.some(({ request, reply }) => request?.end > client.length || reply?.end > server.length);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseJson } from '../../changes/change-log.js';
 import { readOperations } from '../definition.js';
@@ -22,8 +22,8 @@ function rowsOf(run: number, lines: readonly (readonly [parent: number, cents: n
 
 const lines = fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { minLength: 1, maxLength: 2 });
 
-test('two runs differ exactly if an amount or a parent does, also with saved noise', () => {
-  fc.assert(
+test('two runs differ exactly if an amount or a parent does, also with saved noise', async () => {
+  await fc.assert(
     fc.property(lines, lines, lines, (learnt, a, other) => {
       const noise = new Noise();
       noise.learn(rowsOf(0, learnt), rowsOf(1, learnt), { isSameBoot: true });

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { conflicts } from '../../access/conflicts.js';
 import { ConflictIndex } from './conflict-index.js';
 import { holdsOf, stepsOf } from './interruptions.js';
 import { quietPeriod } from './quiet-period.js';
 
-test.each([[['id']], [['id', 'owner']]])('the index finds the conflicts of rows selected by %j', (keys) => {
+test.each([[['id']], [['id', 'owner']]])('the index finds the conflicts of rows selected by %j', async (keys) => {
   const some = fc.subarray(['a', 'b', 'c'], { minLength: 1 });
   const mode = fc.constantFrom('read', 'write', 'insert', 'increment', 'lock', 'share');
   const [name, rows] = [fc.constantFrom('t', 'tt', 'u'), fc.dictionary(fc.constantFrom(...keys), some)];
@@ -18,7 +18,7 @@ test.each([[['id']], [['id', 'owner']]])('the index finds the conflicts of rows 
     const expected = others.some((other) => conflicts(one, other));
     if (expected || keys.length === 1) expect(new ConflictIndex(others).conflictsWith(one)).toBe(expected);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 /** Two loops update different rows, except for two in the middle. Counts how often the derivation reads its input. */

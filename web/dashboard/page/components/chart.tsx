@@ -35,7 +35,7 @@ export type ChartProps = {
 export function Chart(props: ChartProps): VNode {
   const { label, kind, format, timesMs, bucketMs, series, hrefOf } = props;
   const container = useRef<HTMLDivElement>(null);
-  const plot = useRef<UPlot>();
+  const plot = useRef<UPlot>(undefined);
   const [hovered, setHovered] = useState<number | null>(null);
   useEffect(() => {
     const element = container.current!;

@@ -21,7 +21,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   const isPaused = currentData(usePausedTasks({ name }))?.names.includes(name);
   // A task without a schedule has no stored definition, except in its runs. Newer runs are ignored, so that the
   // input does not change while the user reviews it.
-  const pinned = useRef<string>();
+  const pinned = useRef<string>(undefined);
   const latestId = (pinned.current ??= runs.data?.tasks.find(({ task }) => task === name)?.executionId);
   const latest = useRun(latestId ?? '', latestId !== undefined && scheduleQuery.error?.status === 404).data;
   const definition = schedule?.definition ?? latest?.task;
