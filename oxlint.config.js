@@ -15,6 +15,7 @@ const throughContext = 'Pure code must get this from the actor context.';
 const toCompletion = 'Handlers are synchronous. To wait for something, handle it in a later message.';
 const bannedGlobals = [
   'Date',
+  'Temporal',
   'Intl',
   'performance',
   'process',

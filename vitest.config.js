@@ -52,12 +52,7 @@ const LAYER_OPTIONS = {
   testTimeout: 400_000,
   hookTimeout: 600_000,
   expect: { poll: { timeout: 60_000 } },
-  setupFiles: [
-    './checks/vitest/fixed-seed.ts',
-    './checks/vitest/quick-equality.ts',
-    './checks/vitest/async-context.ts',
-    './checks/vitest/source-maps.ts',
-  ],
+  setupFiles: ['./checks/vitest/fixed-seed.ts', './checks/vitest/quick-equality.ts', './checks/vitest/source-maps.ts'],
 };
 
 // Node parses these certificates at every start, which triples its start-up time. The tests connect only to loopback.

@@ -1,7 +1,7 @@
 /**
  * Node gives a thread that has reached its heap limit 16 MB more while it terminates. If one garbage collection promotes
  * more than that, the whole process aborts. A collection promotes up to a third of the young generation, which is
- * larger by default from Node 24.
+ * too large by default.
  */
 const YOUNG_GENERATION_MB = 48;
 

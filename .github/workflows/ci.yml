@@ -11,20 +11,19 @@ permissions:
 
 env:
   # An artifact of simulated processes needs the same version of Node on every system.
-  PORTABLE_NODE: 22.22.2
+  PORTABLE_NODE: 26.15.1
 
 jobs:
   test:
     runs-on: ubuntu-latest
     # Debian packages the servers and the browser that the tests start. `--init` reaps the orphans that they kill.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-trixie
       options: --init --shm-size 8g
     timeout-minutes: 30
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
         parts: [quick seeds sim, check compatibility, real=1/3, real=2/3, real=3/3]
     steps:
       - uses: actions/checkout@v5
@@ -37,6 +36,8 @@ jobs:
 
   linux-artifacts:
     runs-on: ubuntu-latest
+    # The build needs a compiler for C23.
+    container: node:26-trixie
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5

@@ -13,7 +13,7 @@ jobs:
     name: ${{ matrix.command }}
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-trixie
       options: --init --shm-size 8g
     timeout-minutes: 360
     strategy:
@@ -40,7 +40,7 @@ jobs:
   planted-bugs:
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-trixie
       options: --init --shm-size 8g
     timeout-minutes: 360
     strategy:

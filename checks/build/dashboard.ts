@@ -23,7 +23,7 @@ const { metafile } = await build({
   bundle: true,
   minify: true,
   format: 'esm',
-  target: 'es2023',
+  target: 'es2025',
   metafile: true,
   legalComments: 'none',
   banner: { js: '/* The licences of the libraries in this file are in /dashboard/licences.txt. */' },

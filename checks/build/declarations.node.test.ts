@@ -21,7 +21,7 @@ test('a CommonJS project with `module: node16` has the types of every export', (
   const folder = mkdtempSync('orrery-out/commonjs-');
   onTestFinished(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'main.cts'), PROGRAM);
-  const options = '--ignoreConfig --noEmit --declaration --strict --target es2023 --module node16'.split(' ');
+  const options = '--ignoreConfig --noEmit --declaration --strict --target es2025 --module node16'.split(' ');
   const args = ['node_modules/@typescript/native/bin/tsc', ...options, join(folder, 'main.cts')];
   const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   expect(stdout.trim().split('\n')).toEqual([expect.stringMatching(/main\.cts.*TS2345.*'string'.*'number'/)]);

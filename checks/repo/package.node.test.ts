@@ -76,7 +76,7 @@ describe('the package', () => {
     const folder = join(root, 'examples/01-counter');
     const files = readdirSync(folder).filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts'));
     const compiler = join(root, 'node_modules/@typescript/native/bin/tsc');
-    const options = '--ignoreConfig --noEmit --strict --target es2023 --module nodenext'.split(' ');
+    const options = '--ignoreConfig --noEmit --strict --target es2025 --module nodenext'.split(' ');
     expect(files).toContain('serve.ts');
     expect(() => execFileSync(process.execPath, [compiler, ...options, ...files], { cwd: folder })).not.toThrow();
   }, 300_000);

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { counterexampleOf } from '../../test-support/counterexample.fixture.js';
 import { sublists } from './sublist.js';
 
 const items = Array.from({ length: 40 }, (_, index) => index);
@@ -16,14 +17,14 @@ test('a sublist shrinks to exactly the entries that matter', async () => {
   await fc.assert(
     fc.property(fc.uniqueArray(fc.constantFrom(...items), { maxLength: 4 }), async (needed) => {
       let tried = 0;
-      const found = await fc.check(
+      const found = await counterexampleOf(
         fc.property(sublists(items), (list) => {
           tried++;
           return !needed.every((item) => list.includes(item));
         }),
         { examples: [[items]], numRuns: 1 },
       );
-      expect(found.counterexample?.[0]).toEqual([...needed].sort((a, b) => a - b));
+      expect(found?.[0]).toEqual([...needed].sort((a, b) => a - b));
       expect(tried).toBeLessThan(400);
     }),
   );

@@ -47,7 +47,7 @@ export class ScratchBuild {
 async function compile(bug: Mutation, file: string, text: string): Promise<string> {
   const { transform } = await import('esbuild');
   try {
-    return (await transform(text, { loader: 'ts', target: 'es2023', sourcefile: file })).code;
+    return (await transform(text, { loader: 'ts', target: 'es2025', sourcefile: file })).code;
   } catch (error) {
     throw new UsageError(`planted bug ${bug.name} does not compile: ${(error as Error).message}`);
   }

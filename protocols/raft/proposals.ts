@@ -213,7 +213,7 @@ function forward(turn: RaftTurn, message: Request, bytes: number, replyTo: Reply
   state.forwardedBytes += bytes;
   context.ask(
     memberAddress(state, state.leader),
-    // On Node 20, a spread followed by a new field creates a new hidden class on every call.
+    // In V8, a spread followed by a new field creates a new hidden class on every call.
     Object.assign({}, message, { direct: true }),
     {
       timeoutMs: state.parameters.forwardTimeoutMs,

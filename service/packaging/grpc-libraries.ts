@@ -17,7 +17,7 @@ export function loadLibraries(field = 'http.grpcPort'): Libraries {
 
 /**
  * Adapts gRPC credentials so that they can reach a TLS server by IP address. grpc-js sends the address as the SNI name,
- * which RFC 6066 §3 forbids and Node 26 rejects. Without a name, Node checks the certificate against the address.
+ * which RFC 6066 §3 forbids and Node rejects. Without a name, Node checks the certificate against the address.
  * grpc-js has no option for this, so its connector is patched, unless the connector has an unexpected structure.
  */
 export function withoutAddressAsServerName(credentials: ChannelCredentials): ChannelCredentials {

@@ -1,8 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { inVirtualTime, virtualTime, type VirtualTime } from '../../runtime/node/real-time.js';
 
-/** The symbols under which Node stores `AsyncLocalStorage` values: one up to Node 22, the other from Node 24. */
-const STORE_SYMBOLS: readonly (string | undefined)[] = ['kResourceStore', 'context_frame'];
+/** The symbol under which an async resource keeps its `AsyncLocalStorage` values. */
+const STORE_SYMBOL = 'context_frame';
 
 /**
  * Creates an async resource with no `AsyncLocalStorage` values. Node has no public API for this, and a new resource
@@ -13,7 +13,7 @@ const STORE_SYMBOLS: readonly (string | undefined)[] = ['kResourceStore', 'conte
 function emptyContext(): AsyncResource {
   const resource = new AsyncResource('orrery');
   for (const symbol of Object.getOwnPropertySymbols(resource)) {
-    if (STORE_SYMBOLS.includes(symbol.description)) Reflect.set(resource, symbol, undefined);
+    if (symbol.description === STORE_SYMBOL) Reflect.set(resource, symbol, undefined);
   }
   return resource;
 }

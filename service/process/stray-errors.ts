@@ -28,23 +28,7 @@ export function surviveUserErrors({ log, exitNow }: StrayErrorRules): void {
   };
   process.on('uncaughtException', take);
   process.on('unhandledRejection', take);
-  catchInMicrotasks(take);
   refuseExitOfUserCode();
-}
-
-/** Up to Node 22, an uncaught error from `queueMicrotask` has lost its async context, so catch it earlier. */
-function catchInMicrotasks(take: (thrown: unknown) => void): void {
-  const queue = globalThis.queueMicrotask;
-  globalThis.queueMicrotask = (callback) => {
-    if (typeof callback !== 'function') return queue(callback);
-    queue(() => {
-      try {
-        callback();
-      } catch (thrown) {
-        take(thrown);
-      }
-    });
-  };
 }
 
 /** Disables `process.exit`. Orrery keeps a reference to the original, so any call here comes from user code. */

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { randomUUIDv7 } from 'node:crypto';
 import fs, { readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { threadGuard } from './guard.js';
@@ -26,6 +27,9 @@ describe('the guard', () => {
   const escapes: readonly (readonly [string, () => unknown])[] = [
     ['Date.now()', () => Date.now()],
     ['new Date()', () => new Date()],
+    ['Temporal.Now.instant()', () => Temporal.Now.instant()],
+    ['Temporal.Now.plainDateISO()', () => Temporal.Now.plainDateISO()],
+    ['crypto.randomUUIDv7()', () => randomUUIDv7()],
     ['Math.random()', () => Math.random()],
     ['setTimeout()', () => setTimeout(() => undefined, 1)],
     ['queueMicrotask()', () => queueMicrotask(() => undefined)],

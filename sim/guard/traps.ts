@@ -70,6 +70,9 @@ function trapAllOf(module: object, label: string, instead: string, trip: Trip): 
  */
 export function installTraps(trip: Trip): void {
   trapDate(trip);
+  // Node can be built without Temporal.
+  const now = (globalThis.Temporal as typeof Temporal | undefined)?.Now ?? {};
+  for (const name of Object.getOwnPropertyNames(now)) trapFunction(now, name, `Temporal.Now.${name}()`, CLOCK, trip);
   trapFunction(Math, 'random', 'Math.random()', RANDOM, trip);
   for (const name of ['setTimeout', 'setInterval', 'setImmediate']) {
     trapFunction(globalThis, name, `${name}()`, TIMER, trip);
@@ -85,11 +88,12 @@ export function installTraps(trip: Trip): void {
     'randomBytes',
     'randomInt',
     'randomUUID',
+    'randomUUIDv7',
     'randomFillSync',
     'randomFill',
     'generateKeyPairSync',
   ]) {
-    trapFunction(crypto, name, `crypto.${name}()`, name === 'randomUUID' ? IDENTITY : RANDOM, trip);
+    trapFunction(crypto, name, `crypto.${name}()`, name.startsWith('randomUUID') ? IDENTITY : RANDOM, trip);
   }
   const webCrypto = Object.getPrototypeOf(globalThis.crypto) as object;
   trapFunction(webCrypto, 'getRandomValues', 'crypto.getRandomValues()', RANDOM, trip);

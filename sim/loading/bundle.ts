@@ -104,7 +104,7 @@ async function bundle(
       sourcemap: 'inline',
       format: 'esm',
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       logLevel: 'silent',
       define: placeNames,
       banner: { js: requireFrom(file) },

@@ -21,12 +21,12 @@ import { isTypeScriptLoader } from './loader/typescript-loaders.js';
 import { warnOnce } from './modules/warnings.js';
 import { asyncHooksModule, diagnosticsChannelModule } from './builtins/async-context.js';
 import { childProcessModule, clusterModule } from './builtins/child-processes.js';
-import { createDate, perfHooksModule, Performance, PerformanceObserver } from './builtins/clocks.js';
+import { createDate, createTemporal, perfHooksModule, Performance, PerformanceObserver } from './builtins/clocks.js';
 import { ProcessConsole } from './builtins/console.js';
 import { domainModule } from './builtins/domain.js';
 import { acceptingEnvironment } from './builtins/environment.js';
 import { hostModule, refusedFunction, refusedModule, type Exports } from './host/host-modules.js';
-import { osModule } from './builtins/os.js';
+import { createNavigator, osModule } from './builtins/os.js';
 import { microtaskQueue, ProcessObject } from './builtins/process-object.js';
 import { Randomness } from './randomness.js';
 import { compressionReplacements, simulatedWebAssembly } from './builtins/thread-pool.js';
@@ -121,6 +121,8 @@ export function globalReplacements(process: Process): readonly Replacement[] {
     process: object,
     console: process.local(ProcessConsole).object,
     Date: date,
+    Temporal: createTemporal(process.local(Locale), globalThis.Temporal),
+    navigator: createNavigator(process),
     Intl: process.local(Locale).createIntl(),
     structuredClone: clone,
     performance: process.local(Performance),

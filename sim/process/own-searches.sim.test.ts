@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { counterexampleOf } from '../../test-support/counterexample.fixture.js';
 import { smallerCases } from '../../props/arbitraries/smaller-cases.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import { exploreInline, type Explored } from '../exploration/explore-inline.js';
@@ -53,6 +54,6 @@ test('fast-check shrinks a failing run to the two requests that race', async () 
     const { verdict } = await runInlineAsync(scenario, { ...candidate.spec, ...smaller }, { calendar });
     return verdict === 'passed';
   });
-  const { counterexample } = await fc.check(passes, { seed: 1, examples: [[result]] });
+  const counterexample = await counterexampleOf(passes, { seed: 1, examples: [[result]] });
   expect(counterexample?.[0].setup.workload.map(({ atMs }) => atMs)).toEqual([100, 200]);
 });

@@ -2,7 +2,6 @@ import { webcrypto } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import type { Process } from './process.js';
 import { invalidType } from './host/host-modules.js';
-import { withIgnoredResources } from './resource-watch.js';
 
 type Fillable = ArrayBufferView | ArrayBuffer;
 
@@ -51,19 +50,27 @@ export class Randomness {
     return min + Math.floor(fractionOf(this.forCrypto) * (max - min));
   }
 
-  readonly uuid = (): string => {
+  readonly uuid = (): string => formatUuid(this.bytes(16), 4);
+
+  /** A UUID of version 7, which starts with the time. */
+  timedUuid(wallMs: number): string {
     const bytes = this.bytes(16);
-    bytes[6] = (bytes[6]! & 0x0f) | 0x40;
-    bytes[8] = (bytes[8]! & 0x3f) | 0x80;
-    return bytes.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
-  };
+    bytes.writeUIntBE(wallMs, 0, 6);
+    return formatUuid(bytes, 7);
+  }
 
   readonly getRandomValues = <T extends ArrayBufferView>(target: T): T => {
     // Node validates the argument, because the errors differ between releases. The seeded bytes replace all of Node's.
-    // Node 20 creates a resource for this synchronous call.
-    withIgnoredResources(() => webcrypto.getRandomValues(target as never));
+    webcrypto.getRandomValues(target as never);
     return this.fill(target);
   };
+}
+
+/** Sets the bits of the version and of the variant, as RFC 9562 defines them. */
+function formatUuid(bytes: Buffer, version: 4 | 7): string {
+  bytes[6] = (bytes.readUInt8(6) & 0x0f) | (version << 4);
+  bytes[8] = (bytes.readUInt8(8) & 0x3f) | 0x80;
+  return bytes.toString('hex').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
 /** A number from 0 up to, but not including, 1, with 53 random bits. */

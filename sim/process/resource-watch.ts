@@ -7,7 +7,7 @@ const { asyncWrapProviders } = asyncHooks as unknown as { readonly asyncWrapProv
 
 /** Node also creates these resources for synchronous work. Their asynchronous uses are simulated or refused by name. */
 const ALSO_SYNCHRONOUS =
-  /^(PROMISE|HTTP(INCOMINGMESSAGE|CLIENTREQUEST)|ZLIB|BLOBREADER|(PBKDF2|SCRYPT|SIGN|DERIVEBITS|CHECKPRIME)REQUEST)$/;
+  /^(PROMISE|HTTP(INCOMINGMESSAGE|CLIENTREQUEST)|ZLIB|BLOBREADER|(PBKDF2|SCRYPT|ARGON2|SIGN|DERIVEBITS|CHECKPRIME)REQUEST)$/;
 
 const REAL_TYPES: ReadonlySet<string> = new Set([
   'Timeout',

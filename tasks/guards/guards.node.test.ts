@@ -6,6 +6,7 @@ import { compileFunction } from 'node:vm';
 import * as fc from 'fast-check';
 import sqlite from 'node-sqlite3-wasm';
 import pg from 'pg';
+import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { taskOf } from '../../scheduler/single-node.fixture.js';
 import { NEWEST_VERSION } from '../../scheduler/model/cluster-versions.js';
@@ -47,14 +48,8 @@ function runExample(marker: string, scope: Readonly<Record<string, unknown>>, re
   return compileFunction(`${code}\nreturn ${result};`, Object.keys(scope))(...Object.values(scope));
 }
 
-// The module name is in a variable, because the import checker cannot resolve `node:sqlite` on Node 20.
-const SQLITE: string = 'node:sqlite';
-const nodeSqlite = process.getBuiltinModule(SQLITE) as
-  | { DatabaseSync: new (path: string) => { exec(text: string): void } }
-  | undefined;
-
-it.skipIf(nodeSqlite === undefined)('the SQLite example in the manual works with node:sqlite', async () => {
-  const db = new nodeSqlite!.DatabaseSync(':memory:');
+it('the SQLite example in the manual works with node:sqlite', async () => {
+  const db = new DatabaseSync(':memory:');
   db.exec(SQL_GUARD_TABLES);
   const guard = runExample("SqlGuard('sqlite'", { SqlGuard, db }, 'guard') as SqlGuard;
   const isFirst = (idempotencyKey: string) => guard.isFirst({ idempotencyKey });

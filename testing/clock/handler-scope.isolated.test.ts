@@ -78,6 +78,11 @@ describe('timers in a handler', () => {
     expect(await outcomeOf(handler, PATIENT)).toEqual([[600, 600], 600]);
   });
 
+  test('Temporal reads the virtual clock', async () => {
+    const handler = async (): Promise<number> => Temporal.Now.instant().epochMilliseconds - Date.now();
+    expect((await outcomeOf(handler, PATIENT))[0]).toBe(0);
+  });
+
   test('immediates take no time, unless they poll the clock', async () => {
     const handler = async (): Promise<number> => {
       for (let turn = 0; turn < 50; turn++) await nextTurn();

@@ -7,7 +7,7 @@ import { RedirectedGlobals, wrapMethod, type Restore } from './redirected-global
 import type { RunningHandlers } from './running-handlers.js';
 import type { VirtualClock } from './virtual-clock.js';
 
-/** The fields of Node's `Timeout` that are needed to run it on another clock. They are the same in Node 20 to 24. */
+/** The fields of Node's `Timeout` that are needed to run it on another clock. */
 interface Timeout extends NodeJS.Timeout {
   _idleTimeout: number;
   readonly _repeat: number | null;

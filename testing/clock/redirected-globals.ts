@@ -1,5 +1,8 @@
 import { performance } from 'node:perf_hooks';
 import { REAL_TIMERS, realDate, type VirtualTime } from '../../runtime/node/real-time.js';
+import { temporalOn } from '../../runtime/node/temporal.js';
+
+const realTemporal = globalThis.Temporal;
 
 /** Reverts a change to a global object. */
 export type Restore = () => void;
@@ -14,7 +17,7 @@ interface Hidden {
 }
 
 /**
- * Gives code that has a virtual clock its own `Date`, and hides fake timers from it. All other code sees the globals
+ * Gives code that has a virtual clock its own `Date` and `Temporal`, and hides fake timers from it. All other code sees the globals
  * unchanged, and can still install and remove fakes.
  */
 export class RedirectedGlobals {
@@ -22,7 +25,9 @@ export class RedirectedGlobals {
   readonly #hiddenByGetter = new WeakMap<object, Hidden>();
 
   constructor(private readonly findClock: FindClock) {
-    this.#replacements = { ...REAL_TIMERS, performance, Date: virtualDate(realDate(), findClock) };
+    const date = virtualDate(realDate(), findClock);
+    const temporal = temporalOn({ wallMs: date.now, timeZoneId: () => realTemporal.Now.timeZoneId() }, realTemporal);
+    this.#replacements = { ...REAL_TIMERS, performance, Date: date, Temporal: temporal };
   }
 
   /** Redirects the globals that are not redirected yet, or that a test has redefined since. */

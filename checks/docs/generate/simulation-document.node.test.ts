@@ -58,7 +58,7 @@ it('the files that the pages define compile', () => {
     symlinkSync(join(root, 'node_modules/@types'), join(folder, 'node_modules/@types'), 'dir');
     const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
     const compiler = join(root, 'node_modules/@typescript/native/bin/tsc');
-    const options = '--ignoreConfig --noEmit --strict --skipLibCheck --target es2023 --module nodenext'.split(' ');
+    const options = '--ignoreConfig --noEmit --strict --skipLibCheck --target es2025 --module nodenext'.split(' ');
     return spawnSync(process.execPath, [compiler, ...options, ...files], { cwd: folder, encoding: 'utf8' });
   });
   expect(stdout).toBe('');

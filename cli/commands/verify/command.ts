@@ -12,8 +12,8 @@ Examples:
   orrery verify raft --seeds 1..5000 --threads none --others 0 --alone 0 --sim-s 10
                                                   only run each seed twice inline
   orrery verify --matrix --seeds 1..100 --sim-s 10 --fetch --resume matrix.state
-                                                  every built-in scenario and placement, on Node 20, 22 and 24
-  orrery verify raft --matrix --nodes node,/opt/node24/bin/node --shard 1/4
+                                                  every built-in scenario and placement, on two releases of Node
+  orrery verify raft --matrix --nodes node,/opt/node26/bin/node --shard 1/4
 
 Exit codes: 0 every seed always gave the same fingerprint, 2 usage error, 3 a seed gave different fingerprints.`;
 
@@ -49,7 +49,7 @@ export function register(program: Command): void {
         commaList,
       ),
     )
-    .option('--fetch', 'with --matrix: install Node 20, 22 and 24 from the npm registry')
+    .option('--fetch', 'with --matrix: install the oldest supported and the newest Node from the npm registry')
     .option('--shard <I/N>', 'with --matrix: run only shard I of N')
     .option('--resume <file>', 'with --matrix: save progress to this file, and resume from it')
     .option('--json <file>', 'write the fingerprints as JSON (- for stdout)')

@@ -7,7 +7,8 @@ import { UsageError } from '../../../terminal/usage-error.js';
 
 const run = promisify(execFile);
 
-const VERSIONS = ['20', '22', '24'] as const;
+/** The oldest release that Orrery supports, and the newest. */
+const VERSIONS = ['26.0.0', 'latest'] as const;
 const INSTALL_TIMEOUT_MS = 600_000;
 
 export interface NodeProgram {
@@ -33,7 +34,7 @@ export async function readVersions(paths: readonly string[]): Promise<readonly N
 }
 
 /**
- * Installs Node 20, 22 and 24 from the npm registry into a folder that is removed when the process exits.
+ * Installs the oldest supported and the newest Node from the npm registry into a folder that is removed when the process exits.
  * @returns The paths of the executables.
  */
 export async function fetchNodes(): Promise<readonly string[]> {
@@ -42,7 +43,7 @@ export async function fetchNodes(): Promise<readonly string[]> {
   const system = platform === 'darwin-arm64' ? `bin-${platform}` : platform;
   const folder = mkdtempSync(join(tmpdir(), 'orrery-nodes-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-  const packages = VERSIONS.map((version) => `node${version}@npm:node-${system}@${version}`);
+  const packages = VERSIONS.map((version) => `node-${version}@npm:node-${system}@${version}`);
   const args = ['install', '--prefix', '.', '--no-audit', '--no-fund', '--ignore-scripts', ...packages];
   try {
     // On Windows, npm is a batch file.
@@ -52,5 +53,5 @@ export async function fetchNodes(): Promise<readonly string[]> {
       `--fetch: npm could not install ${packages.join(' ')}: ${(error as Error).message.slice(-500)}. Use --nodes to specify local executables instead.`,
     );
   }
-  return VERSIONS.map((version) => join(folder, 'node_modules', `node${version}`, 'bin', 'node'));
+  return VERSIONS.map((version) => join(folder, 'node_modules', `node-${version}`, 'bin', 'node'));
 }

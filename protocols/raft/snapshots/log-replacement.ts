@@ -23,7 +23,7 @@ export function replaceLog(turn: RaftTurn, snapshot: Snapshot, stored: StoredSna
 /** Returns the on-disk form of a snapshot, for a log that continues after `baseIndex`. */
 export function storedAt(log: RaftLog, snapshot: Snapshot, baseIndex: number): StoredSnapshot {
   const base = { baseIndex, baseTerm: termAt(log, baseIndex) ?? 0, baseHash: prefixHashAt(log, baseIndex) };
-  // On Node 20, a spread followed by new fields creates new hidden classes on every call.
+  // In V8, a spread followed by new fields creates new hidden classes on every call.
   return Object.assign({}, snapshot, base);
 }
 

@@ -21,7 +21,7 @@ export function makeSnapshot(
 ): Snapshot {
   const plain = { machine: imageOf(machine, replica.machine, context), ...imageWithoutMachine(replica) };
   const image = new RecordCodec().encodePlain(plain);
-  // On Node 20, a spread followed by new fields creates new hidden classes on every call.
+  // In V8, a spread followed by new fields creates new hidden classes on every call.
   return { head: Object.assign({}, head, { size: image.length, session: sessionOf(head, digestOf(image)) }), image };
 }
 

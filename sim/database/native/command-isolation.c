@@ -121,7 +121,7 @@ static void report_refusal(const union address *to) {
 }
 
 void decide_connect(int notifications, const struct destinations *allowed) {
-  struct seccomp_notif call = {0};
+  struct seccomp_notif call = {};
   if (ioctl(notifications, SECCOMP_IOCTL_NOTIF_RECV, &call)) return;
   union address to = {.bytes = {0}};
   socklen_t length = call.data.args[2];

@@ -39,12 +39,12 @@ void kill_children(void) {
     if (!processes) return;
     for (struct dirent *entry; (entry = readdir(processes));) {
       pid_t pid = atoi(entry->d_name);
-      bool is_running_child = pid > 0 && waitpid(pid, NULL, WNOHANG) == 0;
+      bool is_running_child = pid > 0 && waitpid(pid, nullptr, WNOHANG) == 0;
       if (is_running_child) kill(pid, SIGKILL);
     }
     closedir(processes);
     usleep(1000);
-  } while (waitpid(-1, NULL, WNOHANG) >= 0);
+  } while (waitpid(-1, nullptr, WNOHANG) >= 0);
 }
 
 // This runs in a thread of its own, so that the runner is not isolated itself.
@@ -52,32 +52,32 @@ static void *launch(void *argument) {
   char **parts = argument;
   if (must_isolate && (watched[NOTIFICATIONS].fd = isolate_thread()) < 0) {
     reply(UNSUPPORTED, errno, "seccomp", strlen("seccomp"));
-    return NULL;
+    return nullptr;
   }
   int console[2];
   require(pipe2(console, O_CLOEXEC) == 0 && (command = fork()) >= 0, "fork");
   if (command == 0) {
     signal(SIGPIPE, SIG_DFL);
     bool is_ready = dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), 0) == 0 && dup2(console[1], 1) == 1 && dup2(1, 2) == 2;
-    if (is_ready && setsid() >= 0 && chdir(parts[0]) == 0) execve("/bin/sh", (char *[]){"sh", "-c", parts[1], NULL}, parts + 2);
+    if (is_ready && setsid() >= 0 && chdir(parts[0]) == 0) execve("/bin/sh", (char *[]){"sh", "-c", parts[1], nullptr}, parts + 2);
     perror(parts[0]);
     _exit(127);
   }
   close(console[1]);
   watched[CONSOLE].fd = console[0];
-  return NULL;
+  return nullptr;
 }
 
 // The strings are the working directory, the command and its environment.
 static void start_command(char *strings, size_t length) {
-  char *parts[STRINGS_MAX + 1] = {0};
+  char *parts[STRINGS_MAX + 1] = {};
   int count = 0;
   for (char *next = strings; next < strings + length; next += strlen(next) + 1) {
     require(count < STRINGS_MAX, "too many environment variables");
     parts[count++] = next;
   }
   pthread_t thread;
-  require(pthread_create(&thread, NULL, launch, parts) == 0 && pthread_join(thread, NULL) == 0, "pthread_create");
+  require(pthread_create(&thread, nullptr, launch, parts) == 0 && pthread_join(thread, nullptr) == 0, "pthread_create");
 }
 
 // The server trusts every client, and the machine's other users can reach the port.
@@ -107,7 +107,7 @@ static void accept_connection(void) {
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     watched[place] = (struct pollfd){.fd = fd, .events = POLLIN};
     connections[place].id = ++last_id;
-    reply(OPENED, last_id, NULL, 0);
+    reply(OPENED, last_id, nullptr, 0);
     return;
   }
   close(fd);
@@ -138,7 +138,7 @@ static void receive(int place) {
   // A redirected socket has lost its TCP_NODELAY, so its next write may wait for this acknowledgement.
   setsockopt(watched[place].fd, IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int));
   if (length > 0 || (length < 0 && errno == EAGAIN)) return;
-  if (place != CONSOLE) reply(CLOSED, connections[place].id, NULL, 0);
+  if (place != CONSOLE) reply(CLOSED, connections[place].id, nullptr, 0);
   close(watched[place].fd);
   watched[place].fd = -1;
   free(connections[place].pending);
@@ -155,7 +155,7 @@ static void report_events(void) {
     kill_children();
   }
   int ready = poll(watched, WATCHED_MAX, WAIT_MS);
-  if (ready == 0 && exit_code >= 0) reply(EXITED, exit_code, NULL, 0);
+  if (ready == 0 && exit_code >= 0) reply(EXITED, exit_code, nullptr, 0);
   if (ready <= 0) return;
   if (watched[LISTENER].revents) accept_connection();
   if (watched[NOTIFICATIONS].revents & POLLIN) decide_connect(watched[NOTIFICATIONS].fd, &allowed);
@@ -172,7 +172,7 @@ void handle(struct header request, void *body) {
     start_command(body, request.length);
   } else if (request.kind == RUN) {
     report_events();
-    reply(DONE, 0, NULL, 0);
+    reply(DONE, 0, nullptr, 0);
   } else {
     for (int place = FIRST_CONNECTION; place < WATCHED_MAX; place++)
       if (connections[place].id == request.id) add_pending(place, request, body);
@@ -188,6 +188,6 @@ int main(int argc, char **argv) {
   socklen_t size = sizeof allowed.server;
   require(bind(listener, &allowed.server, size) == 0 && listen(listener, WATCHED_MAX) == 0, "listen");
   require(getsockname(listener, &allowed.server, &size) == 0, "getsockname");
-  reply(DONE, ntohs(allowed.server.sin_port), NULL, 0);
+  reply(DONE, ntohs(allowed.server.sin_port), nullptr, 0);
   serve_requests();
 }

@@ -1,7 +1,6 @@
 // The memory that the supervisor shares with a server. It needs no lock, because only one of them runs at a time.
 #pragma once
 #define _GNU_SOURCE
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -27,7 +27,7 @@ static void save_undo(int fd, off_t offset, size_t count) {
   struct stat status;
   size_t path_length = log_path(fd, path, &status);
   if (!path_length) return;
-  char *old = offset < 0 ? NULL : malloc(count);
+  char *old = offset < 0 ? nullptr : malloc(count);
   ssize_t old_length = old ? pread(fd, old, count, offset) : 0;
   if (old_length < 0) old_length = 0;
   double header[] = {path_length, old_length, offset, status.st_size};

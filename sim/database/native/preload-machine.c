@@ -104,7 +104,7 @@ int system(const char *command) { return fail_with(EACCES); }
 
 FILE *popen(const char *command, const char *mode) {
   errno = EACCES;
-  return NULL;
+  return nullptr;
 }
 
 // A System V segment would outlive a crash. PostgreSQL shares its only segment by forking, so anonymous memory will do.
@@ -116,7 +116,7 @@ int shmget(key_t key, size_t size, int flags) {
 }
 
 void *shmat(int id, const void *address, int flags) {
-  return mmap(NULL, segment_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  return mmap(nullptr, segment_bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 }
 
 int shmdt(const void *address) { return munmap((void *)address, segment_bytes); }

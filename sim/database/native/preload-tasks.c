@@ -35,7 +35,7 @@ static sigset_t block_signals(void) {
 
 // PostgreSQL appends this word to a backend's title while it waits for a lock.
 static bool waits_for_lock(void) {
-  const char *last_word = self->accept_number ? strrchr(title, ' ') : NULL;
+  const char *last_word = self->accept_number ? strrchr(title, ' ') : nullptr;
   return last_word && strcmp(last_word, " waiting") == 0;
 }
 
@@ -55,12 +55,12 @@ bool park(int64_t until_us) {
   sigpending(&pending);
   for (int number = 1; number <= SIGSYS; number++)
     is_interrupted |= sigismember(&pending, number) && !sigismember(&mask, number);
-  sigprocmask(SIG_SETMASK, &mask, NULL);
+  sigprocmask(SIG_SETMASK, &mask, nullptr);
   return is_interrupted;
 }
 
-__attribute__((constructor)) static void start(int argc, char **argv) {
-  shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED, SHARED_FD, 0);
+[[gnu::constructor]] static void start(int argc, char **argv) {
+  shared = mmap(nullptr, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED, SHARED_FD, 0);
   if (shared == MAP_FAILED) _exit(1);
   title = argv[0];
   self = shared->tasks;
@@ -97,7 +97,7 @@ static bool start_birth(struct birth *birth) {
 // Runs in the parent, and passes the new task to the supervisor.
 static void finish_birth(const struct birth *birth, bool is_created) {
   int index = birth->task - shared->tasks;
-  _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))] = {0};
+  alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))] = {};
   struct iovec body = {&index, sizeof index};
   struct msghdr message = {.msg_iov = &body, .msg_iovlen = 1, .msg_control = space, .msg_controllen = sizeof space};
   struct cmsghdr *header = CMSG_FIRSTHDR(&message);
@@ -108,7 +108,7 @@ static void finish_birth(const struct birth *birth, bool is_created) {
     if (sendmsg(control, &message, MSG_NOSIGNAL) < 0) _exit(1);
   }
   close(birth->sockets[0]);
-  sigprocmask(SIG_SETMASK, &birth->mask, NULL);
+  sigprocmask(SIG_SETMASK, &birth->mask, nullptr);
 }
 
 // Runs in the new task.
@@ -117,7 +117,7 @@ static void await_first_turn(const struct birth *birth) {
   control = birth->sockets[1];
   alarm_us = NEVER;
   await_turn();
-  sigprocmask(SIG_SETMASK, &birth->mask, NULL);
+  sigprocmask(SIG_SETMASK, &birth->mask, nullptr);
 }
 
 pid_t fork(void) {
@@ -144,7 +144,7 @@ static void *run_thread(void *argument) {
   await_first_turn(birth);
   void *result = birth->run(birth->argument);
   free(birth);
-  self = NULL;
+  self = nullptr;
   shutdown(control, SHUT_RDWR);
   return result;
 }
@@ -167,14 +167,14 @@ int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*
 static struct task *find_process(pid_t pid) {
   for (struct task *task = shared->tasks; task < shared->tasks + shared->task_count; task++)
     if (task->state != FREE && !task->is_thread && task->pid == pid) return task;
-  return NULL;
+  return nullptr;
 }
 
 pid_t getpid(void) { return self ? self->pid : FIRST_PID; }
 
 int kill(pid_t pid, int number) {
   // A process group never has more members than its leader.
-  struct task *task = self ? find_process(abs(pid)) : NULL;
+  struct task *task = self ? find_process(abs(pid)) : nullptr;
   if (!task) return fail_with(ESRCH);
   if (number && task != self) {
     task->due_us = 0;
@@ -184,7 +184,7 @@ int kill(pid_t pid, int number) {
 }
 
 pid_t waitpid(pid_t pid, int *status, int options) {
-  struct task *wanted = pid > 0 ? find_process(pid) : NULL;
+  struct task *wanted = pid > 0 ? find_process(pid) : nullptr;
   if (pid > 0 && !wanted) return fail_with(ECHILD);
   for (;;) {
     bool has_children = false;

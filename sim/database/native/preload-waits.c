@@ -42,7 +42,7 @@ int poll(struct pollfd *fds, nfds_t count, int timeout_ms) {
 
 int select(int count, fd_set *reads, fd_set *writes, fd_set *errors, struct timeval *timeout) {
   if (!self) return REAL(select)(count, reads, writes, errors, timeout);
-  fd_set *sets[] = {reads, writes, errors}, wanted[3] = {0};
+  fd_set *sets[] = {reads, writes, errors}, wanted[3] = {};
   for (int i = 0; i < 3; i++)
     if (sets[i]) wanted[i] = *sets[i];
   for (int64_t until_us = timeout ? shared->now_us + timeout->tv_sec * 1000000 + timeout->tv_usec : NEVER;;) {
@@ -73,14 +73,14 @@ int nanosleep(const struct timespec *duration, struct timespec *left) {
   return 0;
 }
 
-int usleep(useconds_t us) { return nanosleep(&(struct timespec){us / 1000000, us % 1000000 * 1000}, NULL); }
+int usleep(useconds_t us) { return nanosleep(&(struct timespec){us / 1000000, us % 1000000 * 1000}, nullptr); }
 
-unsigned sleep(unsigned seconds) { return nanosleep(&(struct timespec){seconds, 0}, NULL); }
+unsigned sleep(unsigned seconds) { return nanosleep(&(struct timespec){seconds, 0}, nullptr); }
 
 static void wait_on(const void *object) {
   self->waits_on = object;
   park(NEVER);
-  self->waits_on = NULL;
+  self->waits_on = nullptr;
 }
 
 static void wake_waiters(const void *object) {

@@ -10,13 +10,13 @@
 // The function that this library replaces.
 #define REAL(name)                             \
   ({                                           \
-    static __typeof__(name) *real;             \
+    static typeof(name) *real;                 \
     if (!real) real = dlsym(RTLD_NEXT, #name); \
     real;                                      \
   })
 
 // Other models may allocate, and the allocator calls this library.
-#define THREAD_LOCAL __thread __attribute__((tls_model("initial-exec")))
+#define THREAD_LOCAL thread_local __attribute__((tls_model("initial-exec")))
 
 #pragma GCC visibility push(hidden)
 extern struct shared *shared;

@@ -16,7 +16,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
   return 0;
 }
 
-static _Noreturn void quit(void) {
+[[noreturn]] static void quit(void) {
   kill_children();
   nftw(folder, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
   _exit(0);
@@ -57,7 +57,7 @@ void adopt_folder(const char *path) {
   prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-_Noreturn void serve_requests(void) {
+[[noreturn]] void serve_requests(void) {
   for (struct header request; fread(&request, sizeof request, 1, stdin) == 1;) {
     void *body = malloc(request.length + 1);
     require(body && fread(body, 1, request.length, stdin) == (size_t)request.length, "read");

@@ -3,7 +3,6 @@
 // its folder.
 #pragma once
 #define _GNU_SOURCE
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,7 +18,7 @@ void handle(struct header request, void *body);
 void kill_children(void);
 
 void adopt_folder(const char *path);
-_Noreturn void serve_requests(void);
+[[noreturn]] void serve_requests(void);
 // Logs the failed operation and exits, unless `is_fine`.
 void require(bool is_fine, const char *operation);
 void reply(enum reply kind, int id, const void *bytes, size_t length);

@@ -51,7 +51,7 @@ void kill_children(void) {
     if (controls[i]) close(controls[i]);
     controls[i] = 0;
   }
-  while (wait(NULL) > 0 || errno == EINTR) continue;
+  while (wait(nullptr) > 0 || errno == EINTR) continue;
   for (int i = 0; i < connection_count; i++) {
     close(connections[i].fd);
     free(connections[i].input);
@@ -64,21 +64,21 @@ static void reply_number(enum reply kind, int id, double number) { reply(kind, i
 
 static bool open_as(int fd, const char *path, int flags) { return dup2(open(path, flags | O_CLOEXEC, 0600), fd) == fd; }
 
-static _Noreturn void become_server(char **arguments, int control) {
+[[noreturn]] static void become_server(char **arguments, int control) {
   char preload[64];
   snprintf(preload, sizeof preload, "LD_PRELOAD=/proc/self/fd/%d", LIBRARY_FD);
   bool is_ready = open_as(0, "/dev/null", O_RDONLY) && dup2(2, 1) == 1 && open_as(DATA_FD, "data", O_RDONLY) &&
                   open_as(LIBRARY_FD, library, O_RDONLY) && open_as(UNDO_FD, "undo", O_WRONLY | O_CREAT | O_APPEND) &&
                   dup2(shared_fd, SHARED_FD) >= 0 && dup2(control, CONTROL_FD) >= 0 && chdir("/") == 0;
-  if (is_ready && user) is_ready = setgroups(0, NULL) == 0 && setgid(group) == 0 && setuid(user) == 0;
-  if (is_ready) execve(arguments[0], arguments, (char *[]){preload, "TZ=UTC", NULL});
+  if (is_ready && user) is_ready = setgroups(0, nullptr) == 0 && setgid(group) == 0 && setuid(user) == 0;
+  if (is_ready) execve(arguments[0], arguments, (char *[]){preload, "TZ=UTC", nullptr});
   perror(arguments[0]);
   _exit(1);
 }
 
 // The strings are the socket's path, the pattern of the log's files, and the server's command line.
 static void start_server(int seed, char *strings, size_t length) {
-  char *parts[ARGUMENTS_MAX + 1] = {0};
+  char *parts[ARGUMENTS_MAX + 1] = {};
   int count = 0, sockets[2];
   for (char *next = strings; next < strings + length; next += strlen(next) + 1) {
     require(count < ARGUMENTS_MAX, "too many settings");
@@ -103,7 +103,7 @@ static void open_connection(int id) {
   require(fd >= 0, "socket");
   if (connection_count == CONNECTIONS_MAX || connect(fd, (struct sockaddr *)&address, sizeof address)) {
     close(fd);
-    reply(CLOSED, id, NULL, 0);
+    reply(CLOSED, id, nullptr, 0);
     return;
   }
   setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &(int){SOCKET_BUFFER_BYTES}, sizeof(int));
@@ -157,7 +157,7 @@ static void exchange_bytes(int owner) {
       connections[kept++] = *connection;
       continue;
     }
-    reply(CLOSED, connection->id, NULL, 0);
+    reply(CLOSED, connection->id, nullptr, 0);
     close(connection->fd);
     free(connection->input);
   }
@@ -174,7 +174,7 @@ static int connection_of(int index) {
 // Reports a task's total CPU time. The simulator decides when to give up.
 static void report_busy(int index) {
   clockid_t clock;
-  struct timespec used = {0};
+  struct timespec used = {};
   if (clock_getcpuclockid(shared->tasks[index].real_pid, &clock) == 0) clock_gettime(clock, &used);
   double numbers[] = {shared->tasks[index].pid, used.tv_sec * 1e3 + used.tv_nsec / 1e6};
   reply(BUSY, connection_of(index), numbers, sizeof numbers);
@@ -185,7 +185,7 @@ static bool await_park(int index) {
   for (;;) {
     while (poll(&(struct pollfd){.fd = controls[index], .events = POLLIN}, 1, BUSY_INTERVAL_MS) <= 0) report_busy(index);
     int child;
-    _Alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))];
+    alignas(struct cmsghdr) char space[CMSG_SPACE(sizeof(int))];
     struct iovec body = {&child, sizeof child};
     struct msghdr message = {.msg_iov = &body, .msg_iovlen = 1, .msg_control = space, .msg_controllen = sizeof space};
     if (recvmsg(controls[index], &message, MSG_CMSG_CLOEXEC) <= 0) return false;
@@ -210,7 +210,7 @@ static void give_turn(int index) {
     task->state = task->is_thread ? FREE : ZOMBIE;
   }
   if (task->waits_for_lock != was_waiting) reply_number(was_waiting ? LOCK_WAIT_END : LOCK_WAIT, id, waker);
-  if (shared->has_started_sync) reply(SYNC, id, NULL, 0);
+  if (shared->has_started_sync) reply(SYNC, id, nullptr, 0);
   exchange_bytes(index);
   struct task *parent = &shared->tasks[task->parent];
   // A thread reports its work through a pipe.
@@ -242,7 +242,7 @@ static int64_t run_server(const struct run *run) {
     give_turn(index);
   }
   kill_children();
-  reply(EXITED, 0, NULL, 0);
+  reply(EXITED, 0, nullptr, 0);
   return NEVER;
 }
 
@@ -282,7 +282,7 @@ int main(int argc, char **argv) {
   adopt_folder(argv[1]);
   shared_fd = memfd_create("lockstep", MFD_CLOEXEC);
   require(ftruncate(shared_fd, sizeof *shared) == 0, "memfd_create");
-  void *memory = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED, shared_fd, 0);
+  void *memory = mmap(nullptr, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED, shared_fd, 0);
   require(memory != MAP_FAILED, "mmap");
   shared = memory;
   serve_requests();

@@ -26,8 +26,8 @@ const FILES = [LIBRARY, COMMAND_RUNNER, SUPERVISOR];
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url)).replace(/dist[\\/]$/, '');
 const SOURCES = join(ROOT, 'sim/database/native');
 /** Fortified headers define some of the functions that the library replaces. */
-const FLAGS = ['-std=gnu11', '-O2', '-s', '-Wall', '-Wextra', '-Wno-unused-parameter', '-U_FORTIFY_SOURCE'];
-const CONTAINER = 'docker run --rm -it -v "$PWD":/app -w /app node:22 bash';
+const FLAGS = ['-std=gnu23', '-O2', '-s', '-Wall', '-Wextra', '-Wno-unused-parameter', '-U_FORTIFY_SOURCE'];
+const CONTAINER = 'docker run --rm -it -v "$PWD":/app -w /app node:26 bash';
 
 let found: string | undefined;
 
@@ -96,7 +96,7 @@ export function compileNative(folder: string, moreFlags: readonly string[]): voi
     const { error, status, stderr } = spawnSync(compiler, args, { cwd: SOURCES, encoding: 'utf8' });
     if (status !== 0) {
       const problem = error === undefined ? `failed: ${stderr.trim()}` : 'was not found';
-      const message = `a small library must be compiled once for this machine, and the C compiler ${compiler} ${problem}; run: sudo apt-get install gcc libc6-dev`;
+      const message = `a small library must be compiled once for this machine, and the C compiler ${compiler} ${problem}; it needs C23, as in GCC 14 or later; run: sudo apt-get install gcc libc6-dev`;
       throw Object.assign(new ServerUnavailable(message), error === undefined && { cause: stderr });
     }
     chmodSync(join(folder, name), 0o755);

@@ -42,7 +42,7 @@ export function diagnosticsChannelModule(process: Process): Exports {
   const channels = new Map<string | symbol, DiagnosticsChannel.Channel>();
   const channel = (name: string | symbol): DiagnosticsChannel.Channel => {
     if (!channels.has(name)) {
-      // Node 24 never frees the slot of a channel that is created with a string, and aborts when the slots run out.
+      // Node never frees the slot of a channel that is created with a string, and aborts when the slots run out.
       const own = Object.assign(real.channel(Symbol('simulated')), { name: `orrery-process:${name.toString()}` });
       channels.set(name, own);
       if (NODE_CHANNELS.test(name.toString())) forward(real.channel(name), own, process);

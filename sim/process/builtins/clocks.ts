@@ -1,4 +1,5 @@
 import { createHistogram } from 'node:perf_hooks';
+import { temporalOn } from '../../../runtime/node/temporal.js';
 import { currentProcess } from '../globals.js';
 import type { Locale } from '../isolation/locale.js';
 import type { Process } from '../process.js';
@@ -22,6 +23,11 @@ export function createDate(locale: Locale): unknown {
     return Reflect.construct(HostDate, args.length === 0 ? [nowMs()] : inZone(args), target);
   }
   return Object.assign(Date, { prototype: HostDate.prototype, now: nowMs, parse, UTC: HostDate.UTC });
+}
+
+/** Returns a `Temporal` that reads the node's wall clock and the process's time zone. */
+export function createTemporal(locale: Locale, original: typeof Temporal | undefined): object | undefined {
+  return temporalOn({ wallMs: nowMs, timeZoneId: () => locale.zone?.name ?? 'UTC' }, original);
 }
 
 interface Entry {

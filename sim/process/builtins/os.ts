@@ -1,10 +1,12 @@
 import { constants } from 'node:os';
 import { networkInterfaces } from '../addresses.js';
 import type { Process } from '../process.js';
-import { patchedModule, type Exports } from '../host/host-modules.js';
+import { Locale } from '../isolation/locale.js';
+import { patchedModule, refusedFunction, type Exports } from '../host/host-modules.js';
 
 const MEMORY_BYTES = 8 * 1024 * 1024 * 1024;
 const CORES = 2;
+const hostNavigator = navigator;
 export const HOME = '/home/node';
 
 /** The signals that a process can receive, with Linux's numbers for those that Windows lacks. */
@@ -38,4 +40,15 @@ export function osModule({ system, params }: Process): Exports {
     getPriority: () => 0,
     setPriority: () => undefined,
   });
+}
+
+export function createNavigator(process: Process): object {
+  const { language } = process.local(Locale);
+  const refused = (method: string): object =>
+    refusedFunction(process, `navigator.locks.${method}()`, 'use a lock from a package, such as async-mutex');
+  return {
+    ...{ hardwareConcurrency: CORES, language, languages: [language] },
+    ...{ platform: hostNavigator.platform, userAgent: hostNavigator.userAgent },
+    locks: { request: refused('request'), query: refused('query') },
+  };
 }

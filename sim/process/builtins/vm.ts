@@ -2,17 +2,17 @@
 import vm from 'node:vm';
 import { Locale } from '../isolation/locale.js';
 import type { Process } from '../process.js';
-import { createDate } from './clocks.js';
+import { createDate, createTemporal } from './clocks.js';
 import { patchedModule, type Exports } from '../host/host-modules.js';
 import { Randomness } from '../randomness.js';
 
 type NewContextOptions = vm.RunningScriptInNewContextOptions;
 
 type Methods = Record<string, (...args: unknown[]) => unknown>;
-type ContextGlobals = [object, DateConstructor, Math, object, Methods[]];
+type ContextGlobals = [object, DateConstructor, Math, object, typeof Temporal | undefined, Methods[]];
 
 const READ_GLOBALS = new vm.Script(
-  `[this, this.Date, this.Math, this.Intl, [0, 0n, ''].map((value) => value.constructor.prototype)]`,
+  `[this, this.Date, this.Math, this.Intl, this.Temporal, [0, 0n, ''].map((value) => value.constructor.prototype)]`,
 );
 const PRIMITIVE_PROTOTYPES = [Number.prototype, BigInt.prototype, String.prototype];
 const LOCAL_DATE_METHOD = /^[gs]et(?!UTC|Time$)|^to(Locale)?(Date|Time)?String$/;
@@ -20,14 +20,17 @@ const LOCAL_DATE_METHOD = /^[gs]et(?!UTC|Time$)|^to(Locale)?(Date|Time)?String$/
 export function vmModule(process: Process): Exports {
   function createContext(sandbox: vm.Context = {}, options?: vm.CreateContextOptions): vm.Context {
     if (typeof sandbox === 'object' && vm.isContext(sandbox)) return sandbox;
-    const [hasDate, hasMath, hasIntl] = ['Date', 'Math', 'Intl'].map((name) => name in Object(sandbox));
+    const [hasDate, hasMath, hasIntl, hasTemporal] = ['Date', 'Math', 'Intl', 'Temporal'].map(
+      (name) => name in Object(sandbox),
+    );
     const context = vm.createContext(sandbox, options);
-    const [global, date, math, intl, prototypes] = READ_GLOBALS.runInContext(context) as ContextGlobals;
+    const [global, date, math, intl, temporal, prototypes] = READ_GLOBALS.runInContext(context) as ContextGlobals;
     const define = (name: string, value: unknown): boolean =>
       Reflect.defineProperty(global, name, { value, writable: true, configurable: true });
     if (!hasMath) math.random = process.local(Randomness).fraction;
     if (!hasDate) define('Date', simulatedDate(process, date));
     if (!hasIntl) define('Intl', process.local(Locale).createIntl(intl));
+    if (!hasTemporal) define('Temporal', createTemporal(process.local(Locale), temporal));
     prototypes.forEach((prototype, index) => delegate(prototype, PRIMITIVE_PROTOTYPES[index]!, /locale/i));
     return context;
   }

@@ -55,9 +55,8 @@ const MODULES = [
 async function compare(entries: readonly string[], files: Record<string, string>): Promise<readonly string[]> {
   const main = `for (const name of ${JSON.stringify(entries)})
     console.log(name, await import('./' + name).then(() => 'ok', (error) => error.code ?? error.name));`;
-  // Node 20 also reports the error of an imported CommonJS module as an unhandled rejection.
   const { real, simulated } = await runBothWays({
-    'main.mjs': `process.on('unhandledRejection', () => {}); ${main}`,
+    'main.mjs': main,
     ...files,
   });
   expect(real.exit).toBe(0);

@@ -29,6 +29,9 @@ const PROGRAMS = {
     import { promisify } from 'node:util';
     const hex = (bytes) => Buffer.from(bytes).toString('hex');
     console.log(hex(await promisify(crypto.pbkdf2)('a', 'b', 2, 8, 'sha256')), hex(await promisify(crypto.scrypt)('a', 'b', 8, { N: 16 })));
+    console.log(hex(await promisify(crypto.argon2)('argon2id', { message: 'a', nonce: 'salt of 8', parallelism: 2, tagLength: 8, memory: 64, passes: 1 })));
+    const own = crypto.generateKeyPairSync('x25519');
+    console.log((await promisify(crypto.diffieHellman)(own)).equals(crypto.diffieHellman(own)));
     console.log(hex(await promisify(crypto.hkdf)('sha1', 'a', 'b', 'c', 8)), crypto.createHmac('md5', 'k').update('x').digest('hex'));
     const key = crypto.createPrivateKey({ key: ${privateKey}, format: 'jwk' });
     const signature = await promisify(crypto.sign)(null, Buffer.from('x'), key);

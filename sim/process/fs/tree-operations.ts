@@ -3,7 +3,6 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import { toOptions, toPath, type Options } from './arguments.js';
 import { codeOf, treeError } from '../host/file-errors.js';
-import { NODE_MAJOR } from '../modules/translate.js';
 import { copyFile } from './file-operations.js';
 import {
   chmod,
@@ -37,13 +36,13 @@ export function* rm(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   yield* unlessMissing(removeTree(calls, path));
 }
 
-/** From Node 23, `force` with `recursive` ignores a path below a file, and has no error code for other bad paths. */
+/** Unlike in `rm`, `force` with `recursive` ignores a path below a file, and has no error code for other bad paths. */
 export function* rmSync(calls: SystemCalls, file: unknown, given?: unknown): Steps {
   try {
     yield* rm(calls, file, given);
   } catch (error) {
     const code = codeOf(error);
-    if (NODE_MAJOR < 23 || (code !== 'ENOTDIR' && code !== 'ELOOP' && code !== 'ENAMETOOLONG')) throw error;
+    if (code !== 'ENOTDIR' && code !== 'ELOOP' && code !== 'ENAMETOOLONG') throw error;
     const { force, recursive } = toOptions(given);
     if (force !== true || recursive !== true) throw error;
     if (code !== 'ENOTDIR') throw Object.assign(error as Error, { code: '' });

@@ -76,7 +76,7 @@ export function withAbortableProcesses<T>(deadline: Deadline, work: () => T): T 
   }
 }
 
-/** From Node 22 on, the HTTP parser can swallow V8's termination. The run would then continue without a timeout. */
+/** The HTTP parser can swallow V8's termination. The run would then continue without a timeout. */
 export function endIfOverdue(process: Process): void {
   if (abortable === undefined || (abortable.reason === undefined && abortable.leftMs() > 0)) return;
   abortable.reason ??= 'hang';

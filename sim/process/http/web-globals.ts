@@ -121,7 +121,7 @@ export function installWebApis(process: Process): readonly Replacement[] {
   ];
 }
 
-/** Node 24's own method waits for a real `setImmediate` callback between chunks. */
+/** Node's own method waits for a real `setImmediate` callback between chunks. */
 function streamBlob(this: Blob): ReadableStream {
   let offset = 0;
   return new ReadableStream({

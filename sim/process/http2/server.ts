@@ -17,8 +17,6 @@ type Server = net.Server & { timeout: number };
 
 /** No method of HTTP/1.1 starts with as many bytes of the preface. */
 const TELLING_BYTES = 3;
-/** From this version on, closing a server also closes its sessions. */
-const CLOSES_SESSIONS = Number.parseInt(process.versions.node) >= 24;
 
 let socketKey: symbol | undefined;
 let readHooks: object | undefined;
@@ -32,7 +30,7 @@ function findSocketKey(): symbol {
 }
 
 /**
- * In recent releases of Node 22 and 24, a request calls an internal method of its stream when it is read or closed.
+ * A request calls an internal method of its stream when it is read or closed.
  * That method updates the native flow control, so a simulated stream gets an empty one.
  */
 function findReadHooks(): object {
@@ -114,7 +112,7 @@ export function createServer(isSecure: boolean, first?: Options | Handler, secon
   server.removeAllListeners('connection');
   if (isSecure) addTls(server, options, serve);
   else server.on('connection', serve);
-  if (CLOSES_SESSIONS) beforeClose(server, () => sessions.forEach((session) => session.close()));
+  beforeClose(server, () => sessions.forEach((session) => session.close()));
   return Object.assign(server, {
     updateSettings(settings: http2.Settings) {
       validator().settings(settings);

@@ -93,3 +93,12 @@ test("arguments, time zone and language come from the process's options, and not
   expect([...plain.lines, ...given.lines]).toEqual(['[] 0 0.5 0.5', "[ 'a' ] 9 0,5 0,5"]);
   expect((await simulateProgram('', { env: { TZ: 'Mars' } })).violation).toContain('TZ=Mars cannot be simulated');
 });
+
+test('navigator describes the simulated machine, and refuses locks', async () => {
+  const program = `import os from 'node:os';
+    console.log(navigator.hardwareConcurrency === os.availableParallelism(), navigator.language);
+    await navigator.locks.request('a', () => {});`;
+  const { lines, violation } = await simulateProgram(program, { env: { LANG: 'de_DE.UTF-8' } });
+  expect(lines).toEqual(['true de-DE']);
+  expect(violation).toContain('navigator.locks.request()');
+});

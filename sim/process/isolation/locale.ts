@@ -28,7 +28,7 @@ const LOCALIZED = (
 export class Locale {
   /** Undefined while the process and the host both use UTC. */
   zone: TimeZone | undefined;
-  private readonly language: string;
+  readonly language: string;
 
   constructor(private readonly process: Process) {
     const { LC_ALL, LC_MESSAGES, LANG } = process.params.env;

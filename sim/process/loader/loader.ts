@@ -18,7 +18,6 @@ import { UnsupportedModule } from '../modules/project-compiler.js';
 import { ReplacedModules } from '../modules/replaced-modules.js';
 import { resolveModule, type RequestKind } from '../modules/resolve.js';
 import { isOwnFile, isPackageFile, shortPath } from '../modules/source-places.js';
-import { NODE_MAJOR } from '../modules/translate.js';
 import { isTypeScript } from '../modules/tsconfig.js';
 import { Strictness } from './strictness.js';
 import { isTypeScriptLoader, loaderExports, registerTypeScript } from './typescript-loaders.js';
@@ -239,7 +238,7 @@ export class ModuleLoader implements Modules {
   private import(specifier: unknown, parentFile: string, options?: ImportOptions): Promise<object> {
     try {
       const file = this.resolve('import', String(specifier), parentFile);
-      const attributes = options?.with ?? (NODE_MAJOR < 22 ? options?.assert : undefined) ?? {};
+      const attributes = options?.with ?? {};
       // tsx also lets packages import JSON without an attribute.
       if (!this.rules.hasTypeScriptLoader) this.linker.checkFormat(file, attributes, parentFile);
       if (this.rules.isCompiledForNode(parentFile) && this.rules.runner === 'node')

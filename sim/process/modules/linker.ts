@@ -8,7 +8,7 @@ import { cacheOf, inputOf } from './disk-cache.js';
 import { NAMESPACE, type ModuleRequest } from './es-syntax.js';
 import { isPath, resolveModule } from './resolve.js';
 import { isPackageFile, shortPath } from './source-places.js';
-import { NODE_MAJOR, readSource } from './translate.js';
+import { readSource } from './translate.js';
 import { isTypeScript } from './tsconfig.js';
 
 /** How one process finds its modules. */
@@ -124,17 +124,16 @@ export class Linker {
       throw Object.assign(new TypeError(`${shortPath(parentFile)} imports ${shortPath(file)}, ${problem}`), { code });
     };
     const [{ type, ...others }, extension] = [attributes, extname(file)];
-    const isOld = NODE_MAJOR < 21;
     if (!/^(\.[cm]?js|\.json|)$/.test(extension))
       fail('ERR_UNKNOWN_FILE_EXTENSION', `but Node cannot import the file extension "${extension}"`);
     for (const key of Object.keys(others))
       fail('ERR_IMPORT_ATTRIBUTE_UNSUPPORTED', `with the unknown attribute ${key}`);
     if (type !== undefined && type !== 'json')
-      fail(`ERR_IMPORT_${isOld ? 'ASSERTION_TYPE' : 'ATTRIBUTE'}_UNSUPPORTED`, `with the unknown type "${type}"`);
+      fail('ERR_IMPORT_ATTRIBUTE_UNSUPPORTED', `with the unknown type "${type}"`);
     if (extension === '.json' && type === undefined)
-      fail(`ERR_IMPORT_${isOld ? 'ASSERTION_TYPE' : 'ATTRIBUTE'}_MISSING`, "which needs `with { type: 'json' }`");
+      fail('ERR_IMPORT_ATTRIBUTE_MISSING', "which needs `with { type: 'json' }`");
     if (extension !== '.json' && type !== undefined)
-      fail(`ERR_IMPORT_${isOld ? 'ASSERTION_TYPE_FAILED' : 'ATTRIBUTE_TYPE_INCOMPATIBLE'}`, 'which is not JSON');
+      fail('ERR_IMPORT_ATTRIBUTE_TYPE_INCOMPATIBLE', 'which is not JSON');
   }
 
   /** Follows re-exports to the module that defines an export. */
@@ -200,7 +199,7 @@ export function commonJsNames(file: string): ReadonlySet<string> {
   if (detectedNames.has(file)) return detectedNames.get(file)!;
   const { exports, reexports } = isCode(file) ? onHost(() => lex(file)) : { exports: [], reexports: [] };
   const names = new Set(exports);
-  if (NODE_MAJOR >= 23 && isCode(file)) names.add('module.exports');
+  if (isCode(file)) names.add('module.exports');
   detectedNames.set(file, names);
   for (const request of reexports) {
     try {

@@ -23,9 +23,6 @@ const ES_HEADER = HEADER.replaceAll(
 );
 const FOOTER = '\n})';
 const DECORATOR = /(^|[(,{;])\s*@[A-Za-z_$]/m;
-const IMPORT_ASSERTION = /(?<=\bfrom\s*['"][^'"\n]+['"] *)assert(?=\s*\{)/g;
-
-export const NODE_MAJOR = Number.parseInt(process.versions.node);
 
 export interface Translation {
   readonly format: 'commonjs' | 'module';
@@ -135,8 +132,6 @@ function instrumentCommonJs(file: string, edits: Edits, sites: SiteCollector | u
 
 export function parse(source: string, file: string, sourceType: Translation['format']): Acorn.Program {
   const acorn = createRequire(import.meta.url)('acorn') as typeof Acorn;
-  // Node 20 still accepts the earlier keyword for import attributes.
-  if (NODE_MAJOR < 22 && /assert\s*\{/.test(source)) source = source.replace(IMPORT_ASSERTION, 'with  ');
   try {
     return acorn.parse(source, { ecmaVersion: 'latest', sourceType, locations: !isPackageFile(file) });
   } catch (error) {

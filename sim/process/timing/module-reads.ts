@@ -6,10 +6,11 @@ import { Durations } from '../durations.js';
 /** Node opens, measures, reads and closes the file, each in its own iteration of the event loop. */
 const SYSTEM_CALLS = 4;
 const CALL_US = { min: 20, max: 200 };
-/** Later versions read a module synchronously. That came with a minor release, so the seed picks either behaviour. */
-const MAY_READ_SYNCHRONOUSLY = !process.versions.node.startsWith('20.');
 
-/** Makes the first `import()` of a file wait for the disk, so that other callbacks can run meanwhile. */
+/**
+ * Makes the first `import()` of a file wait for the disk, so that other callbacks can run meanwhile. Node reads a module
+ * synchronously unless the program is started with an asynchronous import hook, so the seed picks either behaviour.
+ */
 export class ModuleReads {
   private readonly reads = new Map<string, Promise<void>>();
   private isSynchronous: boolean | undefined;
@@ -21,7 +22,7 @@ export class ModuleReads {
     const { system, loop } = this.process;
     if (/^node:|\.c[jt]s$/.test(file)) return undefined;
     if (/\.[jt]s$/.test(file) && packageTypeOf(file) === 'commonjs') return undefined;
-    this.isSynchronous ??= MAY_READ_SYNCHRONOUSLY && system.random('synchronous-imports').between(0, 1) === 0;
+    this.isSynchronous ??= system.random('synchronous-imports').between(0, 1) === 0;
     if (this.isSynchronous) return undefined;
     const cause = `import(${basename(file)})`;
     const call = (left: number, done: () => void): void => {

@@ -17,7 +17,7 @@ export async function debuggerPage(data: PageData): Promise<string> {
     bundle: true,
     minify: true,
     write: false,
-    target: 'es2023',
+    target: 'es2025',
   });
   const script = outputFiles[0]!.text;
   const hash = createHash('sha256').update(script).digest('base64');

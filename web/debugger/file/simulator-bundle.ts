@@ -32,7 +32,7 @@ export async function bundleSimulator(
     write: false,
     sourcemap: 'external',
     platform: 'browser',
-    target: 'es2023',
+    target: 'es2025',
     logLevel: 'silent',
     // A file:// page cannot start a module worker. The async wrapper allows top-level await in the scenario.
     format: 'esm',
