@@ -293,7 +293,7 @@ export default {
     doNotFollow: { path: 'node_modules' },
     // These programs have their own package.json, which `npm ci` does not install.
     exclude: {
-      path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients|checks/newest-peers)/programs|checks/applications/tests|checks/compatibility)/',
+      path: '^(dist|coverage|orrery-out|(bench/bugs|checks/database-clients|checks/older-peers)/programs|checks/applications/tests|checks/compatibility)/',
     },
     tsPreCompilationDeps: true,
     detectProcessBuiltinModuleCalls: true,

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import PgBoss from 'pg-boss';
+import { PgBoss } from 'pg-boss';
 
 export async function connect(host, ssl) {
   const options = { host, ssl, user: 'postgres', query_timeout: 3000, connectionTimeoutMillis: 3000 };

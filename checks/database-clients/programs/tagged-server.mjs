@@ -68,7 +68,7 @@ const senders = {
     return (tag) => queue.add(tag, tag);
   },
   async 'pg-boss'(db = pool({ max: 1 })) {
-    const boss = await new (load('pg-boss'))({ ...login, schedule: false }).start();
+    const boss = await new (load('pg-boss').PgBoss)({ ...login, schedule: false }).start();
     const handle = handler((tag) => db.query(SQL, [tag]));
     await boss.createQueue('jobs');
     await boss.work('jobs', { batchSize: 4, pollingIntervalSeconds: 0.5 }, (jobs) => Promise.all(jobs.map(handle)));

@@ -49,6 +49,7 @@ const UNCERTAIN_STATUSES: ReadonlySet<string> = new Set([
 /** Makes a task's unary gRPC call. The task's timeout is the deadline, and `attemptHeaders` are sent as metadata. */
 export class GrpcExecutor implements Executor {
   readonly #grpc: Libraries['grpc'];
+  readonly #protobuf: Libraries['protobuf'];
   readonly #methods: ReadonlyMap<string, UnaryMethod>;
   readonly #tls: ChannelCredentials;
 
@@ -58,6 +59,7 @@ export class GrpcExecutor implements Executor {
     const { ca, key, cert } = config.tls;
     const read = (file: string | undefined): Buffer | null => (file === undefined ? null : readFileSync(file));
     this.#grpc = libraries.grpc;
+    this.#protobuf = libraries.protobuf;
     this.#methods = loadSetting('protos', () => loadMethods(libraries, config.protos));
     const tls = loadSetting('tls', () => libraries.grpc.credentials.createSsl(read(ca), read(key), read(cert)));
     this.#tls = withoutAddressAsServerName(tls);
@@ -115,7 +117,9 @@ export class GrpcExecutor implements Executor {
       options,
       (error, bytes) => {
         const result =
-          error === null ? resultOfResponse(response, bytes) : this.#resultOfStatus(call, error, hasConnected());
+          error === null
+            ? resultOfResponse(this.#protobuf, response, bytes)
+            : this.#resultOfStatus(call, error, hasConnected());
         client.close();
         if (!isCancelled) done(result);
       },
@@ -209,9 +213,13 @@ function requestOfStep(request: Type, { element = null, stepsBefore = {} }: Work
 }
 
 /** The server returned OK, so an undecodable response does not fail the attempt or cause a retry. */
-function resultOfResponse(type: Type, bytes: Uint8Array = new Uint8Array()): AttemptResult {
+function resultOfResponse(
+  protobuf: Libraries['protobuf'],
+  type: Type,
+  bytes: Uint8Array = new Uint8Array(),
+): AttemptResult {
   try {
-    const result = withinShortLimit(resultOfReturnValue(decodeMessage(type, bytes)));
+    const result = withinShortLimit(resultOfReturnValue(decodeMessage(protobuf, type, bytes)));
     return result.ok ? result : { ok: true, value: { notKept: 'the response is not plain data' } };
   } catch (error) {
     return { ok: true, value: { notKept: `the response is not a valid ${type.name}: ${thrownText(error)}` } };

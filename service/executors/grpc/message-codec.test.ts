@@ -38,7 +38,7 @@ it('any decoded message is a valid request and round-trips unchanged', async () 
   await fc.assert(
     fc.property(stock(1), (message) => {
       expect(validateMessage(type, message, 'request')).toBeUndefined();
-      expect(decodeMessage(type, encodeMessage(type, message))).toEqual(message);
+      expect(decodeMessage(protobuf, type, encodeMessage(type, message))).toEqual(message);
     }),
   );
 });

@@ -1,4 +1,4 @@
-import { types } from 'node:util';
+import { inspect, types } from 'node:util';
 import { Locale } from '../isolation/locale.js';
 import type { Process } from '../process.js';
 import { HOME } from './os.js';
@@ -25,6 +25,8 @@ export function createEnvironment(process: Process): Variables {
       deleteProperty: (variables, name) => Reflect.deleteProperty(variables, name) && changed(name),
     },
   );
+  // Node would print that this is a proxy.
+  Object.defineProperty(environment, inspect.custom, { value: () => ({ ...environment }) });
   environments.add(environment);
   return environment;
 }

@@ -8,7 +8,6 @@ import type { Process } from '../process.js';
 import { Durations } from '../durations.js';
 
 const DELAY_US = { min: 50, max: 500 };
-const OUTPUT_BYTES = 16_384;
 
 /** Calls a function as if a thread of Node's pool had finished its work. */
 export function afterPoolWork(process: Process, cause: string, done: () => void): Callback {
@@ -33,17 +32,22 @@ export function poolPromise<T>(process: Process, cause: string, work: () => T): 
 
 /** The native object behind a zlib stream. */
 interface ZlibHandle {
-  /** Reports to the stream that a chunk has been processed. */
-  cb(): void;
-  writeSync(flush: number, input: Buffer, from: number, count: number, output: Buffer, at: number, room: number): void;
+  /** The one function among the arguments continues the stream after each asynchronous write. */
+  init: (this: ZlibHandle, ...args: unknown[]) => unknown;
+  writeSync(...args: unknown[]): void;
 }
 
-type ZlibStream = Transform & {
-  bytesWritten: number;
-  readonly _handle: ZlibHandle;
-  /** The room left in the output and the bytes left in the input, after a write. */
-  readonly _writeState: Uint32Array;
-};
+type ZlibStream = Transform & { readonly _handle: ZlibHandle };
+type AfterWrite = (this: ZlibHandle) => void;
+
+/** Each of these has a native class of its own. */
+const ZLIB_FACTORIES = [
+  zlib.createGzip,
+  zlib.createBrotliCompress,
+  zlib.createBrotliDecompress,
+  zlib.createZstdCompress,
+  zlib.createZstdDecompress,
+] as unknown as readonly (() => ZlibStream)[];
 
 let zlibReplacements: readonly Replacement[] | undefined;
 
@@ -52,42 +56,38 @@ let zlibReplacements: readonly Replacement[] | undefined;
  * `CompressionStream` and `fetch`.
  */
 export function compressionReplacements(): readonly Replacement[] {
-  const factories = [
-    'createGzip',
-    'createBrotliCompress',
-    'createBrotliDecompress',
-    'createZstdCompress',
-    'createZstdDecompress',
-  ];
-  zlibReplacements ??= factories.flatMap((name): Replacement[] => {
-    const stream = (zlib as unknown as Record<string, (() => ZlibStream) | undefined>)[name]?.();
-    if (stream === undefined) return [];
-    const prototype = Object.getPrototypeOf(stream._handle) as object;
+  return (zlibReplacements ??= ZLIB_FACTORIES.map((create) => {
+    const stream = create();
+    const prototype = Object.getPrototypeOf(stream._handle) as ZlibHandle;
     stream.destroy();
-    return [[prototype, 'write', writeLater]];
-  });
-  return zlibReplacements;
+    return [prototype, 'write', delayedWrite(findAfterWrite(prototype, create))];
+  }));
 }
 
-function writeLater(this: ZlibHandle, flush: number, input: Buffer): void {
-  const owner = Object.getOwnPropertySymbols(this).find(({ description }) => description === 'owner_symbol')!;
-  const stream = Reflect.get(this, owner) as ZlibStream;
-  afterPoolWork(currentProcess(), 'zlib', () => {
-    let left = input.length;
-    for (let room = 0; room === 0 && !stream.destroyed;) {
-      const output = Buffer.allocUnsafe(OUTPUT_BYTES);
-      this.writeSync(flush, input, input.length - left, left, output, 0, OUTPUT_BYTES);
-      // Invalid input destroys the stream.
-      if (stream.destroyed) return;
-      room = stream._writeState[0]!;
-      stream.bytesWritten += left - stream._writeState[1]!;
-      left = stream._writeState[1]!;
-      if (room < OUTPUT_BYTES) stream.push(output.subarray(0, OUTPUT_BYTES - room));
-    }
-    // Input that is left over follows the end of the compressed data.
-    if (left > 0 && !stream.destroyed) stream.push(null);
-    this.cb();
-  });
+/** Node does not export this function, but gives it to each new native object. */
+function findAfterWrite(prototype: ZlibHandle, create: () => ZlibStream): AfterWrite {
+  const { init } = prototype;
+  let found: unknown;
+  prototype.init = function (...args) {
+    found = args.find((argument) => typeof argument === 'function');
+    return init.apply(this, args);
+  };
+  create().destroy();
+  prototype.init = init;
+  return found as AfterWrite;
+}
+
+function delayedWrite(afterWrite: AfterWrite): (this: ZlibHandle, ...args: unknown[]) => void {
+  return function (...args) {
+    const owner = Object.getOwnPropertySymbols(this).find(({ description }) => description === 'owner_symbol');
+    const stream = Reflect.get(this, owner!) as ZlibStream;
+    afterPoolWork(currentProcess(), 'zlib', () => {
+      const wasDestroyed = stream.destroyed;
+      if (!wasDestroyed) this.writeSync(...args);
+      // Invalid input destroys the stream, and then Node does not continue it.
+      if (stream.destroyed === wasDestroyed) afterWrite.call(this);
+    });
+  };
 }
 
 interface WebAssemblyApi {

@@ -11,6 +11,7 @@ const ORDER = `
 
 const PROGRAMS = {
   'the top level of an ES module': ORDER,
+  'the top level of an ES module that awaits': `${ORDER}; await null;`,
   'the top level of a CommonJS module': { 'main.cjs': ORDER },
   'timers and immediates': `
     setTimeout(() => {

@@ -9,6 +9,8 @@ export type HttpSocket = Socket & { parser?: Parser | null; _httpMessage?: Serve
 interface Connection {
   /** When the latest request started to arrive. A new connection counts as the start of a request. */
   startUs: number;
+  /** False until the first request starts to arrive. */
+  isUsed: boolean;
   /** The latest request, once its headers have arrived. */
   request: IncomingMessage | undefined;
   /** Node's error listener, which emits `clientError` or answers with a status code. */
@@ -30,11 +32,12 @@ export class Connections {
   add(socket: HttpSocket): void {
     const { system } = this.process;
     const onError = socket.listeners('error').at(-1) as Connection['onError'];
-    const connection: Connection = { startUs: system.nowUs, request: undefined, onError };
+    const connection: Connection = { startUs: system.nowUs, isUsed: false, request: undefined, onError };
     const parser = socket.parser!;
     const { onIncoming } = parser;
     parser[ON_MESSAGE_BEGIN] = () => {
       connection.startUs = system.nowUs;
+      connection.isUsed = true;
       connection.request = undefined;
       this.scheduleCheck();
     };
@@ -65,8 +68,9 @@ export class Connections {
   }
 
   closeIdle(): void {
-    for (const [socket, { request }] of this.speakingHttp()) {
-      if (request?.complete === true && socket._httpMessage?.writableEnded !== false) socket.destroy();
+    for (const [socket, { isUsed, request }] of this.speakingHttp()) {
+      const isAnswered = request?.complete === true && socket._httpMessage?.writableEnded !== false;
+      if (!isUsed || isAnswered) socket.destroy();
     }
   }
 

@@ -81,21 +81,32 @@ export class ModuleLoader implements Modules {
       return void this.evaluate(this.commonJs.newModule(file), file, source);
     if (compiled.format === 'commonjs' && imports.length === 0) return void this.commonJs.loadFile(file, null);
     this.isMainPending = true;
-    // Node evaluates an ES module inside a promise callback, so its promise callbacks run before its ticks.
-    const [first, ...rest] = [
-      ...imports.map((name) => () => this.evaluateSoon(() => this.importable(this.resolve('import', name, base)))),
-      () => this.evaluateSoon(() => this.importable(file, compiled)),
-    ];
-    void rest
-      .reduce((previous, next) => previous.then(next), first!())
-      .then(
-        () => (this.isMainPending = false),
-        (error: unknown) =>
-          this.process.attempt(() => {
-            this.isMainPending = false;
-            throw error;
-          }),
-      );
+    void this.evaluateMain(
+      () => this.importable(file, compiled),
+      imports.map((name) => () => this.importable(this.resolve('import', name, base))),
+      compiled.hasTopLevelAwait,
+    ).then(
+      () => (this.isMainPending = false),
+      (error: unknown) =>
+        this.process.attempt(() => {
+          this.isMainPending = false;
+          throw error;
+        }),
+    );
+  }
+
+  /**
+   * Node evaluates the main module synchronously, so that its ticks run before its promise callbacks. With a top-level
+   * await or `--import`, it does so inside a promise callback, which reverses that order.
+   */
+  private evaluateMain(
+    main: () => Importable,
+    preloads: readonly (() => Importable)[],
+    hasTopLevelAwait: boolean,
+  ): Promise<unknown> {
+    if (preloads.length === 0 && !hasTopLevelAwait) return new Promise((resolve) => resolve(main().evaluate()));
+    const [first = main, ...rest] = [...preloads, main];
+    return rest.reduce((previous, next) => previous.then(() => this.evaluateSoon(next)), this.evaluateSoon(first));
   }
 
   loadAddon(file: string): object {

@@ -124,6 +124,11 @@ function isSetElsewhere(test: AnyNode, body: AnyNode): boolean {
   return !assigns(body);
 }
 
+export function awaitsOutsideFunctions(node: AnyNode): boolean {
+  if (node.type === 'AwaitExpression' || (node.type === 'ForOfStatement' && node.await)) return true;
+  return !node.type.includes('Function') && hasChild(node, awaitsOutsideFunctions);
+}
+
 function hasChild(node: AnyNode, matches: (child: AnyNode) => boolean): boolean {
   let isFound = false;
   forEachChild(node, (child) => (isFound ||= matches(child)));

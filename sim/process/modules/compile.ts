@@ -11,7 +11,7 @@ import { isTypeScript, projectOf } from './tsconfig.js';
 
 export interface CompiledModule extends Pick<
   Translation,
-  'format' | 'code' | 'requests' | 'localExports' | 'hasRequire'
+  'format' | 'code' | 'requests' | 'localExports' | 'hasRequire' | 'hasTopLevelAwait'
 > {
   /** Takes the five CommonJS variables, the tracer, the module's scope and `firstSite`. */
   readonly run: (...parameters: unknown[]) => unknown;
@@ -104,7 +104,7 @@ function compileCached(file: string, key: string, isLowered: boolean): CompiledM
 }
 
 function toModule(file: string, translation: Translation, run: unknown): CompiledModule {
-  const { format, code, requests, localExports, hasRequire, places, loweringMap } = translation;
+  const { format, code, requests, localExports, hasRequire, hasTopLevelAwait, places, loweringMap } = translation;
   if (loweringMap !== undefined) loweringMaps.set(file, loweringMap);
   const firstSite = places === undefined ? NO_SITE : addUserFile(file, places);
   return {
@@ -113,6 +113,7 @@ function toModule(file: string, translation: Translation, run: unknown): Compile
     requests,
     localExports,
     hasRequire,
+    hasTopLevelAwait,
     run: run as CompiledModule['run'],
     firstSite,
     isPackage: places === undefined,

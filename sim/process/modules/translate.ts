@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { extname } from 'node:path';
 import { Script } from 'node:vm';
 import type * as Acorn from 'acorn';
+import { awaitsOutsideFunctions } from './checks.js';
 import type { Input } from './disk-cache.js';
 import { Edits } from './edits.js';
 import { rewriteEsModule, type LocalExports, type ModuleRequest } from './es-syntax.js';
@@ -32,6 +33,7 @@ export interface Translation {
   readonly localExports: LocalExports;
   /** Whether the module can use `require` and `__dirname`. So can TypeScript that `tsc` would compile to CommonJS. */
   readonly hasRequire: boolean;
+  readonly hasTopLevelAwait: boolean;
   /** Set for the user's own modules. */
   readonly places: FilePlaces | undefined;
   /** The other files that the result depends on. */
@@ -81,9 +83,10 @@ export function translateText(
   const translateAs = (format: Translation['format']): Translation => {
     const edits = new Edits(source);
     const sites = isPackageFile(file) ? undefined : new SiteCollector(file, text, edits, compiled?.sourceMap);
+    const program = format === 'module' ? parse(source, file, format) : undefined;
     const { body, requests, localExports } =
-      format === 'module'
-        ? rewriteEsModule(parse(source, file, format), edits, sites)
+      program !== undefined
+        ? rewriteEsModule(program, edits, sites)
         : { body: instrumentCommonJs(file, edits, sites), requests: [], localExports: new Map() };
     const hasRequire = format === 'commonjs' || (isModule !== true && isTypeScript(file));
     const code = `${hasRequire ? HEADER : ES_HEADER}${body}${FOOTER}${sites?.debuggerComment() ?? ''}`;
@@ -95,6 +98,7 @@ export function translateText(
       requests,
       localExports,
       hasRequire,
+      hasTopLevelAwait: program !== undefined && awaitsOutsideFunctions(program),
       places: sites?.placesIn(body),
       inputs: compiled?.inputs ?? [],
     };

@@ -7,16 +7,16 @@ import { serversScenario } from '../../dist/sim/process/inline-client/servers-sc
 import { simulate, writeProject } from '../../dist/sim/process/simulate.fixture.js';
 import { hasPackages } from '../../test-support/installed-packages.fixture.js';
 
-const PROGRAMS = resolve('checks/newest-peers/programs');
+const PROGRAMS = resolve('checks/older-peers/programs');
 const isInstalled = hasPackages(PROGRAMS);
 
-test.runIf(isInstalled)('64-bit map keys of every length survive protobufjs 8', () => {
+test.runIf(isInstalled)('64-bit map keys of every length survive protobufjs 7', () => {
   const protobuf = createRequire(`${PROGRAMS}/`)('protobufjs');
   const { root } = protobuf.parse('syntax = "proto3"; message Stock { map<int64, string> names = 1; }');
   const type = root.resolveAll().lookupType('Stock');
   const keys = Array.from({ length: 19 }, (_, index) => '1'.repeat(index + 1)).flatMap((key) => [key, `-${key}`]);
   const message = { names: Object.fromEntries(keys.map((key) => [key, key])) };
-  expect(decodeMessage(type, encodeMessage(type, message))).toEqual(message);
+  expect(decodeMessage(protobuf, type, encodeMessage(type, message))).toEqual(message);
 });
 
 async function violationOf(client: string): Promise<string | undefined> {
@@ -30,14 +30,14 @@ async function violationOf(client: string): Promise<string | undefined> {
   return (await simulate(serversScenario(place, { servers: {}, faults: 'none', client() {} }))).violation;
 }
 
-test.runIf(isInstalled)('an inline client has the matchers of vitest 5', async () => {
+test.runIf(isInstalled)('an inline client has the matchers of vitest 4', async () => {
   const client = `await expect(Promise.resolve({ a: 1 })).resolves.toEqual(expect.objectContaining({ a: 1 }));
     await expect(Promise.reject(new Error('no'))).rejects.toThrow('no');
     expect.extend({ toBeEven: (n) => ({ pass: n % 2 === 0, message: () => 'odd' }) });
     expect(2).toBeEven();
     assert.isTrue(true);
     expect([1]).toEqual([expect.toBeOneOf([1, 2])]);
-    assert.isFunction(expect(1).matchSnapshot, 'the matchers of vitest 4 were loaded from a parent folder');`;
+    assert.isFalse('matchSnapshot' in expect(1), 'the matchers of vitest 5 were loaded from a parent folder');`;
   expect(await violationOf(client)).toBeUndefined();
 });
 
