@@ -47,11 +47,24 @@ const drawExpression = fc
  */
 function byCroner(text: string): readonly (number | undefined)[] | undefined {
   try {
-    const cron = new Cron(text, { utcOffset: 0, mode: '5-or-6-parts', sloppyRanges: true, paused: true });
+    const cron = new Cron(withoutAmbiguousStars(text), {
+      utcOffset: 0,
+      mode: '5-or-6-parts',
+      sloppyRanges: true,
+      paused: true,
+    });
     return chain((afterMs) => cron.nextRun(new Date(afterMs))?.getTime());
   } catch {
     return undefined;
   }
+}
+
+/**
+ * croner reads a list of days as "any day" if it starts with `*`, like the cron daemon. Orrery does so if it has only
+ * `*` and `L`. Returns a spelling that both read in Orrery's way.
+ */
+function withoutAmbiguousStars(text: string): string {
+  return text.replaceAll(/(?<= )(L,)*\*(,L)*(?= \S+ \S+$)/g, '*').replaceAll(/(?<=^| )\*,/g, '*/1,');
 }
 
 function chain(next: (afterMs: number) => number | undefined): readonly (number | undefined)[] {
@@ -98,6 +111,7 @@ describe('a cron expression', () => {
   it.each([
     ['0 0 * 1 FRI-MON', '01-01', ['01-02', '01-03', '01-04', '01-05', '01-09']],
     ['0 0 * 1 SUN-SUN', '', ['01-04', '01-11', '01-18']],
+    ['0 0 * 1 7/2', '', ['01-04', '01-11', '01-18']],
     ['0 0 30-2 * *', '', ['01-01', '01-02', '01-30', '01-31', '02-01']],
     ['0 0 1 NOV-FEB *', '', ['01-01', '02-01', '11-01', '12-01', '01-01']],
     ['0 0 L-3 * *', '', ['01-28', '02-25', '03-28', '04-27', '05-28']],

@@ -25,7 +25,10 @@ export function readItem(text: string, form: FieldForm): readonly number[] {
   const step = stepText === undefined ? 1 : readStep(stepText, form);
   if (from === undefined) return count(form.min, last, step);
   const first = readValue(from, form);
-  if (to !== undefined) return readRange(first, readEnd(first, to, form), step, form);
+  if (to?.toUpperCase() === from.toUpperCase()) return readRange(first, first, step, form);
+  if (to !== undefined) return readRange(first, readEnd(to, form), step, form);
+  // Sunday as 7 comes after the last of the other weekdays.
+  if (first === form.max) return [first];
   // An item such as `70/5` in the minutes field starts past the last value and matches nothing. It is accepted,
   // because a stored schedule can contain it.
   if (stepText !== undefined) return count(first, last, step);
@@ -55,10 +58,10 @@ function readStep(text: string, { name, size }: FieldForm): number {
   return step;
 }
 
-/** Parses the end of a range. After another day, `SUN` is 7 instead of 0, so that `FRI-SUN` is the ascending range 5-7. */
-function readEnd(first: number, text: string, form: FieldForm): number {
+/** Parses the end of a range. `SUN` is read as 7 here instead of 0, so that `FRI-SUN` is the ascending range 5-7. */
+function readEnd(text: string, form: FieldForm): number {
   const value = readValue(text, form);
-  return value === 0 && first > 0 && form.max === 7 && !/\d/.test(text) ? 7 : value;
+  return value === 0 && form.max === 7 && !/\d/.test(text) ? 7 : value;
 }
 
 function readValue(text: string, { name, min, names }: FieldForm): number {
