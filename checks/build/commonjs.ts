@@ -4,7 +4,7 @@
  *
  * All exports share one file, in which each module is evaluated when it is first needed.
  */
-import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
@@ -14,8 +14,8 @@ type Export = string | { readonly require?: object; readonly default: string };
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const output = join(root, 'dist/commonjs');
 
-/** This library has only ES modules, so the copy includes it, with its licence. */
-const INCLUDED_LIBRARY = '@exodus/bytes';
+/** These libraries have only ES modules, so the copy includes them, with their licences. fast-check needs pure-rand. */
+const INCLUDED_LIBRARIES = ['@exodus/bytes', '@noble/hashes', 'fast-check', 'pure-rand'];
 
 /**
  * Matches an `import()` of a computed URL, which loads a user's ES module. jest does not support `import()` in its
@@ -68,7 +68,7 @@ await build({
   format: 'cjs',
   platform: 'node',
   supported: { 'dynamic-import': false },
-  banner: { js: `"use strict";\n/* Includes ${INCLUDED_LIBRARY}. Its licence is in licences.txt. */` },
+  banner: { js: `"use strict";\n/* Includes ${INCLUDED_LIBRARIES.join(', ')}. Their licences are in licences.txt. */` },
   minify: true,
   // Stack traces and the names of errors need the original names.
   keepNames: true,
@@ -78,7 +78,7 @@ await build({
       name: 'commonjs',
       setup(bundler) {
         bundler.onResolve({ filter: /^[^.]/ }, ({ path }) =>
-          path.startsWith(`${INCLUDED_LIBRARY}/`) ? undefined : { external: true },
+          INCLUDED_LIBRARIES.some((name) => `${path}/`.startsWith(`${name}/`)) ? undefined : { external: true },
         );
         bundler.onLoad({ filter: /\.js$/ }, async ({ path }) => ({ contents: await convert(path) }));
       },
@@ -91,5 +91,8 @@ for (const entry of entries) {
     `module.exports = require("${posix.relative(posix.dirname(entry), 'modules.js')}")["${entry}"]();\n`,
   );
 }
-copyFileSync(join(root, 'node_modules', INCLUDED_LIBRARY, 'LICENSE'), join(output, 'licences.txt'));
+const licences = INCLUDED_LIBRARIES.map(
+  (name) => `${name}\n\n${readFileSync(join(root, 'node_modules', name, 'LICENSE'), 'utf8')}`,
+);
+writeFileSync(join(output, 'licences.txt'), licences.join('\n'));
 writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }\n');

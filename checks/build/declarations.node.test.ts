@@ -8,7 +8,7 @@ const specifiers = Object.keys(exports).flatMap((path) => (exports[path].require
 
 const PROGRAM = `
   ${specifiers.map((specifier, index) => `export * as entry${index} from '${specifier}';`).join('\n')}
-  import * as fc from 'fast-check';
+  import type * as fc from 'fast-check' with { 'resolution-mode': 'import' };
   import { sublists } from 'orrery/props';
   import { Scheduler } from 'orrery/tasks';
   export const lists: fc.Arbitrary<readonly number[]> = sublists([1]);

@@ -33,24 +33,11 @@ function readEntryPoints(): readonly string[] {
   return Object.values(exports).flatMap((entry) => (typeof entry === 'string' ? [] : join(root, entry.types)));
 }
 
-/** Maps each declaration that the exports reach to the declarations that it imports. */
-function reachableDeclarations(): ReadonlyMap<string, readonly string[]> {
+function reachableDeclarations(): ReadonlySet<string> {
   const files = new Set(entryPoints);
-  const importsOf = new Map<string, readonly string[]>();
   for (const file of files) {
     const code = readFileSync(file, 'utf8').replace(DOC_COMMENT, '');
-    const imports = [...code.matchAll(RELATIVE_IMPORT)].map(([, module]) => join(dirname(file), `${module}.d.ts`));
-    importsOf.set(file, imports);
-    for (const imported of imports) files.add(imported);
-  }
-  return importsOf;
-}
-
-/** The classes that fast-check declares for `require` are incompatible with those that it declares for `import`. */
-function dependentsOfFastCheck(): ReadonlySet<string> {
-  const files = new Set([...reachable.keys()].filter((file) => /['"]fast-check['"]/.test(readFileSync(file, 'utf8'))));
-  for (const file of files) {
-    for (const [importer, imports] of reachable) if (imports.includes(file)) files.add(importer);
+    for (const [, module] of code.matchAll(RELATIVE_IMPORT)) files.add(join(dirname(file), `${module}.d.ts`));
   }
   return files;
 }
@@ -78,24 +65,13 @@ function commonJsPathOf(file: string): string {
  */
 function declareForCommonJs(file: string): void {
   const folder = dirname(commonJsPathOf(file));
-  const specifierOf = (target: string): string =>
-    relative(folder, target).replaceAll(sep, '/').slice(0, -'.d.ts'.length);
-  const code = copied.has(file)
-    ? readFileSync(file, 'utf8').replace(RELATIVE_IMPORT, (statement, module: string) => {
-        const imported = join(dirname(file), `${module}.d.ts`);
-        // An example in a doc comment can have imports too.
-        return reachable.has(imported) && !copied.has(imported)
-          ? statement.replace(module, specifierOf(imported))
-          : statement;
-      })
-    : `export * from '${specifierOf(file)}.js';\n`;
+  const specifier = relative(folder, file).replaceAll(sep, '/').slice(0, -'.d.ts'.length);
   mkdirSync(folder, { recursive: true });
-  writeFileSync(commonJsPathOf(file), `// @ts-nocheck\n${code}`);
+  writeFileSync(commonJsPathOf(file), `// @ts-nocheck\nexport * from '${specifier}.js';\n`);
 }
 
 const entryPoints = readEntryPoints();
 const reachable = reachableDeclarations();
-const copied = dependentsOfFastCheck();
-for (const file of new Set([...entryPoints, ...copied])) declareForCommonJs(file);
+for (const file of entryPoints) declareForCommonJs(file);
 const empty = unusedEmptyModules();
 ignore(dist, (path) => (path.endsWith('.d.ts') ? !reachable.has(path) : empty.has(path)));

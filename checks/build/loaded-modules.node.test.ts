@@ -31,7 +31,11 @@ function loadedBy(...args: readonly string[]) {
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
   const options = { cwd, encoding: 'utf8', timeout: 120_000 } as const;
-  const { stdout, stderr } = spawnSync(process.execPath, ['--import', './register.mjs', ...args], options);
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--import', pathToFileURL(join(cwd, 'register.mjs')).href, ...args],
+    options,
+  );
   const urls = readFileSync(join(cwd, 'loaded'), 'utf8').split('\n');
   const packages = new Set(urls.flatMap((url) => /.*node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1] ?? []));
   const modules = urls.filter((url) => url.includes('/dist/') && !url.includes('/node_modules/')).length;

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { REAL_TIMERS, realDate, type VirtualTime } from '../../runtime/node/real-time.js';
-import { temporalOn } from '../../runtime/node/temporal.js';
+import { temporalOn } from '../../sim/process/builtins/temporal.js';
 
 const realTemporal = globalThis.Temporal;
 

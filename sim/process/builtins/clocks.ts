@@ -1,9 +1,9 @@
 import { createHistogram } from 'node:perf_hooks';
-import { temporalOn } from '../../../runtime/node/temporal.js';
 import { currentProcess } from '../globals.js';
 import type { Locale } from '../isolation/locale.js';
 import type { Process } from '../process.js';
 import { patchedModule, type Exports } from '../host/host-modules.js';
+import { temporalOn } from './temporal.js';
 
 // The constructor is read from the prototype, because the nondeterminism guard may have wrapped the global.
 const HostDate = Date.prototype.constructor as DateConstructor;
