@@ -1,6 +1,7 @@
 // The entry point of `cause/`. That folder is pure, so this file runs its experiments and keeps them within a time budget.
 import { isMainThread } from 'node:worker_threads';
 import type { Cause } from './access/cause.js';
+import type { ExecuteRun } from '../explanation/what-if/no-return.js';
 import { isInputError } from '../loading/input-error.js';
 import type { RunCase, TargetViolation } from '../minimise/run-case.js';
 import { PlacedRun } from '../placement/placed-run.js';
@@ -35,20 +36,20 @@ export async function causeOfFailure(
   const placed = PlacedRun.inline(scenario, false);
   const untilMs = performance.now() + budgetMs;
   let runs = 0;
-  return fromEventLoop(() =>
-    findCause(scenario, runCase, target, (spec, options) => {
-      const timeoutMs =
-        runs === 0 ? HANG_MS : timeoutWithinBudgetMs(spec, Math.min(HANG_MS, untilMs - performance.now()));
-      if (timeoutMs <= 0) return undefined;
-      runs++;
-      onRun?.(runs);
-      try {
-        const outcome = runWithin(placed, spec, { maxSteps, ...options }, timeoutMs, { abortsOnSigint: isMainThread });
-        return typeof outcome === 'object' ? outcome.ended.result : undefined;
-      } catch (error) {
-        if (isInputError(error)) return undefined;
-        throw error;
-      }
-    }),
-  );
+  const execute: ExecuteRun = (spec, options) => {
+    const leftMs = Math.min(HANG_MS, untilMs - performance.now());
+    const timeoutMs = runs === 0 ? HANG_MS : timeoutWithinBudgetMs(spec, leftMs);
+    if (timeoutMs <= 0) return undefined;
+    runs++;
+    onRun?.(runs);
+    try {
+      const outcome = runWithin(placed, spec, { maxSteps, ...options }, timeoutMs, { abortsOnSigint: isMainThread });
+      return typeof outcome === 'object' ? outcome.ended.result : undefined;
+    } catch (error) {
+      // For example, this machine has no database server.
+      if (isInputError(error)) return undefined;
+      throw error;
+    }
+  };
+  return fromEventLoop(() => findCause(scenario, runCase, target, execute));
 }

@@ -20,6 +20,11 @@ export interface Moment {
   readonly order: number;
 }
 
+/** An absent moment has not happened yet, so it comes after every moment of the run. */
+export function isBefore(a: Moment | undefined, b: Moment | undefined): boolean {
+  return a !== undefined && (b === undefined || a.order < b.order);
+}
+
 /** A request, a job that was taken from a queue, or a chain of background statements that await each other. */
 export interface Work {
   /** The same in runs with other interleavings, such as `client POST /orders #2`. */
@@ -83,6 +88,11 @@ export interface Access {
   readonly touches: readonly Touch[];
   /** Set if it gave a Redis key a lifetime, which counts from `started`. */
   readonly expiry?: { readonly key: string; readonly afterMs: number };
+}
+
+/** When the server read the access. If it never did, when the client sent it. */
+export function startOf({ started, sent }: Pick<Access, 'sent'> & { readonly started?: Moment | undefined }): Moment {
+  return started ?? sent;
 }
 
 export interface Reply {

@@ -38,17 +38,17 @@ function dependsOnCaller([first, ...others]: readonly (readonly string[])[]): bo
   return others.some((shapes) => !shapes.some((shape) => firstShapes.has(shape)));
 }
 
-/** Prefers the line that spells the statement out, and then the innermost line that is not a wrapper. */
+/** Prefers the line that spells out the statement's `text`, and then the innermost line that is not a wrapper. */
 export function callerOf(
   node: string,
   stack: Stack | undefined,
-  text: string,
   wrappers: ReadonlySet<string>,
+  text?: string,
 ): { caller?: Caller } {
   const { frames = [], step } = stack ?? {};
-  const start = text.slice(0, QUOTED_LENGTH);
+  const start = text?.slice(0, QUOTED_LENGTH);
   const frame =
-    frames.find(({ source }) => start !== '' && source.includes(start)) ??
+    frames.find(({ source }) => start && source.includes(start)) ??
     frames.find((_, index) => !wrappers.has(keyOf(frames.slice(0, index + 1)))) ??
     frames.at(-1);
   return frame === undefined ? {} : { caller: { place: frame.place, step: `${node}:${step}` } };

@@ -3,7 +3,7 @@
 // A `Transfer` is one socket write or read, with its moment and the offset after its last byte. The decoder gives the
 // offsets of each request and reply, and `callOf` looks up the transfers that carried them to get the times.
 import { required } from '../../../runtime/assert.js';
-import type { Moment } from './access.js';
+import { isBefore, type Moment } from './access.js';
 import type { Call, Transfer } from './call.js';
 import type { SettledRecord, SocketEvent } from './records.js';
 import { assignReplies } from './reply-owners.js';
@@ -12,9 +12,7 @@ import { PostgresDecoder } from './wire/postgres-decoder.js';
 import { RedisDecoder } from './wire/redis-decoder.js';
 
 interface LockWait {
-  /**
-   * How many bytes the server had written when the wait started. The wait belongs to the first reply that ends later.
-   */
+  /** How many bytes the server had written when the wait started. It belongs to the first reply that ends later. */
   readonly written: number;
   /** The session that held the lock. */
   holder?: string | undefined;
@@ -92,8 +90,9 @@ export class Connection {
     const { client, server } = this;
     this.decoder ??= decoderFor(client.bytes);
     const exchanges = this.decoder?.decode(client.bytes, server.bytes) ?? [];
-    const waits = this.waits.toReversed();
-    const calls = exchanges.filter(hasRequest).map((exchange) => this.callOf(exchange, waits));
+    const requests = exchanges.filter(hasRequest);
+    const waits = this.waitsOf(requests);
+    const calls = requests.map((exchange) => this.callOf(exchange, waits.get(exchange)));
     assignReplies(calls, server.reads, this.decoder instanceof RedisDecoder);
     // Forget the bytes up to the last point at which the session was idle and the client had read everything.
     const receivedBytes = server.reads.at(-1)?.end ?? 0;
@@ -104,15 +103,24 @@ export class Connection {
     return calls;
   }
 
-  /** @param waits The lock waits that no earlier call has claimed, latest first. This call removes its own. */
-  private callOf(exchange: Call['exchange'], waits: LockWait[]): Call {
+  /** A wait belongs to the first exchange whose reply was not complete when it started. Of several, the last one counts. */
+  private waitsOf(exchanges: readonly Exchange[]): ReadonlyMap<Exchange, LockWait> {
+    const waits = new Map<Exchange, LockWait>();
+    let index = 0;
+    for (const wait of this.waits) {
+      const isAnswered = (reply: Exchange['reply']): boolean =>
+        reply !== undefined && this.server.droppedBytes + reply.end <= wait.written;
+      while (isAnswered(exchanges[index]?.reply)) index++;
+      const exchange = exchanges[index];
+      if (exchange !== undefined) waits.set(exchange, wait);
+    }
+    return waits;
+  }
+
+  private callOf(exchange: Call['exchange'], wait: LockWait | undefined): Call {
     const { client, server } = this;
     const { request, reply: span } = exchange;
     const write = required(transferAt(client.writes, request.start), 'the write of a request');
-    // A call's wait is the last one that started before its reply was complete.
-    const replyEnd = server.droppedBytes + (span?.end ?? Infinity);
-    let wait: LockWait | undefined;
-    while ((waits.at(-1)?.written ?? Infinity) < replyEnd) wait = waits.pop();
     const received = span && transferAt(server.reads, span.end - 1)?.moment;
     const reply = span && {
       offset: server.droppedBytes + span.start,
@@ -122,7 +130,7 @@ export class Connection {
     // A call starts when the server has read all of it. But a server can fail or wait before that.
     const readWhole = transferAt(client.reads, request.end - 1)?.moment;
     const hasReacted = reply !== undefined || wait !== undefined;
-    const reactedEarly = hasReacted && (readWhole === undefined || readWhole.order > (reply?.sent.order ?? Infinity));
+    const reactedEarly = hasReacted && (readWhole === undefined || isBefore(reply?.sent, readWhole));
     const started = reactedEarly ? transferAt(client.reads, request.start)?.moment : readWhole;
     const offset = client.droppedBytes + request.start;
     const { moment: sent, origin = {} } = write;

@@ -1,10 +1,9 @@
-// Builds the access log of a run from its narration records. It collects the traffic of each database connection and the
-// requests that servers received. Then it decodes the statements, gives each an owner, and groups them into transactions.
+// Builds the access log of a run from its *narration records*: the events that simulated processes report, such as a socket
+// write or the start of a request (`records.ts`).
 //
-// *Narration records* are the events that simulated processes report, such as a socket write or the start of a request
-// (`records.ts`). `add` files each one. `take` then assembles the log: `Connection` decodes the bytes into calls,
-// `Works` finds their owners, and `addTransactions` groups them. One recorder can serve many trials, so open
-// connections and unanswered requests carry over to the next `take`.
+// `add` files each record. `take` then assembles the log: `Connection` decodes the bytes into calls, `Works` finds their
+// owners, and `addTransactions` groups them. One recorder can serve many trials, so open connections and unanswered
+// requests carry over to the next `take`.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
@@ -13,6 +12,7 @@ import type { Access, AccessLog, Moment, Work } from './access.js';
 import { callerOf, findWrappers } from './callers.js';
 import type { Call } from './call.js';
 import { Connection } from './connection.js';
+import { addLockHolders } from './lock-holders.js';
 import { recordKey, type AccessRecord, type Origin, type RequestRecord, type SocketEvent } from './records.js';
 import { addTransactions, type Footprint, type Mutable } from './transactions.js';
 import { findUncertain, type Batch } from './uncertain-owners.js';
@@ -24,7 +24,8 @@ const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-
 type FootprintOf = (call: Call, command: Command) => Footprint;
 
 interface Request {
-  readonly work: Mutable<Work>;
+  /** It gets its id in `numberRequests`, once the order of all requests is known. */
+  readonly work: Mutable<Omit<Work, 'id'>>;
   readonly isHttp: boolean;
   /** The order in which the client issued it. Unlike the order of arrival, the network does not change it. */
   readonly issued: number;
@@ -46,9 +47,7 @@ export class AccessRecorder {
   /** The last `Moment.order` that was assigned. */
   private order = 0;
   private connections: Connection[] = [];
-  /**
-   * By connection name, for each side. A restarted node can reuse a name, so each side keeps the one it opened last.
-   */
+  /** By connection name, for each side. A restarted node can reuse a name, so each side keeps the one it opened last. */
   private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
@@ -87,11 +86,12 @@ export class AccessRecorder {
       return { access, call: owned.call, footprint };
     });
     addTransactions(entries);
+    addLockHolders(entries);
     const accesses = entries.map(({ access }) => access);
     // Code that is stuck on a pool may have sent no statement. Its work is listed anyway, so that a report can name it.
     const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
       Object.assign(works.waiting(node, origin, since), {
-        waitsForPool: { since, ...callerOf(node, origin.stack, '', wrappers) },
+        waitsForPool: { since, ...callerOf(node, origin.stack, wrappers) },
       }),
     );
     const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => workOf(key));
@@ -146,7 +146,7 @@ export class AccessRecorder {
       case 'database-wait':
         return server.get(record.connection)?.startWait();
       case 'database-wait-end':
-        return server.get(record.connection)?.endWait(server.get(record.holder ?? '')?.session);
+        return server.get(record.connection)?.endWait(record.holder && server.get(record.holder)?.session);
     }
   }
 
@@ -185,25 +185,17 @@ export class AccessRecorder {
     if (request !== undefined) request.work.ended = moment;
   }
 
-  /**
-   * Records the start of a request. A record without a connection stands for a job. `numberRequests` fills in the id.
-   */
+  /** A record without a connection stands for a job. */
   private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
     if (connection === undefined) {
-      const work: Work = {
-        id: '',
-        kind: 'job',
-        label: displayed(required(label, 'the label of a job')),
-        node,
-        started,
-      };
+      const work = { kind: 'job', label: displayed(required(label, 'the label of a job')), node, started } as const;
       return void this.requests.set(recordKey(node, id), { work, isHttp: false, issued: id });
     }
     const inbound = this.inbound.get(connection) ?? {};
     const shown = displayed(
       label?.replaceAll(SECRET_PARAMETER, '$1***') ?? `message from ${hostsOf(connection).client}`,
     );
-    const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
+    const work = { kind: 'request', label: shown, node, connection, started } as const;
     const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
     // Streams share their connection, so a write may be for any of them. A `process-response` record ends them instead.
     inbound.request = isStream ? undefined : request;
@@ -214,12 +206,13 @@ export class AccessRecorder {
   /** Gives each request its id, such as `client POST /orders #2`. Returns copies, which later records do not change. */
   private numberRequests(): ReadonlyMap<string, Work> {
     const numbering = new Numbering();
-    for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued)) {
+    const works = new Map<string, Work>();
+    for (const [key, { work }] of [...this.requests].sort(([, a], [, b]) => a.issued - b.issued)) {
       const sender = hostsOf(work.connection ?? work.node).client;
       const route = withoutIds(firstOf(work.label.split('?')));
-      work.id = numbering.next(`${sender} ${route}`);
+      works.set(key, { id: numbering.next(`${sender} ${route}`), ...work });
     }
-    return new Map([...this.requests].map(([key, { work }]) => [key, { ...work }]));
+    return works;
   }
 
   private forgetFinished(): void {
@@ -274,7 +267,7 @@ function accessOf(
     shape,
     sent,
     touches,
-    ...callerOf(node, call.origin.stack, text, wrappers),
+    ...callerOf(node, call.origin.stack, wrappers, text),
     ...(started && { started }),
     ...(wait && { wait: wait.holder === undefined ? {} : { holder: wait.holder } }),
     ...(reply && {

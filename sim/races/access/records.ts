@@ -1,6 +1,9 @@
 // The narration records from which accesses are built. `sim/process/tracing` emits them while a run goes on. All ids of a node
 // come from one counter that starts at 1, so they also give an order.
 
+/** With `omitOwners`, a run gives out no ids. All replies then share this one, so each statement follows the node's last. */
+export const UNTRACKED_REPLY = 0;
+
 /** On whose behalf some code runs. */
 export type Origin = {
   /** The id of a `RequestRecord`. */

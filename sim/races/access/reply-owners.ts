@@ -9,7 +9,7 @@
 // their ids from one counter, so a lower id is earlier.
 import { itemAt } from '../../../runtime/collections/lists.js';
 import type { Call, Transfer } from './call.js';
-import type { SettledRecord } from './records.js';
+import { UNTRACKED_REPLY, type SettledRecord } from './records.js';
 import type { Exchange } from './wire/exchange.js';
 
 type Answered = Call & { readonly exchange: Required<Pick<Exchange, 'reply'>> };
@@ -35,9 +35,9 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
   let fromIndex = 0;
   let untilIndex = 0;
   let readStart = 0;
-  for (const { id: readId = 0, end: readEnd, settled } of reads) {
-    while ((answered[fromIndex]?.exchange.reply.lastEnd ?? Infinity) <= readStart) fromIndex++;
-    while ((answered[untilIndex]?.exchange.reply.start ?? Infinity) < readEnd) untilIndex++;
+  for (const { id: readId = UNTRACKED_REPLY, end: readEnd, settled } of reads) {
+    while (endsBy(answered[fromIndex], readStart)) fromIndex++;
+    while (startsBefore(answered[untilIndex], readEnd)) untilIndex++;
     readStart = readEnd;
     const inRead = answered.slice(fromIndex, untilIndex);
     const completed = inRead.filter(({ exchange }) => exchange.reply.end - EARLY_BYTES <= readEnd);
@@ -45,16 +45,23 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
     (completed.at(-1) ?? inRead[0])?.replyIds.push(readId);
     if (settled.length === 0) continue;
 
-    // The reply to a driver's check of an error stands for the failed statement (see `takeCheckedBy`).
-    const unreported = answered
-      .slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex)
-      .filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
-    const reported = new Set(completed.map((call) => takeCheckedBy(call, unreported) ?? call));
+    const recent = answered.slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex);
+    const unreported = recent.filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
+    const reported = reportedCalls(completed, unreported);
     const waiting = [...reported].filter((call) => !assigned.has(call));
     const rankInRead = (call: Answered): number =>
       isRedis || !completed.includes(call) ? RANK.result : rankOf(call, readEnd);
     for (const call of assignPromises(waiting, settled, rankInRead)) assigned.add(call);
   }
+}
+
+function endsBy(call: Answered | undefined, offset: number): boolean {
+  const lastEnd = call?.exchange.reply.lastEnd;
+  return lastEnd !== undefined && lastEnd <= offset;
+}
+
+function startsBefore(call: Answered | undefined, offset: number): boolean {
+  return call !== undefined && call.exchange.reply.start < offset;
 }
 
 function rankOf({ exchange: { isRoutine, reply } }: Answered, readEnd: number): number {
@@ -88,15 +95,21 @@ function assignPromises(
 }
 
 /**
- * postgres.js prepares a failed statement again before it reports the error. If `check` is such a request, this removes the
- * failed statement from the list and returns it.
+ * The calls whose results the driver passes to its callers after these replies. Usually they are the same calls. But
+ * postgres.js prepares a failed statement again before it reports the error, so that reply stands for the failed statement.
  */
-function takeCheckedBy(check: Call, unreported: Answered[]): Answered | undefined {
-  const { command, isRoutine } = check.exchange;
-  if (!isRoutine || command === undefined) return undefined;
-  const index = unreported.findIndex(
-    ({ offset, exchange }) =>
-      offset < check.offset && exchange.command && command.shape.endsWith(exchange.command.shape),
-  );
-  return index < 0 ? undefined : unreported.splice(index, 1)[0];
+function reportedCalls(completed: readonly Answered[], unreportedErrors: readonly Answered[]): ReadonlySet<Answered> {
+  const errors = new Set(unreportedErrors);
+  const reported = new Set<Answered>();
+  for (const call of completed) {
+    const failed = errors.values().find((error) => preparesAgain(call, error));
+    if (failed !== undefined) errors.delete(failed);
+    reported.add(failed ?? call);
+  }
+  return reported;
+}
+
+function preparesAgain({ exchange: { command, isRoutine }, offset }: Call, failed: Call): boolean {
+  if (!isRoutine || command === undefined || failed.exchange.command === undefined) return false;
+  return failed.offset < offset && command.shape.endsWith(failed.exchange.command.shape);
 }

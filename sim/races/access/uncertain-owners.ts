@@ -8,7 +8,7 @@
 // has run on the same node and could have added a task.
 //
 // 2. The queue serves several requests together, as a loader does that answers A and B with one SELECT. See `Batch`.
-import type { Work } from './access.js';
+import { isBefore, type Moment, type Work } from './access.js';
 import type { Origin } from './records.js';
 import type { Owned, Works } from './works.js';
 
@@ -35,52 +35,69 @@ export function findUncertain(
   responses: ReadonlyMap<Work, Origin | undefined>,
   batches: readonly Batch[],
 ): ReadonlySet<Owned> {
+  return findUnawaited(statements, works, responses).union(findBatched(works, batches));
+}
+
+/** The statements that some code had awaited, latest first: `last`, the one awaited before it was sent, and so on. */
+function* awaitedChain(last: Owned | undefined): Generator<Owned> {
+  for (let one = last; one !== undefined; one = one.awaited) yield one;
+}
+
+/** Case 1. */
+function findUnawaited(
+  statements: readonly Owned[],
+  works: Works,
+  responses: ReadonlyMap<Work, Origin | undefined>,
+): ReadonlySet<Owned> {
   const awaitedByResponse = new Set<Owned>();
-  const uncertain = new Set<Owned>();
-  // `one.awaited` is the statement that the code had awaited before it sent `one`. Following these links back from a
-  // response gives the statements that are certainly the request's own.
-  for (const [work, origin = {}] of responses)
-    for (let one = works.awaitedBy(work.node, origin); one?.work === work; one = one.awaited)
+  for (const [work, origin = {}] of responses) {
+    for (const one of awaitedChain(works.awaitedBy(work.node, origin))) {
+      if (one.work !== work) break;
       awaitedByResponse.add(one);
-  // Case 2: follow the same links back from the batch's last reply.
-  for (const { node, after, since } of batches) {
-    const isUnmarkedInBatch = (one: Owned): boolean =>
-      !uncertain.has(one) && one.call.replyIds.some((id) => id > since);
-    for (let one = works.awaitedBy(node, { after }); one && isUnmarkedInBatch(one); one = one.awaited)
-      uncertain.add(one);
+    }
   }
-  // Case 1.
   const aloneUntil = findAloneUntil(responses.keys());
+  const uncertain = new Set<Owned>();
   for (const one of statements) {
     const { work, call, isDelivered } = one;
     // If the response awaited a statement of an open transaction, the next statement is the request's too. This matters
     // when a lost connection leaves that next one without a reply to link to.
     if (one.awaited?.call.exchange.isInTransaction && awaitedByResponse.has(one.awaited)) awaitedByResponse.add(one);
     // If the origin of the response is unknown, assume that it awaited every statement that was sent before it.
-    const isUnawaited = responses.get(work)
-      ? !awaitedByResponse.has(one)
-      : call.sent.order > (work.ended?.order ?? Infinity);
-    const hasCompany = call.sent.order > (aloneUntil.get(work) ?? Infinity);
+    const isUnawaited = responses.get(work) ? !awaitedByResponse.has(one) : isBefore(work.ended, call.sent);
+    const hasCompany = isBefore(aloneUntil.get(work), call.sent);
     if (isUnawaited && !isDelivered && hasCompany) uncertain.add(one);
   }
   return uncertain;
 }
 
-/**
- * For each request, the `order` of the moment at which it stopped being the only request on its node. That is its own
- * start if an earlier request was still running, and otherwise the next request's start. Without either, it has no
- * entry.
- */
-function findAloneUntil(requests: Iterable<Work>): ReadonlyMap<Work, number> {
-  const orders = new Map<Work, number>();
-  const nodes = new Map<string, { readonly last: Work; readonly busyUntil: number }>();
-  for (const work of requests) {
-    const { node, started, ended } = work;
-    const { last, busyUntil = 0 } = nodes.get(node) ?? {};
-    // The previous request is alone no longer. Nor is this one, if an earlier one is still running.
-    if (last !== undefined && !orders.has(last)) orders.set(last, started.order);
-    if (busyUntil > started.order) orders.set(work, started.order);
-    nodes.set(node, { last: work, busyUntil: Math.max(busyUntil, ended?.order ?? Infinity) });
+/** Case 2. */
+function findBatched(works: Works, batches: readonly Batch[]): ReadonlySet<Owned> {
+  const batched = new Set<Owned>();
+  for (const { node, after, since } of batches) {
+    for (const one of awaitedChain(works.awaitedBy(node, { after }))) {
+      if (batched.has(one) || one.call.replyIds.every((id) => id <= since)) break;
+      batched.add(one);
+    }
   }
-  return orders;
+  return batched;
+}
+
+/**
+ * When each request stopped being the only one on its node. That is its own start if an earlier request was still
+ * running, and otherwise the next request's start. A request that stayed alone has no entry.
+ */
+function findAloneUntil(requests: Iterable<Work>): ReadonlyMap<Work, Moment> {
+  const aloneUntil = new Map<Work, Moment>();
+  for (const ofNode of Map.groupBy(requests, ({ node }) => node).values()) {
+    /** Of the earlier requests, the one that ends last. */
+    let longest: Work | undefined;
+    for (const [index, work] of ofNode.entries()) {
+      const next = ofNode[index + 1];
+      if (longest && isBefore(work.started, longest.ended)) aloneUntil.set(work, work.started);
+      else if (next) aloneUntil.set(work, next.started);
+      if (!longest || isBefore(longest.ended, work.ended)) longest = work;
+    }
+  }
+  return aloneUntil;
 }

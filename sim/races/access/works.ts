@@ -4,14 +4,12 @@
 // statement that its code awaited last. So a poller's `SELECT; UPDATE; SELECT` is one piece of background work. A statement
 // that takes something from a queue, such as `BRPOP`, starts a job, which lasts until the loop asks the queue again.
 //
-// The evidence is each statement's `Origin`: `request` started the code, `after` is the last reply that the code
-// awaited, and `wokenBy` is a reply that other code awaited before it woke this code. All three are ids from one
-// counter for each node, so a higher id is later. A *delivery* happens when a queue in memory, such as p-queue, settles
-// a caller's promise with a task's result. The task then belongs to that caller, and not to the request that started
-// the queue.
-import type { Moment, Work } from './access.js';
+// The evidence is each statement's `Origin` (`records.ts`). A *delivery* happens when a queue in memory, such as p-queue,
+// settles a caller's promise with a task's result. The task then belongs to that caller, and not to the request that
+// started the queue.
+import { isBefore, type Moment, type Work } from './access.js';
 import type { Call } from './call.js';
-import { recordKey, type Origin } from './records.js';
+import { recordKey, UNTRACKED_REPLY, type Origin } from './records.js';
 
 /** A statement, while its owner is being decided. */
 export interface Owned {
@@ -62,9 +60,7 @@ export class Works {
     private readonly queued: ReadonlyMap<string, number>,
   ) {}
 
-  /**
-   * Records a driver's own request, such as a login. It gets no owner, but code that awaited it must be traced past it.
-   */
+  /** Records a driver's own request, such as a login. It gets no owner, but code that awaited it is traced past it. */
   addRoutine({ connection: { node }, origin, replyIds }: Call): void {
     for (const id of replyIds) this.routine.set(recordKey(node, id), this.resolved(node, origin));
   }
@@ -75,7 +71,7 @@ export class Works {
     call.origin = this.resolved(node, call.origin);
     const awaited = this.awaitedBy(node, call.origin);
     const isDelivered = this.receiverOf(node, call.origin) !== undefined;
-    const owned = { call, shape, queue, awaited, isDelivered, work: this.ownerOf(call, shape, queue) };
+    const owned = { call, shape, queue, awaited, isDelivered, work: this.assignOwner(call, shape, queue) };
     for (const id of call.replyIds) this.replies.set(recordKey(node, id), owned);
     this.latest.set(owned.work, owned);
     this.transactions.set(session, call.exchange.isInTransaction ? owned.work : undefined);
@@ -108,7 +104,8 @@ export class Works {
       const key = recordKey(node, origin.after);
       const earlier = this.replies.has(key) ? undefined : (this.routine.get(key) ?? this.settled.get(key));
       if (earlier === undefined) return origin;
-      origin = { ...earlier, ...origin, after: earlier.after ?? 0 };
+      const { after: _skipped, ...rest } = origin;
+      origin = { ...earlier, ...rest };
     }
   }
 
@@ -117,16 +114,17 @@ export class Works {
    * that takes a job and passes it to an idle handler through a queue in memory. The handler then continues the
    * statement that took the job (`waker`), and not its own older one.
    */
-  private previous(node: string, { after = 0, wokenBy = 0 }: Origin): Owned | undefined {
+  private previous(node: string, { after = UNTRACKED_REPLY, wokenBy }: Origin): Owned | undefined {
     const awaited = this.replies.get(recordKey(node, after));
     const waker = this.replies.get(recordKey(node, wokenBy));
     // The handler is idle unless it is in the middle of a job.
     const isIdle = awaited?.work.kind !== 'job' || awaited.queue !== undefined;
-    return isIdle && wokenBy > after && waker?.queue !== undefined ? waker : awaited;
+    const wasWokenLater = wokenBy !== undefined && wokenBy > after;
+    return isIdle && wasWokenLater && waker?.queue !== undefined ? waker : awaited;
   }
 
   /** In order of precedence: the request, the session's open transaction, a job, or background work. */
-  private ownerOf({ connection, origin, sent }: Call, shape: string, queue: string | undefined): Work {
+  private assignOwner({ connection, origin, sent }: Call, shape: string, queue: string | undefined): Work {
     const { node, session } = connection;
     const previous = this.previous(node, origin);
     const inherited = previous?.work.kind === 'request' ? previous.work : undefined;
@@ -136,7 +134,7 @@ export class Works {
     const newBackground = (): Work => this.start('background', 'background work', node, shape, sent);
     if (request !== undefined) {
       // A statement is plainly the request's until the response, and until the end of the request's transaction.
-      if (transaction === request || (request.ended?.order ?? Infinity) > sent.order) return request;
+      if (transaction === request || isBefore(sent, request.ended)) return request;
       // A request can start a worker or a periodic task that outlives it. After the response, a statement that asks a
       // queue or repeats a shape reveals such a loop, which becomes background work.
       const isLoop = queue !== undefined || this.afterResponse.has(`${request.id} ${shape}`);
@@ -145,7 +143,11 @@ export class Works {
       if (inherited !== undefined || previous === undefined) return isLoop ? newBackground() : request;
     }
     if (transaction !== undefined) return transaction;
-    if (previous === undefined) return newBackground();
+    return (previous && this.continueAfter(previous, node, queue)) ?? newBackground();
+  }
+
+  /** The job or background work in which code goes on after `previous`. Undefined if it starts new background work. */
+  private continueAfter(previous: Owned, node: string, queue: string | undefined): Work | undefined {
     const worker = this.workers.get(previous.work);
     // A job has ended when its loop asks the queue again.
     if (queue !== undefined && worker !== undefined) return worker;
@@ -158,7 +160,7 @@ export class Works {
     }
     // Background work that forks, as with `Promise.all`, goes on in its first branch. A job keeps all its branches.
     const isFirstBranch = this.latest.get(previous.work) === previous;
-    return worker !== undefined || isFirstBranch ? previous.work : newBackground();
+    return worker !== undefined || isFirstBranch ? previous.work : undefined;
   }
 
   private start(kind: Work['kind'], label: string, node: string, shape: string, started: Moment): Work {
@@ -167,7 +169,6 @@ export class Works {
 }
 
 function hasTakenJob({ queue, call: { exchange } }: Owned): boolean {
-  return (
-    queue !== undefined && !exchange.isInTransaction && exchange.reply?.isEmpty === false && !exchange.reply.errorCode
-  );
+  const gotData = exchange.reply?.isEmpty === false && !exchange.reply.errorCode;
+  return queue !== undefined && gotData && !exchange.isInTransaction;
 }

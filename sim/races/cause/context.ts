@@ -1,6 +1,6 @@
 // A cause names two or three *key statements*. This file chooses the other rows of its table, such as the SELECT whose result
 // the key UPDATE wrote back. The table has room for few rows, so the steps go from the most helpful to the least.
-import type { Access } from '../access/access.js';
+import { startOf, type Access } from '../access/access.js';
 import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { firstOf, uniqueBy } from '../../../runtime/collections/lists.js';
 import type { Order } from './order.js';
@@ -58,8 +58,8 @@ export function addContext(table: Table, order: Order, { showsWrites = false } =
   table.add(...laterReads.slice(-1));
 }
 
-function timeOf({ started, sent }: Access): number {
-  return (started ?? sent).order;
+function timeOf(access: Access): number {
+  return startOf(access).order;
 }
 
 /** The next write from the same file, which usually acts on the result of the read. */

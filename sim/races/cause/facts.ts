@@ -4,7 +4,7 @@
 // that the report prints. `table.mention` names a statement and adds it there. Some patterns are common in harmless
 // work, so they count only for work that the table already has (`table.has`, `table.works`, `table.keys`).
 import type { Access, Moment } from '../access/access.js';
-import { endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
+import { endsTransaction, isWrite, sharedNames, type DataUse } from '../access/conflicts.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { hasCommitted } from './faults.js';
 import type { Order } from './order.js';
@@ -112,8 +112,9 @@ export function describeExpiry(order: Order, table: Table): readonly string[] {
     // The key did not expire if it was deleted or replaced in time.
     if (next === undefined || next.started.atUs < expiredUs) continue;
     // First case, as for a lock: the key was next used after it had expired, while the setter's work was still running.
-    const workEndUs = lastOf(order.accessesOf(work)).reply?.sent.atUs ?? Infinity;
-    if (table.has(work) && next.started.atUs <= workEndUs) {
+    const lastReply = lastOf(order.accessesOf(work)).reply;
+    const wasRunning = lastReply === undefined || next.started.atUs <= lastReply.sent.atUs;
+    if (table.has(work) && wasRunning) {
       return [
         `The key ${expiry.key} expired ${durationText(expiry.afterMs * 1000)} after ${table.mention(setter)}, while ${table.nameOf(work)} was still running and before ${table.mention(next)}.`,
       ];
@@ -143,26 +144,28 @@ export function describeUnheard(trial: Trial, passing: Trial | undefined, table:
   const found = unheard(trial).findLast(({ notify, node }) => !usual.has(`${node} ${notify.id}`));
   if (found === undefined) return [];
   const { notify, node, listeners, sent } = found;
+  // The node's last subscription before the notification, and its first one after it.
   const before = listeners.findLast(({ started }) => started.order < sent.order);
   const after = listeners.find(({ started }) => started.order >= sent.order);
   const channel = sharedNames(onChannels(notify, 'write'), firstOf(listeners)).join(', ');
   const head = `${node} never heard the notification on ${channel} from ${table.mention(notify)}`;
   const hasEnded = trial.order.log.sessions.some(({ id, ended }) => id === before?.session && ended !== undefined);
   if (after !== undefined) table.mark(after);
-  const reasons = [
-    before && `the connection of ${table.mention(before)} ${hasEnded ? 'was lost' : 'received nothing more'}`,
-    after
-      ? `${before ? 'the next one' : table.mention(after)} came ${durationText(after.started.atUs - sent.atUs)} too late`
-      : 'it did not listen again',
-  ];
-  return [`${head}: ${reasons.filter(Boolean).join(', and ')}.`];
+  const reasons: string[] = [];
+  if (before)
+    reasons.push(`the connection of ${table.mention(before)} ${hasEnded ? 'was lost' : 'received nothing more'}`);
+  if (after) {
+    const lateUs = after.started.atUs - sent.atUs;
+    reasons.push(`${before ? 'the next one' : table.mention(after)} came ${durationText(lateUs)} too late`);
+  } else reasons.push('it did not listen again');
+  return [`${head}: ${reasons.join(', and ')}.`];
 }
 
 function hasStarted(access: Access): access is Started {
   return access.started !== undefined;
 }
 
-function onChannels({ database, touches }: Access, mode: 'read' | 'write'): Pick<Access, 'database' | 'touches'> {
+function onChannels({ database, touches }: Access, mode: 'read' | 'write'): DataUse {
   return { database, touches: touches.filter((touch) => touch.kind === 'channel' && touch.mode === mode) };
 }
 
@@ -179,8 +182,7 @@ function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
     const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
     return [...new Set(all.map(({ work }) => work.node))].flatMap((node) => {
       const listeners = all.filter(({ work }) => work.node === node);
-      // Notifications are not accesses. One counts as heard if a connection that was already listening read anything
-      // later.
+      // A notification is no access. It counts as heard if a connection that was listening read anything later.
       const isHeard = listeners.some(
         ({ started, connection }) => started.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
       );

@@ -103,7 +103,8 @@ export function interruptedAccesses(trial: Trial, needed: readonly PlannedFault[
     return order.log.works.flatMap((work) => {
       const last = order.accessesOf(work).findLast(({ sent }) => sent.atUs <= startUs);
       const endUs = work.kind === 'request' ? work.ended?.atUs : last?.reply?.sent.atUs;
-      return last !== undefined && (endUs ?? Infinity) + usualUs >= startUs ? last : [];
+      const wasOver = endUs !== undefined && endUs + usualUs < startUs;
+      return last === undefined || wasOver ? [] : [last];
     });
   });
 }
@@ -132,8 +133,10 @@ function findRepeatedWrites(
 ): readonly { readonly first: Access; readonly again: Access }[] {
   const passingWrites = writesByShape(passing);
   // A shape that the passing run never commits is a different path, and not a repeat.
+  const isRepeated = (count: number, usual: readonly Access[] | undefined): boolean =>
+    usual !== undefined && count > usual.length;
   return [...writesByShape(failing)]
-    .filter(([shape, writes]) => writes.length > (passingWrites.get(shape)?.length ?? Infinity))
+    .filter(([shape, writes]) => isRepeated(writes.length, passingWrites.get(shape)))
     .flatMap(([, writes]) => {
       const first = writes.findLast((write) =>
         interrupted.some(({ work, sent }) => work.id === write.work.id && write.sent.order <= sent.order),

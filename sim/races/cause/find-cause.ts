@@ -7,8 +7,8 @@
 // and `Trials` runs and remembers them within a budget. `Table` collects the statements that the report prints.
 // `table.mention(access)` returns a name such as "A's SELECT (api.js:5)", and also adds the statement to the table as a
 // key statement. `nameOf` gives each work its letter on first use. So the order of the `describe…` calls matters.
-import type { Access } from '../access/access.js';
-import { conflicts, isWrite, sharedNames } from '../access/conflicts.js';
+import { isBefore, type Access, type Moment } from '../access/access.js';
+import { conflicts, endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
 import { resetConnection } from '../../faults/kinds/database.js';
 import type { PlannedFault } from '../../faults/plan.js';
@@ -234,7 +234,7 @@ function describeControls({ all }: Trials, original: Trial, table: Table): reado
 /** If `access` ends a transaction, the write in it that conflicts with `other`. Otherwise `access` itself. */
 function statementBehind(order: Order, access: Access, other: Access): Access {
   const own = order.find(access);
-  if (own === undefined || own.transaction?.last !== own.id) return own ?? access;
+  if (own === undefined || !endsTransaction(own)) return own ?? access;
   return order.bodyOf(own).find((one) => isWrite(one) && conflicts(one, other)) ?? own;
 }
 
@@ -244,16 +244,16 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   const commit = order.find(pair.commit) ?? pair.commit;
   const write = statementBehind(order, commit, access);
   const names = sharedNames(access, commit);
-  const firstUse = ({ work }: Access): number =>
-    order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.sent.order ??
-    Infinity;
+  const firstUse = ({ work }: Access): Moment | undefined =>
+    order.accessesOf(work).find(({ touches }) => touches.some(({ name }) => names.includes(name)))?.sent;
   // The work that used the data first is called A.
-  for (const { work } of [access, commit].sort((a, b) => firstUse(a) - firstUse(b))) table.nameOf(work);
+  table.addColumns(
+    isBefore(firstUse(commit), firstUse(access)) ? [commit.work, access.work] : [access.work, commit.work],
+  );
   table.mark(commit, statementBehind(order, access, commit));
-  const accessStart = required(access.started, 'the start of an access in a pair').order;
   // An SQL write that started first was missed only because it had not been committed yet.
   const wasUncommitted =
-    !pair.sees && !order.isRedis(write.database) && (order.find(write)?.started?.order ?? Infinity) < accessStart;
+    !pair.sees && !order.isRedis(write.database) && isBefore(order.find(write)?.started, access.started);
   // The leader is the statement that fixed what `access` sees. If it was sent in an earlier step, it took the snapshot.
   const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
   const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;

@@ -5,9 +5,9 @@
 // reordered separately: the commands of one pipeline, and the statements that share a transaction's snapshot. The first
 // of such a group is its *leader*, and the leader's start decides what all of them see.
 import type { Access, AccessLog, Work } from '../access/access.js';
-import { conflicts, isWrite } from '../access/conflicts.js';
+import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
-import { append, groupBy } from '../../../runtime/collections/lists.js';
+import { append, getOrInsert, groupBy } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 
 /** Two conflicting accesses of different works, and their order in one run. */
@@ -36,8 +36,9 @@ export class Order {
 
   constructor(readonly log: AccessLog) {
     this.byId = new Map(log.accesses.map((access) => [access.id, access]));
-    /** For each transaction that keeps a snapshot: the statement that took it, once there is one. */
-    const snapshots = new Map<string | undefined, Access | undefined>();
+    /** The transactions that keep a snapshot, and the statement that took it in each. */
+    const withSnapshot = new Set<string>();
+    const snapshotTakers = new Map<string, Access>();
     for (const access of log.accesses) {
       const { work, transaction, touches, connection, sent, text } = access;
       const previous = this.accessesOf(work).at(-1);
@@ -45,13 +46,16 @@ export class Order {
       if (touches.some(({ kind }) => kind === 'key')) this.redisNodes.add(access.database);
       const isPipelined = previous?.connection === connection && previous.sent.step === sent.step;
       if (isPipelined) this.leaders.set(access, this.leaderOf(previous));
-      if (transaction === undefined || transaction.last === access.id) continue;
-      if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, undefined);
-      else if (snapshots.has(transaction.first)) {
-        const taker = snapshots.get(transaction.first) ?? access;
-        snapshots.set(transaction.first, taker);
-        this.leaders.set(access, taker);
-      }
+      if (transaction === undefined || endsTransaction(access)) continue;
+      const { first } = transaction;
+      if (KEEPS_SNAPSHOT.test(text)) {
+        withSnapshot.add(first);
+        snapshotTakers.delete(first);
+      } else if (withSnapshot.has(first))
+        this.leaders.set(
+          access,
+          getOrInsert(snapshotTakers, first, () => access),
+        );
     }
   }
 
@@ -86,14 +90,17 @@ export class Order {
 
   /** Undefined if the access's transaction never ended. */
   commitOf(access: Access): Access | undefined {
-    return access.transaction === undefined ? access : this.byId.get(access.transaction.last ?? '');
+    if (access.transaction === undefined) return access;
+    const { last } = access.transaction;
+    return last === undefined ? undefined : this.byId.get(last);
   }
 
   /** The statements of an access's transaction, without the one that ends it. Outside a transaction, the access itself. */
   bodyOf(access: Access): readonly Access[] {
-    const { first, last } = access.transaction ?? {};
+    if (access.transaction === undefined) return [access];
+    const { first, last } = access.transaction;
     const body = this.log.accesses.filter(({ id, transaction }) => transaction?.first === first && id !== last);
-    return first === undefined || body.length === 0 ? [access] : body;
+    return body.length === 0 ? [access] : body;
   }
 
   /** The order that a pair of any run has in this run. Undefined if this run took a path without the pair. */
@@ -110,8 +117,18 @@ export class Order {
     return finished !== undefined && finished.order < started.order;
   }
 
-  pairs(isWanted: (pair: Omit<Pair, 'id'>) => boolean): readonly Pair[] {
-    return (this.allPairs ??= this.findPairs()).filter(isWanted);
+  /** Whether this run has the pair in the same order. A run without the pair neither keeps nor reverses it. */
+  keeps(pair: Omit<Pair, 'id'>): boolean {
+    return this.sees(pair) === pair.sees;
+  }
+
+  reverses(pair: Omit<Pair, 'id'>): boolean {
+    return this.sees(pair) === !pair.sees;
+  }
+
+  pairs(isWanted: (pair: Pair) => boolean): readonly Pair[] {
+    this.allPairs ??= this.findPairs();
+    return this.allPairs.filter(isWanted);
   }
 
   private findPairs(): readonly Pair[] {
@@ -134,9 +151,9 @@ export class Order {
   reversedIn(other: Order): readonly Pair[] {
     // A failure can end this run before a request has reached its commit. Then only the other run lists the pair. It
     // counts as reversed if the access saw the commit there, because here it cannot have.
-    const unreached = other.pairs((pair) => pair.sees && !this.find(pair.commit) && this.sees(pair) === false);
+    const unreached = other.pairs((pair) => pair.sees && !this.find(pair.commit) && this.reverses(pair));
     return [
-      ...this.pairs((pair) => other.sees(pair) === !pair.sees),
+      ...this.pairs((pair) => other.reverses(pair)),
       ...unreached.map((pair) => ({ ...pair, access: this.get(pair.access), sees: false })),
     ];
   }

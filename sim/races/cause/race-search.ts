@@ -5,16 +5,15 @@
 // passes, further holds *repair* any other pair that has moved too. Finally a *control* delays only the SELECT's reply. If
 // that alone makes the run pass, the delay was what mattered, and not the order.
 //
-// A `Pair` is an `access`, a conflicting `commit` of other work, and whether the access `sees` that commit.
-// `trial.order.sees(pair)` gives the same answer for another run, or undefined if that run lacks the pair. So `===
-// pair.sees` means "in the same order", and `=== !pair.sees` means "reversed".
-import type { Access } from '../access/access.js';
-import { conflicts, isWrite } from '../access/conflicts.js';
-import { lastOf, uniqueBy, getOrInsert } from '../../../runtime/collections/lists.js';
+// A `Pair` is an `access`, a conflicting `commit` of other work, and whether the access `sees` that commit (`order.ts`).
+import { isBefore, type Access, type Moment } from '../access/access.js';
+import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
+import { uniqueBy, getOrInsert } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
+import { concurrentPairs } from './concurrent-pairs.js';
 import { lostAccesses } from './faults.js';
 import { inOrder, type Pair } from './order.js';
-import { delayReply, requestOf, reverse } from './reverse.js';
+import { delayReply, reverse } from './reverse.js';
 import { violationOf, type Trial, type Trials } from './trials.js';
 
 /** A failing and a passing run that differ in the order of one conflict. */
@@ -28,11 +27,6 @@ export interface Proof {
 const ACCESSES_MAX = 3000;
 /** How many other pairs one experiment may put back in order. */
 const REPAIRS_MAX = 8;
-/**
- * Background work has no request and response to bound it. It counts as running for this many round trips (`settleMs`)
- * before and after each of its statements.
- */
-const REACH = 4;
 
 export class RaceSearch {
   /**
@@ -60,7 +54,7 @@ export class RaceSearch {
       trials.limitTo(0);
       return undefined;
     }
-    const concurrent = this.concurrentPairs();
+    const concurrent = concurrentPairs(original, trials.settleMs);
     while (!trials.isExhausted) {
       const pair = this.nextPair(concurrent);
       if (pair === undefined) break;
@@ -94,19 +88,16 @@ export class RaceSearch {
     const pairs = [...passing.flatMap((trial) => this.reversed(this.original, trial)), ...concurrent];
     // Prefer, in this order: a reply that differs in a passing run, no background work, a missed write, a read, no COMMIT.
     const preferences: readonly ((pair: Pair) => boolean)[] = [
-      (pair) =>
-        passing.some(
-          (trial) => trial.order.sees(pair) === !pair.sees && hasOtherReply(pair.access, this.original, trial),
-        ),
+      (pair) => passing.some((trial) => trial.order.reverses(pair) && hasOtherReply(pair.access, this.original, trial)),
       ({ access, commit }) => access.work.kind !== 'background' && commit.work.kind !== 'background',
       (pair) => !pair.sees,
       (pair) => !isWrite(pair.access),
-      (pair) => pair.access.transaction?.last !== pair.access.id,
+      (pair) => !endsTransaction(pair.access),
     ];
     let open = pairs.filter((pair) => this.isOpen(pair));
     for (const isPreferred of preferences) if (open.some(isPreferred)) open = open.filter(isPreferred);
     // Among equals, take the latest pair.
-    return open.sort((a, b) => startOf(b) - startOf(a))[0];
+    return open.sort((a, b) => earlierStartOf(b) - earlierStartOf(a))[0];
   }
 
   /** Reverses a pair, and repairs the others until it is the only difference. */
@@ -117,7 +108,7 @@ export class RaceSearch {
     if (this.base.order.sees(pair) === undefined) this.base = this.original;
     let trial = trials.which('passes').find((one) => this.proofFrom(pair, one)) ?? reverse(trials, this.base, pair);
     // `trial` has the pair reversed. Each round removes one other difference between it and the failing `base`.
-    for (let repairs = 0; repairs <= REPAIRS_MAX && trial?.order.sees(pair) === !pair.sees; repairs++) {
+    for (let repairs = 0; repairs <= REPAIRS_MAX && trial?.order.reverses(pair); repairs++) {
       if (trial.outcome === 'fails') this.base = trial;
       if (trial.outcome !== 'passes' || this.isCleared(pair)) break;
       // The hold also delayed the work's later statements, which may have reversed other pairs. The control delays them
@@ -125,7 +116,7 @@ export class RaceSearch {
       if (repairs === 0 && this.proofFrom(pair, trial) === undefined) this.rebaseOnControl(pair);
       const proof = this.proofFrom(pair, trial);
       if (proof !== undefined) return this.confirm(proof);
-      const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => startOf(a) - startOf(b));
+      const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => earlierStartOf(a) - earlierStartOf(b));
       // Usually the repair puts the earliest other pair back, in the passing run. That is impossible for an inner pair:
       // in `A1 A2 B1 B2`, moving A1 behind B2 also moves A2 behind B1. So the inner pair is reversed in the failing run
       // instead, by testing it first if it is still open.
@@ -146,17 +137,17 @@ export class RaceSearch {
   /** Runs the control for a pair. If it still fails, further experiments start from it. */
   private rebaseOnControl(pair: Pair): void {
     const control = delayReply(this.trials, this.base, pair);
-    if (control?.outcome !== 'fails' || control.order.sees(pair) !== pair.sees) return;
+    if (control?.outcome !== 'fails' || !control.order.keeps(pair)) return;
     this.base = control;
     this.controls.set(pair.id, control);
   }
 
   /** Looks for a failing run that differs from the passing one only in this pair. */
   private proofFrom(pair: Pair, passing: Trial): Proof | undefined {
-    if (passing.order.sees(pair) !== !pair.sees) return undefined;
+    if (!passing.order.reverses(pair)) return undefined;
     const failing = this.trials
       .which('fails')
-      .filter((trial) => trial.order.sees(pair) === pair.sees && lossesOf(trial) === lossesOf(passing))
+      .filter((trial) => trial.order.keeps(pair) && lossesOf(trial) === lossesOf(passing))
       .find((trial) => this.otherReversed(pair, trial, passing).length === 0);
     return failing && { pair, failing, passing };
   }
@@ -166,7 +157,7 @@ export class RaceSearch {
     // One reversal can show as several pairs, as when two writes each miss the other's commit. Name a pair that the
     // original run has in this order, and whose reversal the application could notice.
     const pair = [tested, ...this.reversed(failing, passing)]
-      .filter((one) => this.original.order.sees(one) === one.sees)
+      .filter((one) => this.original.order.keeps(one))
       .find((one) => hasEffect({ pair: one, failing, passing }));
     if (pair === undefined) return undefined;
     const control = this.controls.get(pair.id) ?? delayReply(this.trials, failing, pair);
@@ -179,21 +170,21 @@ export class RaceSearch {
 
   /** Whether a pair of the failing run still needs a test. */
   private isOpen(pair: Pair): boolean {
-    return !this.tried.has(pair.id) && this.original.order.sees(pair) === pair.sees && !this.isCleared(pair);
+    return !this.tried.has(pair.id) && this.original.order.keeps(pair) && !this.isCleared(pair);
   }
 
   /** Whether the failure also happens with this pair reversed. */
   private isCleared(pair: Pair): boolean {
-    return this.trials.which('fails').some(({ order }) => order.sees(pair) === !pair.sees);
+    return this.trials.which('fails').some(({ order }) => order.reverses(pair));
   }
 
   /** Whether both accesses of `inner` were sent between those of `outer`, by the same two works. */
   private isInside(inner: Pair, outer: Pair): boolean {
     const [first, second] = inOrder(inner);
     const [outerFirst, outerSecond] = inOrder(outer);
-    const sent = (access: Access): number => this.base.order.find(access)?.sent.order ?? Infinity;
+    const sent = (access: Access): Moment | undefined => this.base.order.find(access)?.sent;
     const isSameWorks = first.work.id === outerFirst.work.id && second.work.id === outerSecond.work.id;
-    return isSameWorks && sent(first) >= sent(outerFirst) && sent(second) <= sent(outerSecond);
+    return isSameWorks && !isBefore(sent(first), sent(outerFirst)) && !isBefore(sent(outerSecond), sent(second));
   }
 
   private otherReversed(pair: Pair, failing: Trial, passing: Trial): readonly Pair[] {
@@ -204,38 +195,9 @@ export class RaceSearch {
     const key = [from, to].map((trial) => this.trials.all.indexOf(trial)).join();
     return getOrInsert(this.differences, key, () => from.order.reversedIn(to.order));
   }
-
-  /** Delaying a write until after the test's final check would hide any failure, so only concurrent work is reordered. */
-  private concurrentPairs(): readonly Pair[] {
-    const { original } = this;
-    const reachUs = REACH * this.trials.settleMs * 1000;
-    const sentUs = new Map(original.order.log.works.map((work) => [work.id, requestOf(original, work)?.atUs]));
-    const endedUs = new Map(original.order.log.sessions.map(({ id, ended }) => [id, ended?.atUs]));
-    const doneUsOf = ({ reply, session }: Access): number =>
-      (reply?.received ?? reply?.sent)?.atUs ?? endedUs.get(session) ?? Infinity;
-    const spanOf = (access: Access): { readonly fromUs: number; readonly untilUs: number } => {
-      const { work, sent } = access;
-      const doneUs = doneUsOf(access);
-      if (work.kind !== 'request') return { fromUs: sent.atUs - reachUs, untilUs: doneUs + reachUs };
-      const responseUs = work.ended?.atUs ?? doneUsOf(lastOf(original.order.accessesOf(work))) + reachUs;
-      return { fromUs: sentUs.get(work.id) ?? work.started.atUs, untilUs: Math.max(responseUs, doneUs) };
-    };
-    return original.order.pairs((pair) => {
-      const [first, second] = inOrder(pair);
-      // The spans miss background work that sleeps between a read and its write. So also keep the pair if the second
-      // work had started before the first work's read, and the first work later writes the same data.
-      const isInterleaved =
-        !pair.sees &&
-        original.order.accessesOf(second.work).some((one) => one.sent.order < first.sent.order) &&
-        original.order
-          .accessesOf(first.work)
-          .some((one) => one.sent.order > first.sent.order && isWrite(one) && conflicts(one, second));
-      return spanOf(second).fromUs <= spanOf(first).untilUs || isInterleaved;
-    });
-  }
 }
 
-function startOf(pair: Pair): number {
+function earlierStartOf(pair: Pair): number {
   return required(inOrder(pair)[0].started, 'the start of the earlier access of a pair').order;
 }
 

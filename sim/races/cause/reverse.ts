@@ -5,7 +5,7 @@
 // shifts the later messages, so triggers must be renumbered (`replyTrigger`), and the plan's other holds adjusted
 // (`withHold`). `settleMs` is about one round trip. An access's *leader* is the first statement of its pipeline or
 // snapshot, which is the one that has to be held.
-import type { Access, Work } from '../access/access.js';
+import { isBefore, type Access, type Work } from '../access/access.js';
 import { holdMessage, slowStatement } from '../../faults/kinds/database.js';
 import { holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
@@ -32,10 +32,9 @@ export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undef
   for (const delivery of deliveriesBefore(trial, first, later.work)) {
     for (const hold of holdsUntil(trials, trial, delivery, [first, later])) {
       const next = trials.run(withHold(trial, hold, delivery));
-      if (next === undefined || next.order.sees(pair) === !sees) return next;
+      if (next === undefined || next.order.reverses({ ...pair, sees })) return next;
       const held = next.faults.get(hold.name);
-      // If the hold ended early, its trigger fired too soon, so try the hold by the clock. Otherwise try another
-      // message.
+      // If the hold ended early, its trigger fired too soon, so try it by the clock. Otherwise try another message.
       const plannedUs = required(hold.forMs, 'the length of a hold') * 1000;
       if (held === undefined || held.endUs - held.startUs >= plannedUs) break;
     }
@@ -61,7 +60,7 @@ function holdsUntil(
   trial: Trial,
   delivery: Delivery,
   [first, later]: readonly [Access, Access],
-  lingerMs = 0,
+  lingerMs?: number,
 ): readonly PlannedFault[] {
   const { message } = delivery;
   const second = trial.order.find(later);
@@ -74,10 +73,12 @@ function holdsUntil(
   const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
   const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
   // If the other work has already started, it needs no turn. `aloneMs` then keeps a third request from taking one.
-  const alone = firstOf(others).work.started.atUs <= message.atUs && { aloneMs: forMs };
+  const hasStarted = firstOf(others).work.started.atUs <= message.atUs;
+  const byClock: HoldParams = hasStarted ? { aloneMs: forMs } : {};
   const until = second && replyTrigger(trial, second, first.work, delivery);
-  const endings: HoldParams[] = until === undefined ? [{}] : [{ until, ...(lingerMs > 0 && { lingerMs }) }, {}];
-  return endings.map((params) => holdFault(`experiment-${trials.all.length}`, message, forMs, { ...alone, ...params }));
+  const byReply = until && { ...byClock, until, ...(lingerMs !== undefined && { lingerMs }) };
+  const choices = byReply ? [byReply, byClock] : [byClock];
+  return choices.map((params) => holdFault(`experiment-${trials.all.length}`, message, forMs, params));
 }
 
 function replyTo(trial: Trial, { connection, reply }: Access): Delivery | undefined {
@@ -115,7 +116,7 @@ function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly D
     .some((one) => one.connection === connection && one.offset > access.offset);
   const previous = trial.order
     .accessesOf(work)
-    .findLast((one) => one.connection !== connection && (one.reply?.received?.order ?? Infinity) <= sent.order);
+    .findLast((one) => one.connection !== connection && isBefore(one.reply?.received, sent));
   const earlier = previous ? replyTo(trial, previous) : { message: requestOf(trial, work), readUs: work.started.atUs };
   // Redis clients pipeline, while SQL clients usually take another connection from their pool.
   const ifShared = trial.order.isRedis(database) ? [earlier, own] : [own, earlier];
@@ -131,20 +132,15 @@ function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: D
   const awaited = replyTo(trial, access)?.message;
   if (awaited === undefined) return undefined;
   const postponed = trial.order.accessesOf(delayed).filter(({ started }) => started && started.atUs >= readUs);
+  const repliesTo = ({ connection, started, reply }: Access, message: Message): boolean => {
+    if (connection !== message.connection || started === undefined) return false;
+    return started.atUs <= message.atUs && (reply === undefined || message.atUs <= reply.sent.atUs);
+  };
+  const { node, subject, occurrence } = awaited.at;
   const overtaken = trial.messages
-    .filter(
-      ({ at }) =>
-        at.node === awaited.at.node && at.subject === awaited.subject && at.occurrence < awaited.at.occurrence,
-    )
-    .filter(({ connection, atUs }) =>
-      postponed.some(
-        (one) =>
-          one.connection === connection &&
-          (one.started?.atUs ?? Infinity) <= atUs &&
-          atUs <= (one.reply?.sent.atUs ?? Infinity),
-      ),
-    );
-  return { ...awaited.at, occurrence: awaited.at.occurrence - overtaken.length };
+    .filter(({ at }) => at.node === node && at.subject === subject && at.occurrence < occurrence)
+    .filter((message) => postponed.some((one) => repliesTo(one, message)));
+  return { ...awaited.at, occurrence: occurrence - overtaken.length };
 }
 
 /**

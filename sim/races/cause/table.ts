@@ -1,5 +1,5 @@
 // The table under a cause: one column for each work, and a few statements in the order in which the servers ran them.
-import type { Access, AccessLog, Moment, Work } from '../access/access.js';
+import { isBefore, type Access, type AccessLog, type Moment, type Work } from '../access/access.js';
 import type { StatementRow, StatementTable } from '../access/cause.js';
 import { changesData, endsTransaction } from '../access/conflicts.js';
 import { cut } from '../../explanation/format/short-value.js';
@@ -38,17 +38,23 @@ export class Table {
   readonly keys = new Set<Access>();
   private readonly shown = new Set<Access>();
 
-  /** @param usualUs A statement or reply that was in flight for longer is shown as delayed. */
+  /** @param usualUs If given, a statement or reply that was in flight for longer is shown as delayed. */
   constructor(
     private readonly log: AccessLog,
-    private readonly usualUs = Infinity,
+    private readonly usualUs?: number,
   ) {}
 
   has({ id }: Work): boolean {
     return this.works.some((work) => work.id === id);
   }
 
+  addColumns(works: readonly Work[]): void {
+    for (const work of works) if (!this.has(work)) this.works.push(work);
+  }
+
+  /** Returns a work's letter, and gives it a column if it has none. */
   nameOf(work: Work): string {
+    this.addColumns([work]);
     return letterOf(this.columnOf(work));
   }
 
@@ -63,7 +69,7 @@ export class Table {
   /** Shows these accesses as key statements. */
   mark(...accesses: readonly Access[]): void {
     for (const access of accesses) {
-      this.columnOf(access.work);
+      this.addColumns([access.work]);
       this.keys.add(access);
       this.shown.add(access);
     }
@@ -71,14 +77,15 @@ export class Table {
 
   /** Marks the first access that was delayed on its way to the server or back. */
   markDelayed(): void {
-    this.mark(...this.log.accesses.filter((access) => Math.max(...delaysUsOf(access)) > this.usualUs).slice(0, 1));
+    const delayed = this.log.accesses.find((access) => delaysUsOf(access).some((us) => this.isDelay(us)));
+    if (delayed !== undefined) this.mark(delayed);
   }
 
   /** Shows these accesses while there is room. */
   add(...accesses: readonly Access[]): void {
     for (const access of accesses) {
       if (this.shown.size >= ROWS_MAX || (this.works.length >= COLUMNS_MAX && !this.has(access.work))) continue;
-      this.columnOf(access.work);
+      this.addColumns([access.work]);
       this.shown.add(access);
     }
   }
@@ -109,22 +116,32 @@ export class Table {
     return { titles, rows, keySteps: rows.filter(({ isKey }) => isKey).map(({ step }) => step) };
   }
 
+  private isDelay(flightUs: number): boolean {
+    return this.usualUs !== undefined && flightUs > this.usualUs;
+  }
+
   private columnOf(work: Work): number {
-    if (!this.has(work)) this.works.push(work);
     return this.works.findIndex(({ id }) => id === work.id);
   }
 
   private linesOf(access: Access): StatementRow['lines'] {
-    const { caller, session, text, started, reply, database } = access;
-    const isOpen = this.log.sessions.some(({ id, ended }) => id === session && ended === undefined);
-    const missing = started ? '(no reply)' : isOpen ? '(still in flight)' : `(never reached ${database})`;
-    const result = reply === undefined ? missing : `${reply.text}${reply.received ? '' : ' (reply not received)'}`;
+    const { caller, session, text, reply } = access;
     return [
       { kind: 'origin', text: caller?.place ?? `session ${session}` },
       { kind: 'statement', text },
       ...this.remarksOn(access).map((remark) => ({ kind: 'wait' as const, text: remark })),
-      { kind: reply?.received && reply.errorCode === undefined ? 'result' : 'error', text: `→ ${result}` },
+      {
+        kind: reply?.received && reply.errorCode === undefined ? 'result' : 'error',
+        text: `→ ${this.resultOf(access)}`,
+      },
     ];
+  }
+
+  private resultOf({ reply, started, session, database }: Access): string {
+    if (reply !== undefined) return reply.received ? reply.text : `${reply.text} (reply not received)`;
+    if (started) return '(no reply)';
+    const isOpen = this.log.sessions.some(({ id, ended }) => id === session && ended === undefined);
+    return isOpen ? '(still in flight)' : `(never reached ${database})`;
   }
 
   /** What the text of a statement and its result do not show. */
@@ -143,9 +160,9 @@ export class Table {
     }
     const hasNoOpener = opener === undefined || opener === access;
     if (isCommit && reply && hasNoOpener) remarks.push('no transaction was open on this connection');
-    if (delayUs > this.usualUs) remarks.push(`delayed ${durationText(delayUs)}`);
+    if (this.isDelay(delayUs)) remarks.push(`delayed ${durationText(delayUs)}`);
     if (wait !== undefined) remarks.push('waits for a lock');
-    if (replyDelayUs > this.usualUs) remarks.push(`reply delayed ${durationText(replyDelayUs)}`);
+    if (this.isDelay(replyDelayUs)) remarks.push(`reply delayed ${durationText(replyDelayUs)}`);
     if (opener && opener.work.id !== work.id) {
       const name = this.has(opener.work) ? this.nameOf(opener.work) : 'other work';
       remarks.push(`in a transaction that ${name} opened on this connection`);
@@ -160,6 +177,6 @@ export class Table {
       (one) => one.work.id === work.id && one.database === database && one.sent.order < sent.order && one.transaction,
     );
     const ended = this.log.sessions.find(({ id }) => id === last?.session)?.ended;
-    return last !== undefined && !endsTransaction(last) && (ended?.order ?? Infinity) > sent.order;
+    return last !== undefined && !endsTransaction(last) && isBefore(sent, ended);
   }
 }

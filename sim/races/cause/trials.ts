@@ -34,6 +34,12 @@ interface Period {
   readonly endUs: number;
 }
 
+interface Observed {
+  /** Undefined if the run was refused, for lack of time or of a server. */
+  readonly result: RunResult | undefined;
+  readonly activities: readonly PlacedActivity[];
+}
+
 const RUNS_MAX = 60;
 const STEPS_MAX = 1_000_000;
 
@@ -45,6 +51,13 @@ export function violationOf({ violation }: Trial): Violation {
 /** Asserts that the fault started in this trial, and returns when it was active. */
 export function periodOf({ faults }: Trial, name: string): Period {
   return required(faults.get(name), 'the period of a fault');
+}
+
+function hasExitedNormally(node: string, { trace = [] }: RunResult): boolean {
+  return trace.some((one) => {
+    if (one.kind !== 'observation' || one.record.node !== node) return false;
+    return one.record.observation.type === 'process-exited' && one.record.observation['code'] === 0;
+  });
 }
 
 /** Remembers all trials, and limits their number and their steps. */
@@ -95,15 +108,15 @@ export class Trials {
     const known = this.all.find((trial) => JSON.stringify(trial.plan) === JSON.stringify(plan));
     if (known !== undefined || this.isExhausted) return known;
     const isOriginal = this.all.length === 0;
-    const activities: PlacedActivity[] = [];
-    const onActivity = (activity: PlacedActivity): void => void activities.push(activity);
-    const options = { keepAccesses: true, keepTrace: true, narrate: isOriginal, onActivity };
-    const result = isOriginal ? this.execute(this.runCase, options) : this.runUntilDecided(plan, options, activities);
-    this.isCutShort ||= result === undefined;
+    const { result, activities } = isOriginal
+      ? this.observe(this.runCase, { narrate: true })
+      : this.runUntilDecided(plan);
+    if (result === undefined) this.isCutShort = true;
     if (result?.accessLog === undefined) {
       this.limitTo(0);
       return undefined;
     }
+    if (isOriginal) this.place = this.placeOf(result);
     this.runsLeft--;
     this.stepsLeft -= result.steps;
     const trial = this.trialOf(plan, result, new Order(result.accessLog), activities);
@@ -111,14 +124,23 @@ export class Trials {
     return trial;
   }
 
+  private observe(runCase: RunCase, { narrate = false } = {}): Observed {
+    const activities: PlacedActivity[] = [];
+    const onActivity = (activity: PlacedActivity): void => void activities.push(activity);
+    return { result: this.execute(runCase, { keepAccesses: true, keepTrace: true, narrate, onActivity }), activities };
+  }
+
+  /** All uncaught errors violate the same property, so only their line tells them apart. */
+  private placeOf({ failures = [] }: RunResult): string | undefined {
+    return placeOfFailure(failures, this.target.property);
+  }
+
   private trialOf(plan: FaultPlan, result: RunResult, order: Order, activities: readonly PlacedActivity[]): Trial {
-    // All uncaught errors violate the same property, so only the line tells them apart.
-    const place = placeOfFailure(result.failures ?? [], this.target.property);
-    if (this.all.length === 0) this.place = place;
-    const violation = place === this.place ? findTarget(result.violations, this.target) : undefined;
+    const violation = this.placeOf(result) === this.place ? findTarget(result.violations, this.target) : undefined;
     // A liveness property is not checked if the run owed no progress, so such a pass proves nothing.
     const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
-    const outcome = violation ? 'fails' : result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
+    const withoutViolation = result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
+    const outcome = violation ? 'fails' : withoutViolation;
     const endUs = Math.round(result.simulatedMs * 1000);
     const faults = new Map<string, Period>();
     for (const record of result.trace ?? []) {
@@ -137,28 +159,16 @@ export class Trials {
    * that a client threw, and the original run was cut short (`cutAtMs`). Then a run of the same length is tried first.
    * It is enough if it fails again, or if the client exits normally and so can no longer throw.
    */
-  private runUntilDecided(
-    plan: FaultPlan,
-    options: Parameters<ExecuteRun>[1],
-    activities: PlacedActivity[],
-  ): RunResult | undefined {
+  private runUntilDecided(plan: FaultPlan): Observed {
     const client = this.runCase.setup.nodes.find(
       ({ id, role }) => role === 'client' && violationOf(this.original).step.startsWith(`${id}:`),
     );
     if (this.runCase.cutAtMs !== undefined && this.place !== undefined && client !== undefined) {
-      const result = this.execute({ ...this.runCase, plan }, options);
-      const hasExited = result?.trace?.some(
-        (one) =>
-          one.kind === 'observation' &&
-          one.record.node === client.id &&
-          one.record.observation.type === 'process-exited' &&
-          one.record.observation['code'] === 0,
-      );
-      if (result === undefined || hasExited === true || findTarget(result.violations, this.target)) return result;
-      // The short run is discarded, and the full one reports its activities again.
-      activities.length = 0;
+      const short = this.observe({ ...this.runCase, plan });
+      const { result } = short;
+      if (!result || findTarget(result.violations, this.target) || hasExitedNormally(client.id, result)) return short;
     }
-    return this.execute(this.wholeRun(plan), options);
+    return this.observe(this.wholeRun(plan));
   }
 
   /** A delay moves the failure, so only a run to the end can show that it is gone. */

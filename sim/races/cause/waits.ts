@@ -1,7 +1,7 @@
 // Finds a deadlock, a lock that is never released or an exhausted pool, and says who waits for whom. A wait shows in the failing
 // run itself, so it needs no experiment. It is the cause if every failing run has such a wait, and no passing run has this one.
-import type { Access, Work } from '../access/access.js';
-import { conflicts, endsTransaction } from '../access/conflicts.js';
+import { isBefore, type Access, type Work } from '../access/access.js';
+import { conflicts, leavesTransactionOpen, locksOf } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
@@ -78,8 +78,8 @@ export function isRetried(order: Order, { work, shape, sent }: Access): boolean 
 
 /** Follows the holders of locks, until one is not waiting or the chain closes. */
 function describeChain(order: Order, start: Access, table: Table): string {
-  const untilOrder = start.reply?.sent.order ?? Infinity;
-  const past = order.log.accesses.filter(({ started }) => started !== undefined && started.order < untilOrder);
+  const waitEnd = start.reply?.sent;
+  const past = order.log.accesses.filter(({ started }) => isBefore(started, waitEnd));
   const parts: string[] = [];
   for (let waiter = start; parts.length < MENTIONS_MAX;) {
     const name = table.mention(waiter);
@@ -87,8 +87,7 @@ function describeChain(order: Order, start: Access, table: Table): string {
     const ofHolder = past.filter(({ session }) => session === waiter.wait?.holder);
     const last = ofHolder.at(-1);
     if (last === undefined) return [...parts, `${name} waits for a lock`].join(', and ');
-    const isLocking = (one: Access): boolean =>
-      conflicts(waiter, { ...one, touches: one.touches.filter(({ mode }) => mode !== 'read') });
+    const isLocking = (one: Access): boolean => conflicts(waiter, locksOf(one));
     const locker = order.bodyOf(last).find(isLocking) ?? ofHolder.findLast(isLocking) ?? last;
     const holder = table.nameOf(locker.work);
     const isOwn = locker.work.id === waiter.work.id;
@@ -96,10 +95,9 @@ function describeChain(order: Order, start: Access, table: Table): string {
     table.mark(locker);
     // The chain is back at its first statement, which is a deadlock.
     if (last === start) break;
-    const hasFinished = last.reply !== undefined && last.reply.sent.atUs < (start.reply?.sent.atUs ?? Infinity);
+    const hasFinished = last.reply !== undefined && (waitEnd === undefined || last.reply.sent.atUs < waitEnd.atUs);
     if (last.wait === undefined || hasFinished) {
-      if ((locker.work.ended?.order ?? Infinity) < untilOrder)
-        parts.push(`${holder} has responded without releasing it`);
+      if (isBefore(locker.work.ended, waitEnd)) parts.push(`${holder} has responded without releasing it`);
       break;
     }
     waiter = last;
@@ -116,7 +114,7 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
   const atUs = first.waitsForPool.since.atUs + STUCK_US;
   // The last statement on each of those connections.
   const lastUses = sessions
-    .filter(({ ended }) => (ended?.atUs ?? Infinity) > atUs)
+    .filter(({ ended }) => ended === undefined || ended.atUs > atUs)
     .flatMap(({ id }) => accesses.findLast(({ session, sent }) => session === id && sent.atUs < atUs) ?? [])
     .filter(({ work, database }) => work.node === first.node && !order.isRedis(database));
   const describe = (table: Table): string => {
@@ -125,15 +123,14 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
       return `${table.nameOf(work)}${place === undefined ? '' : ` (${place})`}`;
     });
     const uses = lastUses.slice(0, MENTIONS_MAX).map((last) => {
-      const { work, transaction, reply, wait } = last;
+      const { work, reply, wait } = last;
       table.mark(last);
       const name = table.nameOf(work);
       if (reply === undefined) return wait ? describeChain(order, last, table) : `${name} is running a statement`;
       let state = '';
       if (waiters.some(({ id }) => id === work.id)) state = ' and waits for another';
       else if (work.ended && work.ended.atUs < atUs) state = ' and has already responded';
-      const isOpen = transaction !== undefined && !endsTransaction(last);
-      return `${name} ${isOpen ? 'holds one in an open transaction' : 'was the last to use one'}${state}`;
+      return `${name} ${leavesTransactionOpen(last) ? 'holds one in an open transaction' : 'was the last to use one'}${state}`;
     });
     const open = `${first.node} has ${lastUses.length} open${uses.length === 0 ? '' : `: ${uses.join('; ')}`}`;
     return `Pool exhausted: ${names.join(' and ')} ${names.length === 1 ? 'waits' : 'wait'} for a connection. ${open}.`;
@@ -146,12 +143,13 @@ export function describeIdleTransactions({ order, endUs }: Trial, table: Table):
   const { accesses, sessions } = order.log;
   /** When each session was next used. The loop goes backwards, so it starts with the session's end. */
   const nextUs = new Map(sessions.map(({ id, ended }) => [id, ended?.atUs ?? endUs]));
-  const idle = accesses.toReversed().flatMap((access) => {
-    const { id, session, transaction, reply, sent } = access;
-    const idleUs = (nextUs.get(session) ?? endUs) - (reply?.received?.atUs ?? Infinity);
+  const idle: { readonly access: Access; readonly idleUs: number }[] = [];
+  for (const access of accesses.toReversed()) {
+    const { session, reply, sent } = access;
+    const idleUs = reply?.received ? (nextUs.get(session) ?? endUs) - reply.received.atUs : 0;
+    if (leavesTransactionOpen(access) && idleUs >= STUCK_US) idle.push({ access, idleUs });
     nextUs.set(session, sent.atUs);
-    return transaction !== undefined && transaction.last !== id && idleUs >= STUCK_US ? { access, idleUs } : [];
-  });
+  }
   const latest = idle[0]?.access;
   if (latest === undefined) return [];
   // `idle` is latest first, so these are the earliest.

@@ -65,11 +65,13 @@ export class ChangeTracker {
       const received = Buffer.from(unread + bytes, 'latin1');
       unread = '';
       try {
-        const call = this.call?.session === session ? this.call : undefined;
-        const reply = call?.parse(received);
-        if (reply !== undefined) return this.proceed(reply.value);
-        const usedBytes = call === undefined ? this.log.notify?.(received) : 0;
-        unread = received.toString('latin1', usedBytes);
+        if (this.call?.session !== session) {
+          unread = received.toString('latin1', this.log.notify?.(received));
+          return;
+        }
+        const reply = this.call.parse(received);
+        if (reply === undefined) unread = received.toString('latin1');
+        else this.proceed(reply.value);
       } catch (error) {
         if (!(error instanceof ServerError)) throw error;
         this.finish({ error: error.message });

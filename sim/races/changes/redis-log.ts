@@ -33,7 +33,7 @@ const READ = `
   end
   return entries`;
 
-/** Takes the first four fields of entries. An empty dump deletes the key. */
+/** Takes the first four fields of entries. An empty dump deletes the key, and a `ttlMs` of 0 means no expiry. */
 const WRITE = `
   for at = 1, #ARGV, 4 do
     redis.call('SELECT', ARGV[at + 1])
@@ -51,6 +51,7 @@ export class RedisLog implements ChangeLog {
   private readonly changed = new Map<string, number>();
   /** When saved keys will expire, unless they are written. */
   private readonly expiries = new Map<string, number>();
+  /** No entry of `expiries` is earlier, so `undo` can usually skip them all. */
   private nextExpiryMs = Infinity;
 
   constructor(
@@ -75,13 +76,15 @@ export class RedisLog implements ChangeLog {
   /** Takes the bytes of the `events` session, and notes the written keys. Returns how many bytes it has consumed. */
   notify(received: Buffer): number {
     let used = 0;
-    for (let reply; (reply = parseReply(received, used, 'latin1')); used = reply.end) {
+    for (;;) {
+      const reply = parseReply(received, used, 'latin1');
+      if (reply === undefined) return used;
+      used = reply.end;
       // A message is `[kind, channel, keys]`. A flush names no keys.
       const [, , named] = reply.value as (string[] | null)[];
       const keys = named ?? this.saved.keys();
       for (const key of keys) this.changed.set(key, this.wallMs());
     }
-    return used;
   }
 
   *read(): Calls<readonly Row[]> {
@@ -89,21 +92,24 @@ export class RedisLog implements ChangeLog {
     const present = new Set(current.map(([key]) => key));
     const writtenMsOf = (key: string): number => required(this.changed.get(key), 'the time of a changed key');
     // A key that expired by itself is no change of the trial.
-    const hasExpired = (key: string): boolean =>
-      !present.has(key) && (this.expiries.get(key) ?? Infinity) <= writtenMsOf(key);
-    const before = this.savedEntries().filter(([key]) => !hasExpired(key));
+    const hasExpired = (key: string): boolean => {
+      const expiryMs = this.expiries.get(key);
+      return !present.has(key) && expiryMs !== undefined && expiryMs <= writtenMsOf(key);
+    };
     const rows = new Map<string, Row>();
-    // Count the saved members as -1 and the current ones as +1, so that those that have not changed cancel out.
-    for (const [index, [key, database, ttlMs, , type, contents]] of [...before, ...current].entries()) {
+    const addMembers = ([key, database, ttlMs, , type, contents]: Entry, sign: -1 | 1): void => {
       const name = (database === 0 ? '' : `${database}:`) + decoded(key);
+      const expires = ttlMs >= 0;
       for (const member of membersOf(type, contents)) {
-        const value = { ...member, ...(ttlMs >= 0 && { '(expires)': true }) };
+        const value = { ...member, ...(expires && { '(expires)': true }) };
         const id = JSON.stringify([name, value]);
-        const count = (rows.get(id)?.count ?? 0) + (index < before.length ? -1 : 1);
-        const writtenMs = writtenMsOf(key);
-        rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }) });
+        const count = (rows.get(id)?.count ?? 0) + sign;
+        rows.set(id, { kind: 'key', name, value, count, writtenMs: writtenMsOf(key), ...(expires && { ttlMs }) });
       }
-    }
+    };
+    // The members that have not changed cancel out.
+    for (const entry of this.savedEntries()) if (!hasExpired(entry[0])) addMembers(entry, -1);
+    for (const entry of current) addMembers(entry, 1);
     return [...rows.values()].filter(({ count }) => count !== 0);
   }
 
@@ -127,7 +133,7 @@ export class RedisLog implements ChangeLog {
     if (this.nextExpiryMs >= soonMs) return;
     this.nextExpiryMs = Infinity;
     for (const [key, atMs] of this.expiries) {
-      if (atMs < soonMs) this.changed.set(key, 0);
+      if (atMs < soonMs) this.changed.set(key, this.wallMs());
       else this.nextExpiryMs = Math.min(this.nextExpiryMs, atMs);
     }
   }

@@ -22,7 +22,8 @@ export class RedisFootprints {
     if (reply?.errorCode === 'NOSCRIPT') return { touches: [] };
     if (name.startsWith('eval')) {
       const [given = '', keyCount, ...rest] = args;
-      const script = this.scripts.get(name.startsWith('evalsha') ? given.toLowerCase() : this.load(given));
+      const sha = name.startsWith('evalsha') ? given.toLowerCase() : this.load(given);
+      const script = this.scripts.get(sha);
       if (script === undefined) return { touches: [anything('write')] };
       const keys = rest.slice(0, Number(keyCount));
       return scriptFootprint(script, keys, rest.slice(Number(keyCount)), serverClockMs);

@@ -17,7 +17,7 @@ import type { Routine, Schema, Table } from './catalog.js';
 import { builtInTouches, named, setting } from './sql-built-ins.js';
 import { addChange, anything, hasSideEffects, keyColumns, touchOf, type Analysis } from './sql-changes.js';
 import { namesOf, parseSql, walk } from './sql-parser.js';
-import { bodyOf, optionOf } from './sql-routines.js';
+import { bodyOf, optionOf, variablesIn } from './sql-routines.js';
 import { fromWire, Scope, Source, union, type Bindings, type Values } from './sql-scope.js';
 
 /** What the server replied to a statement. */
@@ -44,9 +44,7 @@ export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
   /** Set by a deferrable constraint or trigger, which can make the commit fail. */
   isCheckedAtCommit = false;
-  /**
-   * Whether a new row may have met an existing one with the same key. Assumed without a `result`, or with DO NOTHING.
-   */
+  /** Whether a new row may have met an existing one with the same key. Assumed without a `result`, or with DO NOTHING. */
   mayClash: boolean;
   /** The names of the functions that it calls. */
   readonly calls = new Set<string>();
@@ -67,16 +65,12 @@ export class SqlAnalysis implements Analysis {
     this.touches.push(...touches);
   }
 
-  /** Returns true only the first time for each key, so that recursive functions, views and triggers end. */
-  isNew(...key: unknown[]): boolean {
-    if (this.visited.size >= VISITS_MAX) {
-      this.add(anything('write'));
-      return false;
-    }
+  once(key: readonly unknown[], analyse: () => void): void {
+    if (this.visited.size >= VISITS_MAX) return this.add(anything('write'));
     const text = JSON.stringify(key);
-    if (this.visited.has(text)) return false;
+    if (this.visited.has(text)) return;
     this.visited.add(text);
-    return true;
+    analyse();
   }
 
   /** Analyses expressions over a table, such as a CHECK constraint, and returns the columns that they use. */
@@ -91,22 +85,12 @@ export class SqlAnalysis implements Analysis {
 
   /** Analyses the body of a function or trigger. `given` has the known values of its arguments, such as `$1`. */
   run(routine: Pick<Routine, 'language' | 'definition' | 'isVolatile'>, given: Bindings): void {
-    if (!this.isNew(routine.definition, [...given])) return;
-    const body = bodyOf(routine);
-    if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
-    // A variable keeps its given value only if the body never assigns to it. Assigning to `new` also voids `new.id`.
-    const variables = new Map([...given].filter(([name]) => !body.assigned.has(firstOf(name.split('.')))));
-    // A parameter is known by name and as `$n`. From the first OUT or VARIADIC one on, positions may not match the
-    // call's.
-    let isPositional = true;
-    for (const [index, { name = '', mode, defexpr }] of body.parameters.entries()) {
-      isPositional &&= mode === 'FUNC_PARAM_DEFAULT' || mode === 'FUNC_PARAM_IN';
-      const values = isPositional && !body.assigned.has(name) ? variables.get(`$${index + 1}`) : undefined;
-      variables.set(name, values).set(`$${index + 1}`, values);
-      this.visit(defexpr, new Scope(NOTHING));
-    }
-    for (const name of body.assigned) variables.set(name, undefined);
-    this.visit(body.statements, new Scope(variables));
+    this.once([routine.definition, [...given]], () => {
+      const body = bodyOf(routine);
+      if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
+      for (const { defexpr } of body.parameters) this.visit(defexpr, new Scope(NOTHING));
+      this.visit(body.statements, new Scope(variablesIn(body, given)));
+    });
   }
 
   /** Analyses the column references, calls and statements anywhere in a tree. */
@@ -169,16 +153,16 @@ export class SqlAnalysis implements Analysis {
     const targets = targetsOf(targetList);
     if (this.result?.statement === node && isPlain(node) && scope.sources.length === 1) {
       // The reply narrows the read. `SELECT id, body FROM jobs WHERE state = 'new' LIMIT 1` reads `state` in all new
-      // jobs, but `body` only in the job that it returned. So `finish` runs twice: here for the conditions and sort
+      // jobs, but `body` only in the job that it returned. So `addReads` runs twice: here for the conditions and sort
       // keys, and below for the result columns, with the source narrowed to the returned keys.
       const source = firstOf(scope.sources);
       this.visit(sortedTargets(node, targets), scope);
-      this.finish(scope);
+      this.addReads(scope);
       if (this.result.isEmpty || source.table === undefined) return [];
       for (const [column, values] of this.returnedKeys(node, source.table)) source.values.set(column, values);
     }
     this.visit(targets, scope);
-    this.finish(scope);
+    this.addReads(scope);
     const rows = valueRowsOf(node) ?? [targets.flatMap(({ val }) => val ?? [])];
     if (node.groupClause || rows.some((row) => row.some(isStar))) return [];
     return firstOf(rows).map((_, index) => union(rows.map((row) => scope.valuesOf(row[index]))));
@@ -197,30 +181,14 @@ export class SqlAnalysis implements Analysis {
   }
 
   private insert(node: Sql.InsertStmt, outer: Scope): void {
-    const { relation, cols, selectStmt, onConflictClause: conflict, withClause, ...rest } = node;
+    const { relation, cols: _cols, selectStmt, onConflictClause: conflict, withClause, ...rest } = node;
     this.mayClash ||= conflict?.action === 'ONCONFLICT_NOTHING';
     const around = this.scopeWith(withClause, outer);
     const query = selectStmt && 'SelectStmt' in selectStmt ? selectStmt.SelectStmt : undefined;
-    // The possible values of each listed column, by position. `VALUES (…)` is a SelectStmt too.
+    // `VALUES (…)` is a SelectStmt too.
     const given = query ? this.select(query, around) : [];
-    const rows = query && valueRowsOf(query);
     for (const table of this.tables(relation, 'write')) {
-      const { columns } = table.relation;
-      const names = query ? (cols ? targetsOf(cols) : columns).map(({ name }) => name) : [];
-      // The possible values of each column, and the columns whose default is new for every row.
-      const assigned = new Map<string, Values>();
-      const fresh: string[] = [];
-      for (const column of columns) {
-        const isOverridden = node.override === 'OVERRIDING_USER_VALUE' && Boolean(column.default);
-        const index = names.indexOf(column.name);
-        const isListed = index >= 0 && !isOverridden;
-        const isDefault = !isListed || rows?.every((row) => row[index] && 'SetToDefault' in row[index]);
-        const listed = isListed ? given[index] : undefined;
-        // A column without a default gets NULL. If its type has no canonical form, the value counts as unknown.
-        const fallback = listed ?? this.defaultOf(column.default ?? (column.type ? 'NULL' : ''));
-        assigned.set(column.name, isDefault ? fallback : listed);
-        if (isDefault && FRESH_DEFAULT.test(column.default ?? '')) fresh.push(column.name);
-      }
+      const { assigned, fresh } = this.insertedValues(node, table, query, given);
       // RETURNING reveals generated keys. After ON CONFLICT, it may return an existing row or omit an attempted one.
       if (!conflict) for (const [name, values] of this.returnedKeys(node, table)) assigned.set(name, values);
       addChange(this, { table, kind: 'insert', before: NOTHING, assigned, fresh });
@@ -240,8 +208,36 @@ export class SqlAnalysis implements Analysis {
         before: target.values,
         ...this.assignments(conflict.targetList, scope),
       });
-      this.finish(scope);
+      this.addReads(scope);
     }
+  }
+
+  /**
+   * The possible values of each column of a new row, and the columns whose default is new for every row.
+   * @param given The possible values of the columns that the statement lists, by position.
+   */
+  private insertedValues(
+    { cols, override }: Sql.InsertStmt,
+    { relation: { columns } }: Table,
+    query: Sql.SelectStmt | undefined,
+    given: readonly Values[],
+  ): { assigned: Map<string, Values>; fresh: string[] } {
+    const names = query ? (cols ? targetsOf(cols) : columns).map(({ name }) => name) : [];
+    const rows = query && valueRowsOf(query);
+    const assigned = new Map<string, Values>();
+    const fresh: string[] = [];
+    for (const column of columns) {
+      const isOverridden = override === 'OVERRIDING_USER_VALUE' && Boolean(column.default);
+      const index = names.indexOf(column.name);
+      const isListed = index >= 0 && !isOverridden;
+      const isDefault = !isListed || rows?.every((row) => row[index] && 'SetToDefault' in row[index]);
+      const listed = isListed ? given[index] : undefined;
+      // A column without a default gets NULL. If its type has no canonical form, the value counts as unknown.
+      const fallback = listed ?? this.defaultOf(column.default ?? (column.type ? 'NULL' : ''));
+      assigned.set(column.name, isDefault ? fallback : listed);
+      if (isDefault && FRESH_DEFAULT.test(column.default ?? '')) fresh.push(column.name);
+    }
+    return { assigned, fresh };
   }
 
   /** Returns the possible values of a column's default, and adds the touches of the functions that it calls. */
@@ -261,7 +257,7 @@ export class SqlAnalysis implements Analysis {
       this.from(fromClause ?? usingClause, node.whereClause, scope);
       this.visit(rest, scope);
       const assignments = this.assignments(targetList, scope);
-      this.finish(scope);
+      this.addReads(scope);
       const changedNoRow = this.result?.statement === node && this.result.isEmpty;
       if (changedNoRow && !hasSideEffects(table)) continue;
       addChange(this, { table, kind: targetList ? 'update' : 'delete', before: target.values, ...assignments });
@@ -275,7 +271,7 @@ export class SqlAnalysis implements Analysis {
       this.addSource(scope, relation, table).readAll();
       this.from(sourceRelation && [sourceRelation], undefined, scope);
       this.visit(rest, scope);
-      this.finish(scope);
+      this.addReads(scope);
       // The values are not needed, but a default may call a function that touches data.
       for (const column of table.relation.columns) this.defaultOf(column.default ?? '');
       const assigned = new Map(table.relation.columns.map(({ name }) => [name, undefined]));
@@ -348,7 +344,7 @@ export class SqlAnalysis implements Analysis {
     for (const table of isCommon ? [] : this.tables(range, 'read')) {
       const { query } = table.relation;
       if (query === null) this.addSource(scope, range, table);
-      else if (this.isNew(query, this.locks)) this.text(query, new Scope(NOTHING));
+      else this.once([query, this.locks], () => this.text(query, new Scope(NOTHING)));
     }
     // `FROM t AS x(a, b)` renames the columns, so conditions cannot be matched to them. Count the whole table as read.
     const renamed = range.alias?.colnames ? scope.sources.splice(count) : [];
@@ -361,7 +357,7 @@ export class SqlAnalysis implements Analysis {
     // A row-level security policy may read any column of the row, and other tables too.
     for (const policy of table.relation.policies) {
       source.readAll();
-      if (this.isNew(table.name, policy)) this.expressions(table, policy);
+      this.once([table.name, policy], () => this.expressions(table, policy));
     }
     scope.sources.push(source);
     return source;
@@ -376,7 +372,7 @@ export class SqlAnalysis implements Analysis {
     return tables;
   }
 
-  private finish({ sources }: Scope): void {
+  private addReads({ sources }: Scope): void {
     for (const { table, values, columns } of sources) if (table) this.add(touchOf(table, 'read', values, columns));
   }
 

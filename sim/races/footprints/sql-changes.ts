@@ -31,14 +31,23 @@ export interface Analysis {
   /** Whether a new row may have met an existing one with the same key. */
   readonly mayClash: boolean;
   add(touch: Touch): void;
-  /** Returns false if this has been asked before, which ends recursion. */
-  isNew(...key: unknown[]): boolean;
+  /** Calls `analyse` only the first time for each key, so that recursive functions, views and triggers end. */
+  once(key: readonly unknown[], analyse: () => void): void;
   /** Analyses a list of expressions over a table, and returns the columns that they use. */
   expressions(table: Table, list: string): readonly string[];
   /** Analyses the body of a function. */
   run(routine: Routine, variables: Bindings): void;
 }
 
+interface Trigger {
+  /** Undefined for a compiled function. */
+  readonly routine: Routine | undefined;
+  readonly canChangeRow: boolean;
+  readonly isDeferrable: boolean;
+}
+
+/** The values of `pg_constraint.confdeltype`. The other actions set the child's columns. */
+const ACTION = Object.freeze({ none: 'a', restrict: 'r', cascade: 'c' });
 /** The bits of `pg_trigger.tgtype`. */
 const TRIGGER_BITS = { row: 1, before: 2, insert: 4, delete: 8, update: 16 };
 /** In `partitionKey`, this stands for an expression, which may use any column. */
@@ -61,21 +70,27 @@ export function hasSideEffects({ family }: Table): boolean {
 }
 
 /** Adds the touches of a change, and of all that it sets off. */
-export function addChange(analysis: Analysis, asked: Change): void {
+export function addChange(analysis: Analysis, change: Change): void {
+  const { table, kind, before, assigned, isIncrement } = change;
+  analysis.once([table.name, kind, [...before], [...assigned], isIncrement], () => addNewChange(analysis, change));
+}
+
+function addNewChange(analysis: Analysis, asked: Change): void {
   const { table, kind, before } = asked;
-  if (!analysis.isNew(table.name, kind, [...before], [...asked.assigned], asked.isIncrement)) return;
   if (table.family.some(({ isOpaque }) => isOpaque)) analysis.add(anything('write'));
   const assigned = new Map([...asked.assigned].map(([name, values]) => [name, storedValues(table, name, values)]));
-  const change = { ...asked, assigned };
+  const triggers = triggersOf(analysis.schema, asked);
+  // The server computes a generated column, and a BEFORE trigger may overwrite any. Their new values are unknown.
   for (const { name, isGenerated } of table.relation.columns) if (isGenerated) assigned.set(name, undefined);
-  // This also changes `assigned`, because a BEFORE trigger may overwrite columns.
-  const hasTriggers = addTriggers(analysis, change, assigned);
+  for (const name of triggers.flatMap((trigger) => overwrittenColumns(table, trigger))) assigned.set(name, undefined);
+  const change = { ...asked, assigned };
   const after = new Map([...before, ...assigned]);
+  for (const trigger of triggers) addTrigger(analysis, trigger, before, kind === 'delete' ? new Map() : after);
   const isMove = mayMove(change);
   // An update touches its rows under their old values and under their new ones.
   if (isMove) for (const rows of [before, after]) analysis.add(touchOf(table, 'write', rows));
   else if (kind === 'update') {
-    const mode = asked.isIncrement && !hasTriggers ? 'increment' : 'write';
+    const mode = asked.isIncrement && triggers.length === 0 ? 'increment' : 'write';
     for (const rows of [before, after]) analysis.add(touchOf(table, mode, rows, assigned.keys()));
   } else analysis.add(kind === 'insert' ? touchOf(table, kind, after) : touchOf(table, 'write', before));
   // A row that moves must meet all constraints of its new partition.
@@ -94,28 +109,35 @@ function mayMove({ table, kind, assigned }: Change): boolean {
   return kind === 'update' && table.family.some(isKeyAssigned);
 }
 
-/** Analyses the triggers of a change, and makes the columns that they may set unknown in `assigned`. Returns whether there are any. */
-function addTriggers(analysis: Analysis, { table, kind, before }: Change, assigned: Map<string, Values>): boolean {
-  const { row, insert, update } = TRIGGER_BITS;
+function triggersOf({ catalog }: Schema, { table, kind }: Change): readonly Trigger[] {
+  const { row, before, insert, update } = TRIGGER_BITS;
   // An update can move a row to another partition.
   const events =
     kind === 'update' && table.family.length > 1 ? insert | update | TRIGGER_BITS.delete : TRIGGER_BITS[kind];
-  const triggers = table.family.flatMap((member) => member.triggers).filter(({ type }) => type & events);
-  const routines = triggers.map(({ routine }) => analysis.schema.catalog.routines.find(({ id }) => id === routine));
-  for (const [index, { type, isDeferrable }] of triggers.entries()) {
-    analysis.isCheckedAtCommit ||= isDeferrable;
-    const canChangeRow = type & row && type & TRIGGER_BITS.before;
-    if (!canChangeRow) continue;
-    const body = routines[index] && bodyOf(routines[index]);
-    const mayReplaceRow = body === undefined || body.assigned.has('new') || body.returnsOther;
-    for (const { name } of table.relation.columns)
-      if (mayReplaceRow || body.assigned.has(`new.${name}`)) assigned.set(name, undefined);
-  }
+  return table.family
+    .flatMap((member) => member.triggers)
+    .filter(({ type }) => type & events)
+    .map(({ routine, type, isDeferrable }) => ({
+      routine: catalog.routines.find(({ id }) => id === routine),
+      canChangeRow: Boolean(type & row && type & before),
+      isDeferrable,
+    }));
+}
+
+function overwrittenColumns({ relation }: Table, { routine, canChangeRow }: Trigger): readonly string[] {
+  if (!canChangeRow) return [];
+  const names = relation.columns.map(({ name }) => name);
+  const body = routine && bodyOf(routine);
+  const mayReplaceRow = body === undefined || body.assigned.has('new') || body.returnsOther;
+  return mayReplaceRow ? names : names.filter((name) => body.assigned.has(`new.${name}`));
+}
+
+/** A trigger's function gets the row as the variables `old.id`, `new.id` and so on. */
+function addTrigger(analysis: Analysis, { routine, isDeferrable }: Trigger, before: Bindings, after: Bindings): void {
+  analysis.isCheckedAtCommit ||= isDeferrable;
   const fields = (record: string, values: Bindings): (readonly [string, Values])[] =>
     [...values].map(([name, value]) => [`${record}.${name}`, value]);
-  const after = kind === 'delete' ? [] : [...fields('new', before), ...fields('new', assigned)];
-  for (const routine of routines) if (routine) analysis.run(routine, new Map([...fields('old', before), ...after]));
-  return triggers.length > 0;
+  if (routine) analysis.run(routine, new Map([...fields('old', before), ...fields('new', after)]));
 }
 
 /** Adds what the checks, unique keys and foreign keys of one member of the table's family read or lock. */
@@ -158,10 +180,14 @@ function addReferences(analysis: Analysis, { table, kind, before, assigned }: Ch
     const action = kind === 'delete' ? key.onDelete : key.onUpdate;
     analysis.isCheckedAtCommit ||= key.isDeferrable;
     analysis.add(touchOf(child, 'share', rows, columns));
-    // The letters stand for NO ACTION, RESTRICT and CASCADE. The other actions set the child's columns.
-    if (action === 'a' || action === 'r') continue;
+    if (action === ACTION.none || action === ACTION.restrict) continue;
     const unknown = new Map(columns.map((name) => [name, undefined]));
-    addChange(analysis, { table: child, kind: action === 'c' ? kind : 'update', before: rows, assigned: unknown });
+    addChange(analysis, {
+      table: child,
+      kind: action === ACTION.cascade ? kind : 'update',
+      before: rows,
+      assigned: unknown,
+    });
   }
 }
 
@@ -170,9 +196,7 @@ export function keyColumns({ relation }: Table): readonly string[] {
   return [...new Set(relation.keys.flatMap(({ equal }) => columnNames(relation, equal)))];
 }
 
-/**
- * Carries values across a key. From `user_id` to `id`, `{ user_id: [7] }` becomes `{ id: [7] }`. Drops other columns.
- */
+/** Carries values across a key. From `user_id` to `id`, `{ user_id: [7] }` becomes `{ id: [7] }`. Drops other columns. */
 function renamed(values: Bindings, from: readonly string[], to: readonly string[]): Bindings {
   return new Map(from.map((name, index) => [itemAt(to, index), values.get(name)]));
 }

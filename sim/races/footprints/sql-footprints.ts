@@ -38,7 +38,9 @@ export class SqlFootprints {
     const last = statements.at(-1);
     const control = last && 'TransactionStmt' in last ? CONTROLS.get(last.TransactionStmt.kind) : undefined;
     // Unless a statement has chosen a level, it comes from the server's settings or the options of the login.
-    const isolation = this.chosenIsolation(statements, call) ?? [catalog.isolation, ...command.login.values()].join();
+    const isolation = this.trackIsolation(statements, call) ?? [catalog.isolation, ...command.login.values()].join();
+    for (const { kind, name } of analysis.touches)
+      if (kind === 'setting' && AMBIENT_SETTINGS.includes(name)) this.usedSettings.add(name);
     return {
       touches: distinct(this.withSettings(analysis.touches)),
       ...(control && { control }),
@@ -72,14 +74,12 @@ export class SqlFootprints {
   }
 
   private withSettings(touches: readonly Touch[]): readonly Touch[] {
-    for (const { kind, name } of touches)
-      if (kind === 'setting' && AMBIENT_SETTINGS.includes(name)) this.usedSettings.add(name);
     const usesTable = touches.some(({ kind }) => kind === 'table');
     return usesTable ? [...touches, ...setting('read', [...this.usedSettings])] : touches;
   }
 
-  /** The snapshot isolation level that these statements choose, or else the one that their session has made its default. */
-  private chosenIsolation(statements: readonly Node[], { connection }: Call): string | undefined {
+  /** Returns the snapshot isolation level that these statements choose, or else their session's default. Records a new default. */
+  private trackIsolation(statements: readonly Node[], { connection }: Call): string | undefined {
     let level = this.defaultIsolations.get(connection);
     let setsDefault = false;
     walk(statements.filter(isAboutSession), (_name, value) => {

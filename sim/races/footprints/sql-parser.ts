@@ -63,7 +63,8 @@ export function namesOf(nodes: readonly Node[] = []): string[] {
 
 /** Copies the text into the parser's memory, and calls `parse` with its address. The trees are cached under `key`. */
 function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: number) => Tree): Tree | undefined {
-  if (trees.has(key) || text.length > SQL_LENGTH_MAX) return trees.get(key) as Tree | undefined;
+  if (text.length > SQL_LENGTH_MAX) return undefined;
+  if (trees.has(key)) return trees.get(key) as Tree | undefined;
   cachedLength += text.length;
   if (cachedLength > CACHED_LENGTH_MAX) {
     trees.clear();
@@ -86,6 +87,7 @@ function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: numbe
   return trees.get(key) as Tree | undefined;
 }
 
+/** The build's loader adds the functions of `Wasm` to the options that it is given. */
 function instantiate(): Wasm {
   const load = createRequire(import.meta.url);
   const compiledWasm = new WebAssembly.Module(readFileSync(load.resolve('libpg-query/wasm/libpg-query.wasm')));

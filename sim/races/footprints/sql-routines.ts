@@ -1,8 +1,10 @@
 // Finds the statements inside functions, procedures and `DO` blocks. All branches count.
 import type { CreateFunctionStmt, DefElem, FunctionParameter, Node } from 'libpg-query';
 import { required } from '../../../runtime/assert.js';
+import { firstOf } from '../../../runtime/collections/lists.js';
 import type { Routine } from './catalog.js';
 import { parsePlpgsql, parseSql, walk } from './sql-parser.js';
+import type { Bindings } from './sql-scope.js';
 
 export interface Body {
   readonly statements: readonly Node[];
@@ -42,6 +44,21 @@ export function bodyOf({ language, definition }: Pick<Routine, 'language' | 'def
   return statements && { statements, parameters, assigned: new Set() };
 }
 
+/** The known values of a body's variables. `given` has those of the call's arguments, such as `$1`, or a trigger's `new.id`. */
+export function variablesIn({ parameters, assigned }: Body, given: Bindings): Bindings {
+  // A variable keeps its given value only if the body never assigns to it. Assigning to `new` also voids `new.id`.
+  const variables = new Map([...given].filter(([name]) => !assigned.has(firstOf(name.split('.')))));
+  // A parameter is known by name and as `$n`. From the first OUT or VARIADIC one on, positions may not match the call's.
+  let isPositional = true;
+  for (const [index, { name = '', mode }] of parameters.entries()) {
+    isPositional &&= mode === 'FUNC_PARAM_DEFAULT' || mode === 'FUNC_PARAM_IN';
+    const values = isPositional && !assigned.has(name) ? variables.get(`$${index + 1}`) : undefined;
+    variables.set(name, values).set(`$${index + 1}`, values);
+  }
+  for (const name of assigned) variables.set(name, undefined);
+  return variables;
+}
+
 /** The string that an option of a statement is set to. */
 export function optionOf(options: readonly Node[] | undefined, wanted: string): string | undefined {
   let found: string | undefined;
@@ -52,6 +69,7 @@ export function optionOf(options: readonly Node[] | undefined, wanted: string): 
   return found;
 }
 
+/** The parser's tree has no types. Each node is a field whose name gives its kind, as in `{ PLpgSQL_expr: { query } }`. */
 function plpgsqlBody(definition: string, parameters: Body['parameters']): Body | undefined {
   const tree = parsePlpgsql(definition);
   if (tree === undefined) return undefined;

@@ -161,7 +161,8 @@ export class Scope {
     if (node === undefined || values === undefined || !('ColumnRef' in node)) return [];
     const names = namesOf(node.ColumnRef.fields);
     const [source, ...others] = this.candidates(names);
-    const stored = others.length === 0 && source?.table && storedValues(source.table, lastOf(names), values);
+    if (source?.table === undefined || others.length > 0) return [];
+    const stored = storedValues(source.table, lastOf(names), values);
     return stored ? [{ source, column: lastOf(names), values: stored }] : [];
   }
 }

@@ -1,57 +1,42 @@
-// Learns what the servers do without concurrency, so that a later difference can be blamed on a race. It watches the idle
-// servers for polls and periodic jobs. Then it runs each operation alone, more than once: whatever differs between those runs
-// is noise, such as a new id. All trials go through `run`, which goes on learning.
+// Learns what the operations do without concurrency, so that a later difference can be blamed on a race.
 //
-// Trials run on a `used` boot, whose databases are restored but whose servers remember earlier trials, or on a slow
-// `fresh` one. A *varied* trial runs later, more slowly and with other random values, to bring out the noise. A trial
-// that `waitsFully` waits the longest time for background work. Other trials wait only as long as the operation's
-// writes have lagged so far. Data that matches an entry in `accepted` (a table, column or key) is not compared.
-import { withoutIds } from '../../faults/aiming/activity.js';
+// The rule: run the same serial order twice, and whatever differs is noise. If `order` inserts a row with the id 17 and then
+// one with 18, that column holds generated ids. The second run is *varied* (see `Trial`), to bring out more noise.
+//
+// The exception is a difference that comes from the servers' memory, such as a counter in a variable. It shows on a used boot,
+// but not between two fresh ones. Every trial of such an operation then needs a fresh boot, which is slow.
 import { firstOf, itemAt, lastOf, type NonEmpty } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
+import { IdleWork } from './idle-work.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
-import { Comparison, type Difference } from './outcome/comparison.js';
+import { Comparison } from './outcome/comparison.js';
 import { Noise } from './outcome/noise.js';
-import { byName, entriesFor } from './outcome/problems.js';
-import { EPOCH_MS } from './scenario.js';
+import { entriesFor } from './outcome/problems.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
-import { quietPeriod, type IdleEvent } from './trials/quiet-period.js';
 import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
 
-/** The runs of one serial order. */
+/** The runs of one serial order. Data is named as in the `accept` option. */
 export interface Repetition {
   readonly runs: Readonly<NonEmpty<TrialRun>>;
-  /** Whether the order gives another outcome when the servers remember an earlier trial. */
-  readonly needsFreshBoots: boolean;
-  /** The data that differs then. */
-  readonly drifting?: readonly string[];
-  /** The tables and keys that differ even between fresh boots. */
+  /** Set if the order has another outcome when the servers remember an earlier trial, with the data that differs then. */
+  readonly needsFreshBoots?: { readonly drifting: readonly string[] };
+  /** The data that differs even between fresh boots. */
   readonly unstable: readonly string[];
 }
 
-/** Long enough to see a job that runs every minute. */
-const IDLE_MS = 61_000;
-const IDLE_ROUNDS_MAX = 3;
-
 export class Baseline {
+  /** The test's `accept` entries, and those that `idle` adds. */
   readonly accepted: AcceptList;
   readonly comparison: Comparison;
-  /** The shapes of the statements that idle servers send. */
-  readonly polls = new Set<string>();
-  /**
-   * The `accepted` entries that were added because idle servers change that data. A rarely changed entry maps to its
-   * table, so that `watchAlone` can compare it again if an operation writes there. The others map to undefined.
-   */
-  readonly periodic = new Map<string, string | undefined>();
-  /** The runs of each operation by itself. */
-  private readonly alone = new Map<string, Repetition>();
+  readonly idle: IdleWork;
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
   /** Why the connections of each refused operation may have failed. */
   readonly advice = new Map<string, readonly string[]>();
-  /** The serial runs on fresh boots, which need not be repeated. */
+  private readonly aloneByOperation = new Map<string, Repetition>();
+  /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
   /** The cache of `withJobsLast`. */
   private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
@@ -59,96 +44,31 @@ export class Baseline {
   constructor(
     private readonly lab: Lab,
     accept: readonly string[],
-    private readonly beforeTrial: () => void,
+    private readonly reportProgress: () => void,
   ) {
     this.accepted = new AcceptList(accept);
     this.comparison = new Comparison(new Noise(), this.accepted);
+    this.idle = new IdleWork(lab, this.comparison, this.accepted);
   }
 
-  /** Runs a trial, or returns the cached run of the same serial order on a fresh boot. */
+  /** Every trial of the search goes through this method, so that each adds to what is known. */
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
-    const { lab, comparison, freshRuns } = this;
+    if (kind !== 'fresh' || !isSerial(trial)) return this.runAndLearn(trial, kind);
     const { operations, isAcross = false, isVaried = false, isOnTime } = trial;
-    const key =
-      kind === 'fresh' && isSerial(trial) ? JSON.stringify([operations, isAcross, isVaried, isOnTime]) : undefined;
-    const known = key === undefined ? undefined : freshRuns.get(key);
-    if (known !== undefined) return known;
-    this.beforeTrial();
-    const run = await lab.run(trial, kind);
-    if (key !== undefined) freshRuns.set(key, run);
-    comparison.noise.notice(run.rows);
-    for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
-    if (isSerial(trial) && trial.timing === undefined) this.noteWrites(run);
+    const key = JSON.stringify([operations, isAcross, isVaried, isOnTime]);
+    const run = this.freshRuns.get(key) ?? (await this.runAndLearn(trial, kind));
+    this.freshRuns.set(key, run);
     return run;
   }
 
-  /** Asserts that `watchAlone` has run for the operation. */
-  aloneOf(name: string): Repetition {
-    return required(this.alone.get(name), 'the run of an operation by itself');
-  }
-
-  /** Tells `Lab` when the run's writes happened, from which it learns how long to wait for background work. */
-  private noteWrites(run: TrialRun): void {
-    if (run.results.length === 0 || run.failure !== undefined) return;
-    const rows = this.comparison.differences(run.rows, []).map(({ row }) => row);
-    this.lab.noteWrites(run, rows);
-  }
-
-  /** Fresh boots are deterministic, so their serial runs are kept until this is called. */
   forgetFreshRuns(): void {
     this.freshRuns.clear();
-  }
-
-  /** Learns what the servers do by themselves, and moves the trials past their start-up jobs. Returns a run that failed. */
-  async watchIdleServers(): Promise<TrialRun | undefined> {
-    const { lab } = this;
-    const { lengthMs } = lab.period;
-    lab.period.startMs = 0;
-    lab.retire();
-    const trial = { operations: [], waitsFully: true };
-    const first = await this.run(trial, 'used');
-    const runs = [first];
-    // Keep watching until it is clear when a trial of `lengthMs` can start without meeting a rare job.
-    let quiet = { startMs: 0, isCertain: false };
-    while (!quiet.isCertain && runs.length <= IDLE_ROUNDS_MAX && lastOf(runs).failure === undefined) {
-      runs.push(await this.run({ ...trial, leastMs: Math.max(IDLE_MS, 2 * lengthMs) }, 'used'));
-      quiet = quietPeriod(runs.flatMap(eventsOf), first.startMs, Math.max(...runs.map(({ endMs }) => endMs)), lengthMs);
-    }
-    if (lastOf(runs).failure !== undefined) return runs.at(-1);
-    if (quiet.startMs > first.startMs) lab.period.startMs = quiet.startMs;
-    this.learnIdleWork(runs, quiet.startMs);
-    return undefined;
-  }
-
-  /** Trials begin at `startMs`, so data that the servers wrote only before then is still compared. */
-  private learnIdleWork(runs: readonly TrialRun[], startMs: number): void {
-    const { periodic, accepted, comparison } = this;
-    for (const { shape, sent } of runs.flatMap(({ accesses }) => accesses))
-      if (sent.atUs >= startMs * 1000) this.polls.add(shape);
-    // This runs again when the trials get longer, so forget the previous result.
-    for (const entry of periodic.keys()) accepted.delete(entry);
-    periodic.clear();
-    comparison.noise.learn(firstOf(runs).rows, itemAt(runs, 1).rows, { isSameBoot: true });
-    // The first run is the shortest, so what changes in it changes often.
-    const frequent = new Set(firstOf(runs).rows.map(({ name }) => name));
-    for (const [name, rows] of runs.slice(1).flatMap((run) => [...byName(comparison.differences(run.rows, []))])) {
-      // Exempting data hides its races, so exempt little. Skip a table if the servers only deleted from it (`count <
-      // 0`), as a sweeper does, or wrote it before the trials start. Also skip a key whose name starts with a
-      // placeholder for noise (`<…>`), because its entry would match unrelated keys.
-      const isHarmless = ({ count, row: { writtenMs = Infinity } }: Difference): boolean =>
-        count < 0 || writtenMs < EPOCH_MS + startMs;
-      if (rows.every(isHarmless) || name.startsWith('<')) continue;
-      for (const entry of entriesFor(rows)) {
-        periodic.set(entry, frequent.has(name) ? undefined : name);
-        accepted.add(entry);
-      }
-    }
   }
 
   /** Runs an operation by itself several times, to learn its noise and whether it can reuse a boot. */
   async watchAlone(name: string): Promise<Repetition> {
     const trial = { operations: [name], waitsFully: true };
-    this.lab.forgetWrites(name);
+    this.lab.forgetLag(name);
     let first = await this.run(trial, 'used');
     // An earlier operation may have used up a rate limit.
     if (first.results[0]?.isRefused && this.lab.trialsOfBoot > 1) {
@@ -156,109 +76,123 @@ export class Baseline {
       first = await this.run(trial, 'used');
     }
     if (first.results[0]?.isRefused && first.failure === undefined) this.advice.set(name, this.lab.advice());
-    // A rare job must not hide the races of a table that the operations write.
-    const endMs = EPOCH_MS + (first.spans[0]?.endMs ?? 0);
-    for (const [entry, table] of this.periodic) {
-      if (!first.rows.some((row) => row.name === table && (row.writtenMs ?? Infinity) <= endMs)) continue;
-      this.periodic.delete(entry);
-      this.accepted.delete(entry);
-    }
+    this.idle.compareTablesWrittenBy(first);
     const repeated = await this.repeat(first, 'used');
-    const repetition = repeated.needsFreshBoots ? await this.recheck(name, repeated) : repeated;
-    this.alone.set(name, repetition);
+    const repetition = repeated.needsFreshBoots ? await this.retryOnUsedBoot(name, repeated) : repeated;
+    this.aloneByOperation.set(name, repetition);
     return repetition;
   }
 
-  /**
-   * Checks whether an operation really needs fresh boots. A rare periodic job may have disturbed one trial by chance.
-   * If two more trials on a used boot match the fresh run, the servers' memory was not the reason.
-   */
-  private async recheck(name: string, repetition: Repetition): Promise<Repetition> {
-    const { runs, unstable } = repetition;
-    this.lab.forgetWrites(name);
-    for (const run of runs) this.noteWrites(run);
-    if ((await this.repeats(runs[0])) && (await this.repeats(runs[0])))
-      return { runs, unstable, needsFreshBoots: false };
-    this.lab.retire();
-    return repetition;
+  /** Asserts that `watchAlone` has run for the operation. */
+  aloneOf(name: string): Repetition {
+    return required(this.aloneByOperation.get(name), 'the run of an operation by itself');
+  }
+
+  /** Runs a serial order again, and learns its noise. If a difference remains on a used boot, two fresh boots decide. */
+  async repeat(first: TrialRun, kind: BootKind): Promise<Repetition> {
+    if (first.failure !== undefined) return { runs: [first], unstable: [] };
+    const used: NonEmpty<TrialRun> = kind === 'used' ? await this.repeatOnUsedBoot(first) : [first];
+    if (kind === 'used' && used.every((run) => this.areSame(first, run))) return { runs: used, unstable: [] };
+
+    const runs = await this.repeatOnFreshBoots(first.trial);
+    const [fresh, varied] = runs;
+    const unstable = this.differingData(fresh, varied);
+    if (used.every((run) => this.areSame(fresh, run))) return { runs, unstable };
+    const drifting = used.map((run) => this.differingData(run, fresh)).find((data) => data.length > 0) ?? [];
+    return { runs, unstable, needsFreshBoots: { drifting } };
+  }
+
+  /** Runs each of these operations alone on the current boot. Returns whether all still do what they did at first. */
+  async rerunAlone(names: readonly string[]): Promise<boolean> {
+    for (const name of new Set(names)) if (!(await this.reproduce(firstOf(this.aloneOf(name).runs)))) return false;
+    return true;
   }
 
   /** For each serial run with a periodic job between its operations, the order in which that job follows both. */
   async withJobsLast(serial: readonly TrialRun[]): Promise<readonly TrialRun[]> {
     const record = (trial: Trial): Promise<TrialRun> => this.run(trial, 'recorded');
     for (const run of serial) {
-      if (!this.jobsLast.has(run)) this.jobsLast.set(run, await runWithJobLast(run, this.polls, record));
+      if (!this.jobsLast.has(run)) this.jobsLast.set(run, await runWithJobLast(run, this.idle.polls, record));
     }
     return serial.flatMap((run) => this.jobsLast.get(run) ?? []);
   }
 
-  /**
-   * Runs a serial order again, and learns the noise from the differences. If a difference remains on a used boot, it may come
-   * from the servers' memory, so two fresh boots decide.
-   */
-  async repeat(first: TrialRun, kind: BootKind): Promise<Repetition> {
-    if (first.failure !== undefined) return { runs: [first], needsFreshBoots: false, unstable: [] };
-    const { noise } = this.comparison;
-    const varied = { ...first.trial, isVaried: true, waitsFully: true };
-    const used: NonEmpty<TrialRun> = [first];
-    if (kind === 'used') {
-      used.push(await this.run(varied, kind));
-      // If that trial happened to start a new boot, it drew the same random values as the previous boot, and they would
-      // look like constants. Noise needs two runs on one boot, so add another.
-      if (this.lab.trialsOfBoot === 1) used.push(await this.run(varied, kind));
-      if (this.lab.trialsOfBoot > 1)
-        noise.learn(allRows(itemAt(used, used.length - 2)), allRows(lastOf(used)), { isSameBoot: true });
-      if (used.every((run) => this.areSame(first, run))) return { runs: used, needsFreshBoots: false, unstable: [] };
-    }
-    const runs: [TrialRun, TrialRun] = [await this.run(first.trial, 'fresh'), await this.run(varied, 'fresh')];
-    noise.learn(allRows(runs[0]), allRows(runs[1]), { isSameBoot: false });
+  private async runAndLearn(trial: Trial, kind: BootKind): Promise<TrialRun> {
+    this.reportProgress();
+    const run = await this.lab.run(trial, kind);
+    this.comparison.noise.notice(run.rows);
+    for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
+    if (isSerial(trial) && trial.timing === undefined) this.noteLag(run);
+    return run;
+  }
+
+  /** `Lab` learns from the times of the compared rows how long to wait for background work. */
+  private noteLag(run: TrialRun): void {
+    if (run.results.length === 0 || run.failure !== undefined) return;
+    const rows = this.comparison.differences(run.rows, []).map(({ row }) => row);
+    this.lab.noteLag(run, rows);
+  }
+
+  /** Returns `first` and its repeats. */
+  private async repeatOnUsedBoot(first: TrialRun): Promise<NonEmpty<TrialRun>> {
+    const varied = variedTrial(first.trial);
+    const runs: NonEmpty<TrialRun> = [first, await this.run(varied, 'used')];
+    // If that trial happened to start a new boot, it drew the same random values as the previous boot, and they would
+    // look like constants. Noise needs two runs on one boot, so add another.
+    if (this.lab.trialsOfBoot === 1) runs.push(await this.run(varied, 'used'));
+    if (this.lab.trialsOfBoot > 1)
+      this.comparison.noise.learn(allRows(itemAt(runs, runs.length - 2)), allRows(lastOf(runs)), { isSameBoot: true });
+    return runs;
+  }
+
+  private async repeatOnFreshBoots(trial: Trial): Promise<[plain: TrialRun, varied: TrialRun]> {
+    const plain = await this.run(trial, 'fresh');
+    const learnFrom = async (other: Trial): Promise<TrialRun> => {
+      const run = await this.run(other, 'fresh');
+      this.comparison.noise.learn(allRows(plain), allRows(run), { isSameBoot: false });
+      return run;
+    };
+    const varied = await learnFrom(variedTrial(trial));
+    if (this.idle.polls.size === 0 || this.areSame(plain, varied)) return [plain, varied];
     // The varied run started later, so a poller may have run at another point of it.
-    if (this.polls.size > 0 && !this.areSame(...runs)) {
-      runs[1] = await this.run({ ...varied, isOnTime: true }, 'fresh');
-      noise.learn(allRows(runs[0]), allRows(runs[1]), { isSameBoot: false });
-    }
-    const unstable = entriesFor(this.comparison.differences(runs[0].rows, runs[1].rows));
-    const needsFreshBoots = used.some((run) => !this.areSame(runs[0], run));
-    if (!needsFreshBoots) return { runs, needsFreshBoots, unstable };
-    const drifting = entriesFor(
-      used.map((run) => this.comparison.differences(run.rows, runs[0].rows)).find((found) => found.length > 0) ?? [],
-    );
-    return { runs, needsFreshBoots, unstable, drifting };
-  }
-
-  /** Whether these operations still do on the current boot what they did at first. */
-  async stillRepeat(names: readonly string[]): Promise<boolean> {
-    for (const name of new Set(names)) if (!(await this.repeats(this.aloneOf(name).runs[0]))) return false;
-    return true;
+    return [plain, await learnFrom({ ...variedTrial(trial), isOnTime: true })];
   }
 
   /**
-   * Whether the same operations give the same outcome on a used boot. Tries the short wait first, then the full one.
+   * An operation may only seem to need fresh boots, because a rare periodic job disturbed one trial. If two more trials on
+   * a used boot match the fresh run, the servers' memory was not the reason.
    */
-  private async repeats(first: TrialRun): Promise<boolean> {
-    const { operations } = first.trial;
+  private async retryOnUsedBoot(name: string, repetition: Repetition): Promise<Repetition> {
+    const { runs, unstable } = repetition;
+    const [fresh] = runs;
+    this.lab.forgetLag(name);
+    for (const run of runs) this.noteLag(run);
+    if ((await this.reproduce(fresh)) && (await this.reproduce(fresh))) return { runs, unstable };
+    this.lab.retire();
+    return repetition;
+  }
+
+  /** Tries to get a run's outcome on a used boot, first with a short wait for background work. Returns whether it did. */
+  private async reproduce(original: TrialRun): Promise<boolean> {
+    const { operations } = original.trial;
     for (const waitsFully of [false, true])
-      if (this.areSame(first, await this.run({ operations, waitsFully }, 'used'))) return true;
+      if (this.areSame(original, await this.run({ operations, waitsFully }, 'used'))) return true;
     return false;
   }
 
   private areSame(a: TrialRun, b: TrialRun): boolean {
-    const statuses = ({ results }: TrialRun): string =>
-      results.map(({ status, isRefused }) => status ?? isRefused).join();
-    return (
-      a.failure === b.failure && statuses(a) === statuses(b) && this.comparison.differences(a.rows, b.rows).length === 0
-    );
+    return a.failure === b.failure && statusesOf(a) === statusesOf(b) && this.differingData(a, b).length === 0;
+  }
+
+  private differingData(a: TrialRun, b: TrialRun): readonly string[] {
+    return entriesFor(this.comparison.differences(a.rows, b.rows));
   }
 }
 
-function eventsOf({ accesses, rows }: TrialRun): readonly IdleEvent[] {
-  return [
-    ...accesses.map(({ work, shape, sent }) => ({ kind: `${work.node} ${shape}`, atMs: sent.atUs / 1000 })),
-    ...rows
-      .filter(({ kind }) => kind === 'request')
-      .map(({ name, writtenMs }) => ({
-        kind: withoutIds(name),
-        atMs: required(writtenMs, 'the time of a request') - EPOCH_MS,
-      })),
-  ];
+function variedTrial(trial: Trial): Trial {
+  return { ...trial, isVaried: true, waitsFully: true };
+}
+
+function statusesOf({ results }: TrialRun): string {
+  return results.map(({ status, isRefused }) => status ?? isRefused).join();
 }

@@ -23,9 +23,19 @@ export interface Check {
 
 /** Holds each of two operations at its conflicts with the other, while the other runs. */
 export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): Check {
-  const { polls, comparison } = baseline;
+  const { idle, comparison } = baseline;
   const orders = [[a, b]];
   if (a !== b) orders.push([b, a]);
+  const rivalOf = (name: string, asFirst: TrialRun, asSecond: TrialRun): Rival => {
+    // Its run alone counts too, because the first run of all had to open its connections.
+    const [alone] = baseline.aloneOf(name).runs;
+    const spans = [firstOf(asFirst.spans), itemAt(asSecond.spans, 1), firstOf(alone.spans)];
+    return {
+      steps: [stepsOf(asFirst, 0, idle.polls), stepsOf(asSecond, 1, idle.polls)],
+      durationMs: Math.max(...spans.map(({ startMs, endMs }) => endMs - startMs)),
+      settleMs: lab.settleMs(name),
+    };
+  };
   return {
     name: `${a} + ${b}`,
     operations: [a, b],
@@ -34,25 +44,11 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
     trials(serial, isAcross) {
       // In each order, the first operation is held. The other one is its *rival*, which runs during the hold.
       const held = orders.flatMap((operations, index) => {
-        const rivalName = lastOf(operations);
-        const rivalLast = itemAt(serial, index);
+        const heldFirst = itemAt(serial, index);
         const rivalFirst = itemAt(serial, orders.length - 1 - index);
-        // Its run alone counts too, because the first run of all had to open its connections.
-        const spans = [
-          firstOf(rivalFirst.spans),
-          itemAt(rivalLast.spans, 1),
-          firstOf(baseline.aloneOf(rivalName).runs[0].spans),
-        ];
-        const rival: Rival = {
-          steps: [stepsOf(rivalFirst, 0, polls), stepsOf(rivalLast, 1, polls)],
-          durationMs: Math.max(...spans.map(({ startMs, endMs }) => endMs - startMs)),
-          settleMs: lab.settleMs(rivalName),
-        };
-        return holdsOf(stepsOf(rivalLast, 0, polls), rival, isAcross).map((interruption) => ({
-          operations,
-          isAcross,
-          interruption,
-        }));
+        const rival = rivalOf(lastOf(operations), rivalFirst, heldFirst);
+        const holds = holdsOf(stepsOf(heldFirst, 0, idle.polls), rival, isAcross);
+        return holds.map((interruption) => ({ operations, isAcross, interruption }));
       });
       // The first trial that shows a race is reported, and one hold is easier to read than two.
       held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
@@ -70,7 +66,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
 export function effectCheck(
   operation: Operation,
   kind: 'interrupted' | 'repeated',
-  { polls, comparison }: Baseline,
+  { idle, comparison }: Baseline,
   hasReplicas: boolean,
 ): Check {
   const isRepeated = kind === 'repeated';
@@ -84,7 +80,8 @@ export function effectCheck(
     trials(serial, isAcross) {
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
       // The losses are tried only once: across replicas if there are any.
-      const losses = isAcross === hasReplicas ? lossesOf(stepsOf(firstOf(serial), 0, polls), atomic || isRepeated) : [];
+      const triesLosses = isAcross === hasReplicas;
+      const losses = triesLosses ? lossesOf(stepsOf(firstOf(serial), 0, idle.polls), atomic || isRepeated) : [];
       return [...(isRepeated ? [trial] : []), ...losses.map((interruption) => ({ ...trial, interruption }))];
     },
     problemOf: (run, serial) => effectProblem(comparison, run, serial.map(referenceOf)),

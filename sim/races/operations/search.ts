@@ -4,17 +4,15 @@
 // runs both serial orders, and then one *trial* for each place at which one can be interrupted by the other. A trial with any
 // other outcome is a *suspect*. It becomes a *finding* if it repeats on a fresh boot of the servers.
 //
-// A *check* is one group of trials, such as `pay + refund`, with its serial orders. `complete` takes it through two
-// steps: `examine` collects the suspects, and `confirm` repeats them. Booting is slow, so trials share a `used` boot
-// where they can: the databases are restored between trials, but the servers' memory is not. A `fresh` boot runs one
-// trial. A `recorded` boot is a fresh one whose run can be saved. `Baseline` runs the trials and knows the noise.
+// A *check* is one group of trials, such as `pay + refund`, with its serial orders. `complete` takes it through two steps:
+// `examine` collects the suspects, and `confirm` repeats them. `Baseline` runs the trials, on a boot of some `BootKind`.
 import type { Cause } from '../access/cause.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
-import { required } from '../../../runtime/assert.js';
-import { Baseline } from './baseline.js';
+import { assert } from '../../../runtime/assert.js';
+import { Baseline, type Repetition } from './baseline.js';
 import { effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
 import { describeFinding, isFailure, summaryOf, type Finding, type Suspect } from './report/finding.js';
@@ -33,6 +31,8 @@ export interface SearchHost {
   /** Saves the run of a finding, and returns the lines that say how to open it. */
   keep(name: string, result: RunResult, cause: Cause | undefined): Promise<readonly string[]>;
 }
+
+type Repetitions = Omit<Repetition, 'runs'> & { readonly runs: readonly TrialRun[] };
 
 /** How long a trial waits for background work at most, unless the test sets `healMs`. */
 const HEAL_MS = 10_000;
@@ -86,7 +86,7 @@ export class OperationSearch implements SearchResult {
   }
 
   private async runRemainingChecks(): Promise<void> {
-    const failed = await this.baseline.watchIdleServers();
+    const failed = await this.baseline.idle.watch((trial) => this.baseline.run(trial, 'used'));
     if (failed !== undefined) return this.reportError('setup', failed);
     const usable = await this.usableOperations();
     const checks = this.checksOf(usable);
@@ -105,12 +105,12 @@ export class OperationSearch implements SearchResult {
     const usable: Operation[] = [];
     for (const operation of this.operations) {
       this.status = `running ${operation.name} alone`;
-      const { runs, unstable, drifting } = await this.baseline.watchAlone(operation.name);
-      if (drifting !== undefined)
-        this.host.announce(
-          `each trial of ${operation.name} needs a boot, because earlier trials change ${drifting.join(', ') || 'its status'}`,
-        );
-      const failed = runs.find(({ failure }) => failure !== undefined);
+      const { runs, unstable, needsFreshBoots } = await this.baseline.watchAlone(operation.name);
+      if (needsFreshBoots) {
+        const changed = needsFreshBoots.drifting.join(', ') || 'its status';
+        this.host.announce(`each trial of ${operation.name} needs a boot, because earlier trials change ${changed}`);
+      }
+      const failed = runs.find(hasFailed);
       if (failed !== undefined) await this.reportError(operation.name, failed);
       else if (unstable.length > 0) this.reportUnstable(operation.name, unstable);
       else usable.push(operation);
@@ -140,27 +140,27 @@ export class OperationSearch implements SearchResult {
     const needsFreshBoots = check.operations.some((name) => baseline.aloneOf(name).needsFreshBoots);
     for (let attempt = 0; attempt < USED_BOOTS_MAX && !needsFreshBoots; attempt++) {
       const suspects = await this.examine(check, 'used');
-      if (suspects !== undefined && (await baseline.stillRepeat(check.operations))) {
-        if (await this.confirm(check, suspects)) return;
+      if (suspects !== 'needs-fresh-boots' && (await baseline.rerunAlone(check.operations))) {
+        const areConfirmed = await this.confirm(check, suspects);
+        if (areConfirmed) return;
         break;
       }
       this.lab.retire();
     }
-    await this.confirm(check, required(await this.examine(check, 'fresh'), 'the result of trials on fresh boots'));
+    const suspects = await this.examine(check, 'fresh');
+    assert(suspects !== 'needs-fresh-boots', 'a trial on a fresh boot depends on an earlier one');
+    await this.confirm(check, suspects);
     this.lab.retire();
   }
 
-  /**
-   * Runs the trials of a check, and returns the suspects. Returns undefined if a serial order now gives another outcome
-   * than on a fresh boot, so that the used boot cannot be trusted.
-   */
-  private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | undefined> {
+  /** Runs the trials of a check. It gives up on a used boot if a serial order has another outcome there than on a fresh one. */
+  private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
     const { baseline, hasReplicas } = this;
     const { name, isAtomic } = check;
     const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
     this.coverage.set(name, coverage);
     const serial = await this.runAll(check.orders(hasReplicas), kind);
-    const failed = serial.find(({ failure }) => failure !== undefined);
+    const failed = serial.find(hasFailed);
     if (failed !== undefined) return [{ name, isAtomic, run: failed, ...ERROR }];
     const allowed = new Set(serial);
     const suspects: Suspect[] = [];
@@ -177,23 +177,19 @@ export class OperationSearch implements SearchResult {
         if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
         if (newProblemOf(run) === undefined) continue;
         // The trial differs from all serial runs. That may be noise that only this pair has, or unfinished background
-        // work. So at the first such trial, repeat the serial orders with the longest wait, and allow their outcomes
-        // too.
-        for (const order of hasRepeated ? [] : check.orders(isAcross)) {
-          const first = await baseline.run({ ...order, waitsFully: true }, kind);
-          const { runs, needsFreshBoots, unstable } = await baseline.repeat(first, kind);
-          const broken = runs.find(({ failure }) => failure !== undefined);
+        // work. So at the first such trial, repeat the serial orders, and allow those outcomes too.
+        if (!hasRepeated) {
+          const { runs, needsFreshBoots, unstable } = await this.repeatOrders(check, isAcross, kind);
+          const broken = runs.find(hasFailed);
           if (broken !== undefined) return [...suspects, { name, isAtomic, run: broken, ...ERROR }];
           if (unstable.length > 0) {
             this.reportUnstable(name, unstable);
             return suspects;
           }
-          if (needsFreshBoots) return undefined;
+          if (needsFreshBoots) return 'needs-fresh-boots';
           for (const each of runs) allowed.add(each);
+          hasRepeated = true;
         }
-        if (!hasRepeated && kind === 'fresh')
-          for (const each of await this.allowedRuns(check, isAcross)) allowed.add(each);
-        hasRepeated = true;
         // The trial's own background work may have been cut short too. Trials on fresh boots always wait fully.
         if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
         const suspect = newProblemOf(run);
@@ -204,6 +200,20 @@ export class OperationSearch implements SearchResult {
     return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
   }
 
+  /** Repeats the serial orders with the longest wait, and returns all their runs. If one goes wrong, returns only that one. */
+  private async repeatOrders(check: Check, isAcross: boolean, kind: BootKind): Promise<Repetitions> {
+    const runs: TrialRun[] = [];
+    for (const order of check.orders(isAcross)) {
+      const first = await this.baseline.run({ ...order, waitsFully: true }, kind);
+      const repetition = await this.baseline.repeat(first, kind);
+      const { needsFreshBoots, unstable } = repetition;
+      if (needsFreshBoots || unstable.length > 0 || repetition.runs.some(hasFailed)) return repetition;
+      runs.push(...repetition.runs);
+    }
+    if (kind === 'fresh') runs.push(...(await this.allowedRuns(check, isAcross)));
+    return { runs, unstable: [] };
+  }
+
   /**
    * Repeats each suspect on a fresh boot, and reports it if it is still wrong. Returns false if one did not repeat,
    * because the used boot then misled the check. A suspect whose only problem was a response may vanish without that.
@@ -211,7 +221,7 @@ export class OperationSearch implements SearchResult {
   private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
     let isConfirmed = true;
     for (const suspect of suspects) {
-      if (suspect.kind !== 'error' && this.baseline.accepted.hasFinding(check.name)) {
+      if (suspect.kind !== 'error' && this.baseline.accepted.applyToFinding(check.name)) {
         this.acceptedFindings.add(check.name);
         continue;
       }
@@ -236,7 +246,7 @@ export class OperationSearch implements SearchResult {
     const runs = (await baseline.withJobsLast(serial)).filter((run) => check.problemOf(run, serial)?.kind === 'data');
     if (runs.length === 0) return serial;
     const warning = `${check.name}: the data depends on whether a periodic job runs between the two or after both. Both outcomes were allowed.`;
-    if (baseline.accepted.hasFinding(check.name)) this.acceptedFindings.add(check.name);
+    if (baseline.accepted.applyToFinding(check.name)) this.acceptedFindings.add(check.name);
     else if (!warnings.includes(warning)) warnings.push(warning);
     return [...serial, ...runs];
   }
@@ -268,7 +278,7 @@ export class OperationSearch implements SearchResult {
 
   private async report(suspect: Suspect, result: RunResult): Promise<void> {
     if (this.findings.some(({ summary }) => summary === summaryOf(suspect))) return;
-    const finding = await describeFinding(suspect, result.accessLog, this.baseline.polls, (cause) =>
+    const finding = await describeFinding(suspect, result.accessLog, this.baseline.idle.polls, (cause) =>
       this.host.keep(suspect.name, result, cause),
     );
     this.findings.push(finding);
@@ -282,7 +292,7 @@ export class OperationSearch implements SearchResult {
   }
 
   private reportUnstable(name: string, entries: readonly string[]): void {
-    if (this.baseline.accepted.hasFinding(name)) {
+    if (this.baseline.accepted.applyToFinding(name)) {
       this.acceptedFindings.add(name);
       return;
     }
@@ -292,13 +302,13 @@ export class OperationSearch implements SearchResult {
 
   private addWarnings(usable: readonly Operation[]): void {
     const { warnings } = this;
-    const { succeeded, polls, periodic, accepted, advice } = this.baseline;
+    const { succeeded, idle, accepted, advice } = this.baseline;
     for (const { name } of usable) {
       const run = this.baseline.aloneOf(name).runs[0];
       const { status, reason } = firstOf(run.results);
       if (!succeeded.has(name))
         warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
-      else if (stepsOf(run, 0, polls).length === 0)
+      else if (stepsOf(run, 0, idle.polls).length === 0)
         warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
       else this.tested.add(name);
       const { startMs, endMs, messages } = firstOf(run.spans);
@@ -309,16 +319,20 @@ export class OperationSearch implements SearchResult {
         );
     }
     warnings.push(...new Set([...advice].flatMap(([name, lines]) => (succeeded.has(name) ? [] : lines))));
-    if (periodic.size > 0)
-      warnings.push(`Not compared, because idle servers change them: ${[...periodic.keys()].join(', ')}.`);
+    if (idle.exempted.size > 0)
+      warnings.push(`Not compared, because idle servers change them: ${[...idle.exempted.keys()].join(', ')}.`);
     for (const entry of accepted.unused)
-      if (!periodic.has(entry))
+      if (!idle.exempted.has(entry))
         warnings.push(`accept: '${entry}' matches no finding and no changed data. Correct or remove it.`);
   }
 }
 
+function hasFailed({ failure }: TrialRun): boolean {
+  return failure !== undefined;
+}
+
 function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun[]): Suspect | undefined {
-  const problem = run.failure === undefined ? check.problemOf(run, serial) : ERROR;
+  const problem = hasFailed(run) ? ERROR : check.problemOf(run, serial);
   return problem && { name: check.name, isAtomic: check.isAtomic, run, ...problem };
 }
 

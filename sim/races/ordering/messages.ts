@@ -75,8 +75,10 @@ export function logActivities(
     });
 }
 
-export function holdFault(name: string, { at, peer }: Message, forMs: number, params: HoldParams = {}): PlannedFault {
-  return { name, fault: 'hold-message', at, target: { kind: 'node', node: peer }, forMs, params };
+/** Without `forMs`, the hold lasts until something else ends it. */
+export function holdFault(name: string, { at, peer }: Message, forMs?: number, params: HoldParams = {}): PlannedFault {
+  const target = { kind: 'node', node: peer } as const;
+  return { name, fault: 'hold-message', at, target, ...(forMs !== undefined && { forMs }), params };
 }
 
 export function resetFault(name: string, { at, peer }: Message): PlannedFault {

@@ -2,9 +2,6 @@ import { itemAt } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { httpCallOf, type Write } from './messages.js';
 
-/** A request waits at most this long for its turn, because the running one may be a long poll that waits for it. */
-export const WAIT_MAX_US = 1_500_000;
-
 export function inCallOrder(a: Write, b: Write): number {
   return a.nodeIndex - b.nodeIndex || httpCallOf(a).number - httpCallOf(b).number;
 }
@@ -24,32 +21,39 @@ export class RequestQueue {
     return this.running.size > 0;
   }
 
-  /** When the next request started to wait, or Infinity. */
-  get waitingSinceUs(): number {
-    return (this.line[0] ?? this.arrivals[0])?.atUs ?? Infinity;
+  get hasWaiting(): boolean {
+    return this.waitingSinceUs !== undefined;
   }
 
-  /** Returns whether the request waits. */
-  add(request: Write, mustWait: boolean): boolean {
-    const { connection } = request;
-    if (this.open.has(connection)) return false;
+  /** When the next request started to wait, if any waits. */
+  get waitingSinceUs(): number | undefined {
+    return (this.line[0] ?? this.arrivals[0])?.atUs;
+  }
+
+  has(connection: string): boolean {
+    return this.open.has(connection);
+  }
+
+  addWaiting(request: Write): void {
+    this.open.add(request.connection);
+    this.arrivals.push(request);
+  }
+
+  addRunning({ connection }: Write): void {
     this.open.add(connection);
-    if (mustWait) this.arrivals.push(request);
-    else this.running.add(connection);
-    return mustWait;
+    this.running.add(connection);
   }
 
-  /** Returns whether the connection had a request. */
-  end(connection: string): boolean {
+  end(connection: string): void {
     this.running.delete(connection);
-    return this.open.delete(connection);
+    this.open.delete(connection);
   }
 
   /**
    * Starts the next request's turn. `order` permutes the new requests: for A, B and C, the orders 0 to 3 give ABC, CBA, BCA
    * and BAC. So an odd order reverses them, and every second order rotates them further.
    */
-  admit(order: number): Write {
+  admit(order = 0): Write {
     const batch = this.arrivals.sort((a, b) => (order % 2 === 0 ? inCallOrder(a, b) : inCallOrder(b, a)));
     for (const index of batch.keys()) this.line.push(itemAt(batch, (index + Math.floor(order / 2)) % batch.length));
     this.arrivals = [];
@@ -66,7 +70,7 @@ export class RequestQueue {
     return connections;
   }
 
-  resume(connections: readonly string[]): void {
+  resume(connections: Iterable<string>): void {
     for (const connection of connections) if (this.open.has(connection)) this.running.add(connection);
   }
 }

@@ -2,12 +2,10 @@
 //
 // The rule: the clients' requests take turns, and holding a message ends the current turn. If request A's UPDATE is held,
 // request B gets its turn and runs to its end. Then the UPDATE is released, and A goes on. A hold also ends if B blocks, for
-// example on a lock that A has.
+// example on a lock that A has. `HoldParams` lists the other ways to end one.
 //
 // The simulator advances in short *windows* of time. During a window, `note` only records what the nodes did. Between
-// windows, `advance` starts and ends holds and gives out turns. A hold's parameters say when it ends: `lingerMs` after
-// the activity `until`, after `requests` other turns, or when the others are blocked, which a silence of `quietMs`
-// shows. The `ledger` lists the active faults, and drops one when its planned time is up.
+// windows, `advance` starts and ends holds, and gives out turns.
 import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { FaultLedger } from '../../faults/fault-ledger.js';
@@ -16,57 +14,58 @@ import { isForMessage, resetConnection } from '../../faults/kinds/database.js';
 import { itemAt } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
-import { RequestQueue, WAIT_MAX_US } from './request-queue.js';
+import { RequestQueue } from './request-queue.js';
 
 /** Busy pollers are never silent, so work also counts as settled after this many times the usual silence. */
 const SETTLE_FACTOR_MAX = 8;
+/** A request waits at most this long for its turn, because the running one may be a long poll that waits for it. */
+const WAIT_MAX_US = 1_500_000;
 
 interface Hold {
+  readonly fault: DueFault;
   readonly message: Write;
   readonly params: HoldParams;
-  /** Until then, no other request gets a turn. */
+  /** The end of `params.aloneMs`. Until then, no other request gets a turn. */
   readonly aloneUntilUs: number;
-  /** The requests that go on when the hold ends. */
+  /** The connections of the requests that go on when the hold ends. */
   readonly suspended: Set<string>;
-  /** How many requests have ended or blocked since the hold began. */
-  turns: number;
-  /** Infinity until the activity `until` has happened. Then its time plus `lingerMs`. */
-  releaseUs: number;
+  /** The connections that have started to wait for a lock during the hold. */
+  readonly lockWaits: Set<string>;
   /** Whether another request was written behind the message on its connection. Its sender is then blocked too. */
   hasFollower: boolean;
-  /** The connections that have started to wait for a lock since the hold began. */
-  readonly lockWaits: Set<string>;
+  /** How many requests have ended or blocked during the hold. */
+  turns: number;
+  /** Set once the activity `params.until` has happened, to its time plus `params.lingerMs`. */
+  releaseUs?: number | undefined;
 }
 
-/** Carries out the faults `hold-message` and `reset-connection`. Call `note` for each activity, and `advance` between windows. */
+/** Carries out the faults `hold-message` and `reset-connection`. */
 export class TrafficControl {
   /**
-   * When `advance` next has work. It must not act earlier: which windows exist before then depends on how the nodes are
-   * spread over threads, so the run would not be deterministic.
+   * When `advance` next has work, if ever. It must not act earlier: which windows exist before then depends on how the
+   * nodes are spread over threads, so the run would not be deterministic.
    */
-  dueUs = Infinity;
-  /** For how long requests have waited for their turn. */
+  dueUs: number | undefined;
+  /** For how long requests have waited for their turn. The run is extended by this much. */
   waitedUs = 0;
   private readonly queue = new RequestQueue();
-  private readonly holds = new Map<DueFault, Hold>();
-  /** The faults that have started but are not injected yet. The value is the message to hit, once it has been sent. */
-  private readonly armed = new Map<DueFault, Write | undefined>();
+  private readonly holds = new Set<Hold>();
+  /** The faults that have started but are not injected yet, each with the message to hit once that has been sent. */
+  private readonly pending = new Map<DueFault, Write | undefined>();
   /** By connection. A message is listed once for each reason to withhold it. */
   private readonly withheld = new Map<string, Write[]>();
   /** By `countKey`: how often each kind of activity has happened, and when it last did. */
   private readonly counts = new Map<string, { readonly count: number; readonly atUs: number }>();
-  /** When any connection was last used. */
-  private activeUs = 0;
-  /** When a turn last began or ended. */
-  private turnUs = 0;
-  /** When a request last got its turn. */
-  private admittedUs = 0;
+  private lastTrafficUs = 0;
+  private lastTurnChangeUs = 0;
+  private lastAdmissionUs = 0;
   /** Until then, a hold keeps all waiting requests from their turn. */
   private aloneUntilUs = 0;
 
   /**
+   * @param ledger Lists the active faults, and drops one when its planned time is up.
    * @param settleUs After a silence of this length, background work counts as done.
-   * @param order Picks the permutation in which waiting requests take turns. If undefined, new requests do not wait.
+   * @param order Picks the permutation in which requests take turns. The run clears it to let new requests pass freely.
    */
   constructor(
     private readonly setup: Setup,
@@ -75,90 +74,93 @@ export class TrafficControl {
     public order: number | undefined,
   ) {}
 
+  /** A fault hits the message that triggered it, or else the next message to its target. */
   begin(fault: DueFault): void {
-    const { entry, activity } = fault;
-    if (!isForMessage(entry.name)) return;
-    this.armed.set(fault, activity && this.messageFor(fault, activity));
-    this.dueUs = 0;
+    if (!isForMessage(fault.entry.name)) return;
+    this.pending.set(fault, fault.activity && this.messageFor(fault, fault.activity));
+    this.dueUs = 0; // As soon as possible
   }
 
-  /** @param nextUs The start of the window after the activity. */
-  note(activity: PlacedActivity, nextUs: number): void {
+  note(activity: PlacedActivity, nextWindowUs: number): void {
     const { type, subject, connection, nodeIndex, atUs } = activity;
     const { id, role } = itemAt(this.setup.nodes, nodeIndex);
     const key = countKey({ on: type, subject, node: id });
     this.counts.set(key, { count: (this.counts.get(key)?.count ?? 0) + 1, atUs });
     if (connection !== undefined) {
-      this.activeUs = Math.max(this.activeUs, atUs);
-      for (const hold of this.holds.values()) {
-        if (type === 'lock:wait') hold.lockWaits.add(connection);
-        else if (type === 'socket:response') hold.lockWaits.delete(connection);
-        hold.hasFollower ||= type === 'socket:request' && connection === hold.message.connection;
-      }
+      this.lastTrafficUs = Math.max(this.lastTrafficUs, atUs);
+      for (const hold of this.holds) noteBlocking(hold, type, connection);
       if (role === 'client' && activity.peer !== id) this.noteClient(activity, connection);
     }
-    for (const [fault, message] of this.armed) this.armed.set(fault, message ?? this.messageFor(fault, activity));
-    if (this.isBusy || this.armed.size > 0) this.dueUs = Math.min(this.dueUs, nextUs);
+    for (const [fault, message] of this.pending) this.pending.set(fault, message ?? this.messageFor(fault, activity));
+    const hasWork = this.holds.size > 0 || this.pending.size > 0 || this.queue.hasWaiting;
+    if (hasWork) this.dueUs = earliest([this.dueUs, nextWindowUs]);
   }
 
   advance(nowUs: number): void {
-    const { queue, holds, ledger } = this;
-    for (const fault of this.armed.keys()) if (!ledger.active.includes(fault)) this.armed.delete(fault);
-    // A hold whose planned time is up must be released now.
-    for (const fault of holds.keys()) if (!ledger.active.includes(fault)) this.dueUs = nowUs;
-    if (nowUs < this.dueUs) return;
-    for (const [fault, message] of this.armed) if (message !== undefined) this.inject(fault, message, nowUs);
-    for (const [fault, hold] of [...holds].filter(([fault, hold]) => this.isOver(fault, hold, nowUs))) {
-      holds.delete(fault);
-      ledger.endEarly(fault, nowUs);
-      queue.resume([...hold.suspended]);
-      this.release(hold.message, nowUs);
-      this.aloneUntilUs = Math.min(this.aloneUntilUs, nowUs);
+    const { holds, pending } = this;
+    for (const fault of pending.keys()) if (this.hasExpired(fault)) pending.delete(fault);
+    if (!hasCome(this.dueUs, nowUs) && !holds.values().some(({ fault }) => this.hasExpired(fault))) return;
+
+    for (const [fault, message] of pending) if (message !== undefined) this.inject(fault, message, nowUs);
+    // Releasing a message counts as traffic, so decide about all holds before ending any.
+    const finished: Hold[] = [];
+    for (const hold of holds) {
+      this.updateReleaseTime(hold);
+      if (this.mustPassTurn(hold, nowUs)) this.passTurn(hold);
+      if (this.isOver(hold, nowUs)) finished.push(hold);
     }
-    while (nowUs >= this.nextTurnUs) this.admit(nowUs);
-    const checksUs = [...holds.values()].flatMap((hold) => this.possibleEndsUs(hold)).filter((atUs) => atUs > nowUs);
-    this.dueUs = Math.min(this.nextTurnUs, ...checksUs);
+    for (const hold of finished) this.end(hold, nowUs);
+    while (hasCome(this.nextTurnUs, nowUs)) this.admit(nowUs);
+
+    const holdChecksUs = [...holds].flatMap((hold) => this.possibleEndsUs(hold)).filter((atUs) => atUs > nowUs);
+    this.dueUs = earliest([this.nextTurnUs, ...holdChecksUs]);
   }
 
-  /** The times at which `isOver` may become true without any further activity. */
-  private possibleEndsUs({ params: { quietMs = Infinity }, releaseUs, aloneUntilUs }: Hold): readonly number[] {
-    const { activeUs, settleUs, settledUs } = this;
-    return [releaseUs, aloneUntilUs, settledUs, activeUs + settleUs, activeUs + quietMs * 1000];
-  }
-
-  private get isBusy(): boolean {
-    return this.holds.size > 0 || this.queue.waitingSinceUs < Infinity;
+  private get takesTurns(): boolean {
+    return this.order !== undefined;
   }
 
   /** When the work that the last turn started in the background counts as done. */
   private get settledUs(): number {
-    return Math.min(this.activeUs + this.settleUs, this.turnUs + SETTLE_FACTOR_MAX * this.settleUs);
+    return Math.min(this.lastTrafficUs + this.settleUs, this.lastTurnChangeUs + SETTLE_FACTOR_MAX * this.settleUs);
   }
 
-  /** The next request starts when the previous one has ended and settled, or when it has waited too long. */
-  private get nextTurnUs(): number {
-    const fromUs = Math.max(this.queue.waitingSinceUs, this.aloneUntilUs);
-    return Math.min(fromUs + WAIT_MAX_US, this.queue.isRunning ? Infinity : Math.max(fromUs, this.settledUs));
+  /** A waiting request starts when the previous one has ended and settled, or when it has waited too long. */
+  private get nextTurnUs(): number | undefined {
+    const { waitingSinceUs, isRunning } = this.queue;
+    if (waitingSinceUs === undefined) return undefined;
+    const fromUs = Math.max(waitingSinceUs, this.aloneUntilUs);
+    const timeoutUs = fromUs + WAIT_MAX_US;
+    return isRunning ? timeoutUs : Math.min(timeoutUs, Math.max(fromUs, this.settledUs));
   }
 
   private noteClient(activity: PlacedActivity, connection: string): void {
     const { queue } = this;
-    if (activity.isLast === true && queue.end(connection)) {
-      this.turnUs = activity.atUs;
-      // A response ends a turn, which each hold counts. The exception is the held request itself, which can respond if
-      // it does not await the held message. When requests take no turns (no `order`), every response counts.
-      for (const hold of this.holds.values())
-        if (!hold.suspended.delete(connection) || this.order === undefined) hold.turns++;
-    } else if (activity.call !== undefined && isMessage(activity)) {
-      if (queue.waitingSinceUs === Infinity) this.turnUs = activity.atUs;
-      if (queue.add(activity, this.order !== undefined)) this.withhold(activity);
+    const hasReadResponse = activity.isLast === true;
+    if (hasReadResponse && queue.has(connection)) this.endRequest(connection, activity.atUs);
+    else if (activity.call !== undefined && isMessage(activity)) {
+      if (!queue.hasWaiting) this.lastTurnChangeUs = activity.atUs;
+      if (queue.has(connection)) return;
+      if (!this.takesTurns) return queue.addRunning(activity);
+      queue.addWaiting(activity);
+      this.withhold(activity);
+    }
+  }
+
+  private endRequest(connection: string, atUs: number): void {
+    this.queue.end(connection);
+    this.lastTurnChangeUs = atUs;
+    for (const hold of this.holds) {
+      // A suspended request can respond if it does not await the held message. That is not the turn of another request.
+      if (!this.takesTurns || !hold.suspended.has(connection)) hold.turns++;
+      hold.suspended.delete(connection);
     }
   }
 
   private admit(nowUs: number): void {
-    const request = this.queue.admit(this.order ?? 0);
-    this.waitedUs += Math.max(0, nowUs - Math.max(request.atUs, this.admittedUs, this.aloneUntilUs));
-    this.admittedUs = nowUs;
+    const request = this.queue.admit(this.order);
+    this.waitedUs += Math.max(0, nowUs - Math.max(request.atUs, this.lastAdmissionUs, this.aloneUntilUs));
+    this.lastAdmissionUs = nowUs;
     this.release(request, nowUs);
   }
 
@@ -167,7 +169,7 @@ export class TrafficControl {
   }
 
   private inject(fault: DueFault, message: Write, nowUs: number): void {
-    this.armed.delete(fault);
+    this.pending.delete(fault);
     if (fault.entry === resetConnection) {
       for (const node of [message.nodeIndex, this.receiverOf(message)])
         this.ledger.controlConnection(node, { kind: 'reset', connection: message.connection });
@@ -176,29 +178,57 @@ export class TrafficControl {
     const params: HoldParams = fault.planned.params;
     const aloneUntilUs = nowUs + (params.aloneMs ?? 0) * 1000;
     if (aloneUntilUs > nowUs) this.aloneUntilUs = aloneUntilUs;
-    const start = { turns: 0, releaseUs: Infinity, hasFollower: false, lockWaits: new Set<string>() };
-    this.holds.set(fault, { message, params, aloneUntilUs, suspended: new Set(this.queue.suspend()), ...start });
-    this.turnUs = nowUs;
+    const suspended = new Set(this.queue.suspend());
+    this.holds.add({
+      fault,
+      message,
+      params,
+      aloneUntilUs,
+      suspended,
+      lockWaits: new Set(),
+      hasFollower: false,
+      turns: 0,
+    });
+    this.lastTurnChangeUs = nowUs;
     this.withhold(message);
   }
 
-  /** Whether to release a hold. This also ends the turn of a request that has blocked behind it. */
-  private isOver(fault: DueFault, hold: Hold, nowUs: number): boolean {
-    const { until, lingerMs = 0, requests = Infinity } = hold.params;
-    const awaited = until && this.counts.get(countKey(until));
-    if (until && awaited && awaited.count >= until.occurrence)
-      hold.releaseUs = Math.min(hold.releaseUs, awaited.atUs + lingerMs * 1000);
-    if (nowUs >= hold.releaseUs || !this.ledger.active.includes(fault)) return true;
+  private updateReleaseTime(hold: Hold): void {
+    const { until, lingerMs = 0 } = hold.params;
+    if (until === undefined) return;
+    const seen = this.counts.get(countKey(until));
+    if (seen === undefined || seen.count < until.occurrence) return;
+    hold.releaseUs = earliest([hold.releaseUs, seen.atUs + lingerMs * 1000]);
+  }
+
+  /** If the running request is blocked and another one waits, the hold goes on and that one may try. */
+  private mustPassTurn(hold: Hold, nowUs: number): boolean {
+    if (this.isTimeUp(hold, nowUs) || nowUs < hold.aloneUntilUs) return false;
+    return this.queue.hasWaiting && this.areOthersBlocked(hold, nowUs);
+  }
+
+  private passTurn(hold: Hold): void {
+    for (const connection of this.queue.suspend()) {
+      hold.suspended.add(connection);
+      hold.turns++;
+    }
+  }
+
+  private isOver(hold: Hold, nowUs: number): boolean {
+    if (this.isTimeUp(hold, nowUs)) return true;
     // While no other request may start, the hold ends early only if other work waits for a lock.
     if (nowUs < hold.aloneUntilUs) return hold.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
-    if (this.areOthersBlocked(hold, nowUs)) {
-      if (this.queue.waitingSinceUs === Infinity) return true;
-      // The blocked request has had its turn, so the next one may try.
-      const blocked = this.queue.suspend();
-      for (const connection of blocked) hold.suspended.add(connection);
-      hold.turns += blocked.length;
-    }
-    return hold.turns >= requests && nowUs >= this.settledUs;
+    if (!this.queue.hasWaiting && this.areOthersBlocked(hold, nowUs)) return true;
+    const { requests } = hold.params;
+    return requests !== undefined && hold.turns >= requests && nowUs >= this.settledUs;
+  }
+
+  private isTimeUp({ fault, releaseUs }: Hold, nowUs: number): boolean {
+    return hasCome(releaseUs, nowUs) || this.hasExpired(fault);
+  }
+
+  private hasExpired(fault: DueFault): boolean {
+    return !this.ledger.active.includes(fault);
   }
 
   /**
@@ -207,9 +237,26 @@ export class TrafficControl {
    */
   private areOthersBlocked({ params: { quietMs }, hasFollower, lockWaits }: Hold, nowUs: number): boolean {
     if (quietMs === undefined) return false;
-    const silentUs = nowUs - this.activeUs;
-    if ((hasFollower || lockWaits.size > 0) && silentUs >= this.settleUs) return true;
-    return (this.queue.isRunning || this.order === undefined) && silentUs >= quietMs * 1000;
+    const silentUs = nowUs - this.lastTrafficUs;
+    const hasVisibleSign = hasFollower || lockWaits.size > 0;
+    if (hasVisibleSign && silentUs >= this.settleUs) return true;
+    const othersMayRun = this.queue.isRunning || !this.takesTurns;
+    return othersMayRun && silentUs >= quietMs * 1000;
+  }
+
+  /** The times at which `isOver` may become true without any further activity. */
+  private possibleEndsUs({ params: { quietMs }, releaseUs, aloneUntilUs }: Hold): readonly number[] {
+    const { lastTrafficUs, settleUs, settledUs } = this;
+    const quietUs = quietMs === undefined ? undefined : lastTrafficUs + quietMs * 1000;
+    return [releaseUs, aloneUntilUs, settledUs, lastTrafficUs + settleUs, quietUs].filter((atUs) => atUs !== undefined);
+  }
+
+  private end(hold: Hold, nowUs: number): void {
+    this.holds.delete(hold);
+    this.ledger.endEarly(hold.fault, nowUs);
+    this.queue.resume(hold.suspended);
+    this.release(hold.message, nowUs);
+    this.aloneUntilUs = Math.min(this.aloneUntilUs, nowUs);
   }
 
   private withhold(message: Write): void {
@@ -219,11 +266,11 @@ export class TrafficControl {
   private release(message: Write, nowUs: number): void {
     const messages = required(this.withheld.get(message.connection), 'a withheld message');
     this.limitReads(message, messages.toSpliced(messages.indexOf(message), 1));
-    this.activeUs = Math.max(this.activeUs, nowUs);
-    this.turnUs = nowUs;
+    this.lastTrafficUs = Math.max(this.lastTrafficUs, nowUs);
+    this.lastTurnChangeUs = nowUs;
   }
 
-  /** Lets the receiver read a connection only up to the first message that is still withheld. */
+  /** Lets the receiver read a connection only up to the first message that is still withheld, or freely if none is. */
   private limitReads(message: Write, withheld: Write[]): void {
     const { connection, peer } = message;
     if (withheld.length === 0) this.withheld.delete(connection);
@@ -235,4 +282,20 @@ export class TrafficControl {
   private receiverOf({ peer }: Write): number {
     return this.setup.nodes.findIndex(({ id }) => id === peer);
   }
+}
+
+/** Records the visible signs that other work is blocked by a hold. */
+function noteBlocking(hold: Hold, type: PlacedActivity['type'], connection: string): void {
+  if (type === 'lock:wait') hold.lockWaits.add(connection);
+  else if (type === 'socket:response') hold.lockWaits.delete(connection);
+  else if (type === 'socket:request' && connection === hold.message.connection) hold.hasFollower = true;
+}
+
+function hasCome(atUs: number | undefined, nowUs: number): boolean {
+  return atUs !== undefined && atUs <= nowUs;
+}
+
+function earliest(timesUs: readonly (number | undefined)[]): number | undefined {
+  const known = timesUs.filter((atUs) => atUs !== undefined);
+  return known.length === 0 ? undefined : Math.min(...known);
 }

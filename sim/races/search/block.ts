@@ -29,8 +29,8 @@ import { Workload, type SearchOptions } from './workload.js';
 
 /** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
 const BLOCK_SEEDS = 40;
-/** All orders of three requests. */
-const ORDERS_MAX = 6;
+/** With the orders 0 and 1, these are all orders of three requests. */
+const SHARED_ORDERS = [2, 3, 4, 5] as const;
 const WORKLOADS_MAX = 3;
 /**
  * How long a hold may wait for a key to expire. A longer wait would make the clients of correct programs time out. A
@@ -76,7 +76,7 @@ export class Block {
   ) {
     this.firstSeed = index * BLOCK_SEEDS + 1;
     const { losesConnections } = this.optionsFor(this.setupOf(this.firstSeed));
-    const random = RANDOM_PLACES[isScripted(scenario) ? 'scripted' : losesConnections ? 'failures' : 'delays'];
+    const random = RANDOM_PLACES[isScripted(scenario) ? 'scripted' : faultKindOf(losesConnections)];
     const all = Array.from({ length: BLOCK_SEEDS }, (_, place) => this.firstSeed + place);
     this.seeds = all.filter((_, place) => !random.includes(place % 5));
   }
@@ -84,7 +84,8 @@ export class Block {
   /** @param load Gets the result of `derive`, from any thread. It is called at most once. */
   search(seed: number, load: () => BlockPlans): SearchedSeed {
     if (!this.seeds.includes(seed)) return {};
-    const { trials, facts } = (this.found ??= load());
+    this.found ??= load();
+    const { trials, facts } = this.found;
     const { plan, name } = trials[this.seeds.indexOf(seed)] ?? {};
     return plan === undefined ? { facts } : { plan, facts: { ...facts, trial: name } };
   }
@@ -106,9 +107,10 @@ export class Block {
       if (!isRandom || hasEnough) break;
     }
     const { maxFaults } = this.paletteFor(this.setupOf(firstSeed));
-    const untilUs = omitsDuration(scenario, 'faultMs') ? Infinity : scenario.faultMs * 1000;
+    const isInFaultPhase = (atUs: number): boolean =>
+      omitsDuration(scenario, 'faultMs') || atUs < scenario.faultMs * 1000;
     const isPossible = ({ faults, atUs }: Trial): boolean =>
-      faults !== undefined && faults.length <= maxFaults && atUs < untilUs;
+      faults !== undefined && faults.length <= maxFaults && isInFaultPhase(atUs);
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     const assigned = this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank));
     return {
@@ -136,8 +138,7 @@ export class Block {
   private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
     const seedCount = this.seeds.length;
     const counted = trials.filter(({ name }) => name !== undefined);
-    // Each block takes the next `size` items, and wraps around. With size 3, block 0 gets 0 to 2, and block 1 gets 3 to
-    // 5.
+    // Each block takes the next `size` items, and wraps around. With size 3, block 1 gets the items 3 to 5.
     const shareOfBlock = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
       list.slice(0, size).map((_, n) => itemAt(list, (Math.abs(this.index) * size + n) % list.length));
     if (counted.length <= seedCount) {
@@ -161,15 +162,8 @@ export class Block {
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
-    // A client that calls `Math.random` may send other requests on other seeds. This hook only notices such calls.
-    const machineRandom: RunHooks['machineRandom'] = (name, own) => {
-      if (![...options.clients].some((id) => name === `${id}/machine/Math.random`)) return own;
-      const uint32 = (): number => {
-        isRandom = true;
-        return own.uint32();
-      };
-      return Object.assign(Object.create(own) as typeof own, { uint32 });
-    };
+    // So may a client that calls `Math.random`.
+    const machineRandom = watchMathRandom(options.clients, () => (isRandom = true));
     const hasReplicas = setup.nodes.some(({ hostName }) => hostName !== undefined);
     const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun => {
       const routing = { order, ...(hasReplicas && { replicas }) };
@@ -182,14 +176,21 @@ export class Block {
     // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.
     const batches = groupBy(requestsOf(firstOf(runs).activities, options.clients), ({ batch }) => batch);
     const concurrency = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
-    const orderCount = concurrency > 2 ? ORDERS_MAX : concurrency;
-    // More than three requests have too many orders. Every block observes orders 0 and 1, and four others: block 0
-    // takes 2 to 5, block 1 takes 6 to 9, and so on.
-    const skipped = concurrency > 3 ? (Math.abs(this.index) % concurrency) * (ORDERS_MAX - 2) : 0;
-    for (let order = 1; order < orderCount; order++) runs.push(run(order > 1 ? order + skipped : order));
+    for (const order of this.furtherOrders(concurrency)) runs.push(run(order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
     if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));
     return { workload: new Workload(runs, options), runs, isRandom };
+  }
+
+  /**
+   * The orders to observe after order 0, if up to this many requests wait together. More than three have too many orders,
+   * so the blocks share them: each takes order 1, and then block 0 takes 2 to 5, block 1 takes 6 to 9, and so on.
+   */
+  private furtherOrders(concurrency: number): readonly number[] {
+    if (concurrency === 1) return [];
+    if (concurrency === 2) return [1];
+    const share = concurrency === 3 ? 0 : Math.abs(this.index) % concurrency;
+    return [1, ...SHARED_ORDERS.map((order) => order + share * SHARED_ORDERS.length)];
   }
 
   private setupOf(seed: number): Setup {
@@ -207,18 +208,34 @@ export class Block {
     const losesConnections = entries.some(({ name }) => name === 'reset');
     const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
     // A script's fault phase spans the whole workload, and says nothing about the length of a delay.
-    const holdMaxMs = Math.min(scenario.faultMs, isScripted(scenario) ? EXPIRY_MAX_MS.delays : Infinity);
-    const usualMs = omitsDuration(scenario, 'faultMs') ? EXPIRY_MAX_MS[losesConnections ? 'failures' : 'delays'] : 0;
+    const holdMaxMs = isScripted(scenario) ? Math.min(scenario.faultMs, EXPIRY_MAX_MS.delays) : scenario.faultMs;
+    const usualExpiryMs = EXPIRY_MAX_MS[faultKindOf(losesConnections)];
     return {
       clients: new Set(nodes.filter(({ role }) => role === 'client').map(({ id }) => id)),
       pipelined: new Set(nodes.filter((node) => databaseOf(scenario, node) === 'redis').map(({ id }) => id)),
       settleMs: settleMsOf(scenario, setup),
       holdMaxMs,
-      expiryMaxMs: Math.max(holdMaxMs, usualMs),
+      expiryMaxMs: omitsDuration(scenario, 'faultMs') ? Math.max(holdMaxMs, usualExpiryMs) : holdMaxMs,
       losesConnections,
       crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
     };
   }
+}
+
+/** A hook that reports each call of `Math.random` on these nodes, and leaves the values as they are. */
+function watchMathRandom(nodes: ReadonlySet<string>, onCall: () => void): NonNullable<RunHooks['machineRandom']> {
+  return (name, own) => {
+    if (!nodes.values().some((id) => name === `${id}/machine/Math.random`)) return own;
+    const uint32 = (): number => {
+      onCall();
+      return own.uint32();
+    };
+    return Object.assign(Object.create(own) as typeof own, { uint32 });
+  };
+}
+
+function faultKindOf(losesConnections: boolean): 'failures' | 'delays' {
+  return losesConnections ? 'failures' : 'delays';
 }
 
 function isScripted({ faults }: Scenario): boolean {

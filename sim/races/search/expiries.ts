@@ -5,6 +5,7 @@
 // hold with `aloneMs`, a time in which no other request gets a turn, so that the rivals run only after the expiry.
 // `settleMs`, about one round trip, is added as a margin. A candidate without faults needs too long a wait, and is only
 // reported.
+import type { Access } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { holdFault } from '../ordering/messages.js';
 import { lastOf } from '../../../runtime/collections/lists.js';
@@ -24,23 +25,25 @@ function usesKey({ touches }: Statement, key: string): boolean {
   return touches.some(({ kind, name }) => kind === 'key' && name === key);
 }
 
+function writesKey(statements: readonly Statement[], key: string): boolean {
+  return statements.some((one) => isWrite(one) && usesKey(one, key));
+}
+
+/** A key with a lifetime counts as a lock if it is set with NX, or if the work writes it again from `held` on. */
+function takesLock({ expiry, reply, shape }: Access, held: Statement): boolean {
+  if (expiry === undefined || reply?.isEmpty !== false) return false;
+  return /\bNX\b/i.test(shape) || writesKey(roundOf(held), expiry.key);
+}
+
 /** Holds work that has taken a lock until the lock has expired, and then lets its rivals run. */
 function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): readonly Candidate[] {
   const { statement, workload, rivals } = place;
-  const releases = (key: string, among: readonly Statement[]): boolean =>
-    among.some((one) => isWrite(one) && usesKey(one, key));
-  // A key with a lifetime counts as a lock if it is set with NX, or if the work writes it again later.
-  const lock = earlierConflicts
-    .flatMap(({ accesses }) => accesses)
-    .findLast(({ expiry, reply, shape }) => {
-      if (expiry === undefined || reply?.isEmpty !== false) return false;
-      return /\bNX\b/i.test(shape) || releases(expiry.key, roundOf(statement));
-    });
+  const lock = earlierConflicts.flatMap(({ accesses }) => accesses).findLast((access) => takesLock(access, statement));
   if (lock?.expiry === undefined) return [];
   const { key, afterMs } = lock.expiry;
   // Nothing can expire if the work has already released the lock, and does not write the key again.
   const sinceLock = earlierConflicts.filter(({ message }) => message.atUs > lock.sent.atUs);
-  const isAlreadyReleased = releases(key, sinceLock) && !releases(key, roundOf(statement));
+  const isAlreadyReleased = writesKey(sinceLock, key) && !writesKey(roundOf(statement), key);
   if (isAlreadyReleased) return [];
   // Wait for the rest of the lifetime. A lock of 4000 ms that was taken 30 ms before the hold needs 3970 ms more.
   const elapsedMs = (place.messageToHold.atUs - lock.sent.atUs) / 1000;
@@ -77,9 +80,12 @@ function leaseExpiries(place: Place, earlierConflicts: readonly Statement[]): re
   if (!earlierConflicts.slice(earlierConflicts.indexOf(claim)).some(isVisible)) return [];
   const { holdMaxMs } = workload.options;
   // The test's last request usually checks that the background work is done. So use only half of the time until then.
-  const lastUs = statement.work.kind === 'request' ? undefined : timeline.requests.at(-1)?.startUs;
-  const leftMs = ((lastUs ?? Infinity) - statement.endUs) / 1000;
-  const aloneMs = Math.floor(Math.min(holdMaxMs, leftMs > 0 ? leftMs / 2 : Infinity) - rivals.forMs);
+  const lastRequest = statement.work.kind === 'request' ? undefined : timeline.requests.at(-1);
+  const isCheckedLater = lastRequest !== undefined && lastRequest.startUs > statement.endUs;
+  const allowedMs = isCheckedLater
+    ? Math.min(holdMaxMs, (lastRequest.startUs - statement.endUs) / 1000 / 2)
+    : holdMaxMs;
+  const aloneMs = Math.floor(allowedMs - rivals.forMs);
   if (aloneMs < 1) return [];
   const faults = place.hold(place.messageToHold, { aloneMs });
   return [
@@ -99,21 +105,30 @@ function storesTime({ accesses }: Statement): boolean {
 /** Lets a key expire between a read that found it and the same work's next command on it. This needs no rival. */
 export function expiriesOf({ statements }: Timeline, { options }: Workload): readonly Candidate[] {
   const deadlinesUs = new Map<string, number>();
-  return statements.flatMap((statement): Candidate[] => {
-    const { chain, index, touches, accesses, message } = statement;
-    const earlier = chain.slice(Math.max(0, index - NEARBY_STATEMENTS), index);
-    const wasRead = (key: string): boolean => {
-      const previous = earlier.findLast((one) => usesKey(one, key));
-      return previous !== undefined && !isWrite(previous) && !foundNothing(previous);
-    };
-    const remainingMs = (key: string): number => ((deadlinesUs.get(key) ?? 0) - message.atUs) / 1000;
-    const key = touches.find(({ name }) => remainingMs(name) > 0 && wasRead(name))?.name;
-    const leftMs = key === undefined ? undefined : remainingMs(key);
+  const candidates: Candidate[] = [];
+  for (const statement of statements) {
+    const { accesses, message } = statement;
+    const leftMs = lifetimeOfReadKeyMs(statement, deadlinesUs);
     for (const { expiry } of accesses) if (expiry) deadlinesUs.set(expiry.key, message.atUs + expiry.afterMs * 1000);
-    if (leftMs === undefined || leftMs > options.expiryMaxMs) return [];
+    if (leftMs === undefined || leftMs > options.expiryMaxMs) continue;
     const aloneMs = Math.ceil(leftMs + options.settleMs);
     const description = `${nameOf(statement)} held before ${shortName(statement)} until the key has expired`;
     const faults = [holdFault('hold', message, aloneMs, { aloneMs })];
-    return [{ kind: 'order', description, group: description, tier: TIER.first, statement, faults }];
-  });
+    candidates.push({ kind: 'order', description, group: description, tier: TIER.first, statement, faults });
+  }
+  return candidates;
+}
+
+/** If the statement uses an expiring key that its work has just read and found, how long that key still lives. */
+function lifetimeOfReadKeyMs(
+  { chain, index, touches, message }: Statement,
+  deadlinesUs: ReadonlyMap<string, number>,
+): number | undefined {
+  for (const { name } of touches) {
+    const deadlineUs = deadlinesUs.get(name);
+    if (deadlineUs === undefined || deadlineUs <= message.atUs) continue;
+    const previous = chain.slice(Math.max(0, index - NEARBY_STATEMENTS), index).findLast((one) => usesKey(one, name));
+    if (previous && !isWrite(previous) && !foundNothing(previous)) return (deadlineUs - message.atUs) / 1000;
+  }
+  return undefined;
 }

@@ -3,11 +3,14 @@
 import { isWrite } from '../access/conflicts.js';
 import { crashFault, isMessage, resetFault, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { countUpTo, groupBy } from '../../../runtime/collections/lists.js';
+import { countUpTo, groupBy, uniqueBy } from '../../../runtime/collections/lists.js';
 import { shortName, TIER, type Candidate } from './candidate.js';
 import { foundNothing, isVisible } from './place.js';
-import { type Statement, type Timeline } from './timeline.js';
+import type { ClientRequest, Statement, Timeline } from './timeline.js';
 import { nameOf, type Workload } from './workload.js';
+
+/** What the servers and databases sent, by connection. */
+type Responses = ReadonlyMap<string, readonly Message[]>;
 
 interface Loss {
   readonly statement: Statement;
@@ -16,6 +19,9 @@ interface Loss {
   readonly tier: number;
   readonly fault: PlannedFault;
 }
+
+/** In tiers. */
+const UNLIKELY_PENALTY = 2;
 
 /**
  * Proposes to lose each request's response, each write or its reply, and each notification. The last ones come first, because
@@ -26,30 +32,10 @@ export function lossesOf(timeline: Timeline, workload: Workload): readonly Candi
     timeline.activities.filter(isMessage).filter(({ type }) => type === 'socket:response'),
     ({ connection }) => connection,
   );
-  const responsesAfter = ({ connection }: Message, atUs: number, count = Infinity): Message[] => {
-    const all = responses.get(connection) ?? [];
-    const first = countUpTo(all, (response) => response.atUs, atUs);
-    return all.slice(first, first + count);
-  };
-  const listeners = groupBy(
-    timeline.statements.filter(({ touches }) =>
-      touches.some(({ kind, mode }) => kind === 'channel' && mode === 'read'),
-    ),
-    ({ message }) => message.connection,
-  );
-  const replies = new Set(timeline.statements.map(({ reply }) => reply));
   const losses = [
-    ...timeline.requests.flatMap(({ message, statements }): Loss[] => {
-      const write = statements.find((one) => isWrite(one) && !workload.isRoutine(one));
-      const [response] = responsesAfter(message, message.atUs, 1);
-      return write && response ? [resetOf(response, 'losing its response after', write)] : [];
-    }),
+    ...timeline.requests.flatMap((request) => lostResponse(request, responses, workload)),
     ...timeline.statements.filter(isWrite).flatMap((statement) => lossesAtWrite(statement, workload)),
-    ...[...listeners.values()].flatMap(([listener]) =>
-      responsesAfter(listener.message, listener.endUs)
-        .filter((message) => !replies.has(message))
-        .map((message) => resetOf(message, 'losing a notification after', listener)),
-    ),
+    ...lostNotifications(timeline.statements, responses),
   ];
   return losses.reverse().map(({ statement, what, tier, fault }) => {
     // A poller's write that changed nothing is unlikely to matter, and neither is a routine statement. Both rank lower.
@@ -58,11 +44,31 @@ export function lossesOf(timeline: Timeline, workload: Workload): readonly Candi
       kind: 'loss',
       description: `${nameOf(statement)} ${what} ${shortName(statement)}`,
       group: JSON.stringify([what, statement.shape, isIdle, nameOf(statement)]),
-      tier: tier + (isIdle || workload.isRoutine(statement) ? TIER.third : 0),
+      tier: isIdle || workload.isRoutine(statement) ? tier + UNLIKELY_PENALTY : tier,
       statement,
       faults: [fault],
     };
   });
+}
+
+function lostResponse({ message, statements }: ClientRequest, responses: Responses, workload: Workload): Loss[] {
+  const write = statements.find((one) => isWrite(one) && !workload.isRoutine(one));
+  const all = responses.get(message.connection) ?? [];
+  const response = all[countUpTo(all, ({ atUs }) => atUs, message.atUs)];
+  return write && response ? [resetOf(response, 'losing its response after', write)] : [];
+}
+
+/** On a connection that listens to a channel, a message that is no statement's reply is a notification. */
+function lostNotifications(statements: readonly Statement[], responses: Responses): Loss[] {
+  const replies = new Set(statements.map(({ reply }) => reply));
+  const listens = statements.filter(({ touches }) =>
+    touches.some(({ kind, mode }) => kind === 'channel' && mode === 'read'),
+  );
+  return uniqueBy(listens, ({ message }) => message.connection).flatMap((listen) =>
+    (responses.get(listen.message.connection) ?? [])
+      .filter((message) => message.atUs > listen.endUs && !replies.has(message))
+      .map((message) => resetOf(message, 'losing a notification after', listen)),
+  );
 }
 
 function lossesAtWrite(statement: Statement, workload: Workload): Loss[] {

@@ -1,11 +1,10 @@
 // The orders that need two holds, because the first piece of work must wait until a later one has reached a statement. For
 // example, two `INSERT … WHERE NOT EXISTS` only both insert if they run in the same instant.
 //
-// Each function below proposes candidates for one such pattern, or none if the `Place` (a statement and its rivals)
-// does not fit. They use two tools. `barrier` releases several statements together. `place.handOver(held, later)` stops
-// this work at `held` until the rival sends `later`, and then stops the rival while this work finishes. `rivals.last`
-// is what the last rival sent in this run, and `rivals.added` is what it sent in any observed run. A statement
-// `isShared` if the rivals use the same Redis connection, so that holding it would stop them too.
+// Each function below proposes candidates for one such pattern, or none if the `Place` does not fit. They use two tools.
+// `barrier` releases several statements together. `place.handOver(held, later)` stops this work at `held` until the rival
+// sends `later`, and then stops the rival while this work finishes. A statement `isShared` if the rivals use the same Redis
+// connection, so that holding it would stop them too.
 import { isWrite, readsWriteOf } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { lastOf } from '../../../runtime/collections/lists.js';
@@ -41,17 +40,17 @@ function simultaneousWrites(place: Place): readonly Candidate[] {
 }
 
 /** The statement after which a request asks the pool for a second connection, although it needs its first one again. */
-function isBeforeSecondSession({ chain, index, accesses, database, message }: Statement): boolean {
+function isBeforeSecondSession(statement: Statement): boolean {
+  const { chain, index, accesses, database, message } = statement;
   const next = chain[index + 1];
   if (next?.database !== database || next.message.connection === message.connection) return false;
-  const { id, transaction, touches } = lastOf(accesses);
-  return (transaction !== undefined && transaction.last !== id) || touches.some(({ kind }) => kind === 'lock');
+  return !isVisible(statement) || lastOf(accesses).touches.some(({ kind }) => kind === 'lock');
 }
 
 /** A pool runs dry if every request takes one connection before any takes its second. */
 function nestedSessions(place: Place): readonly Candidate[] {
   const { statement, rivals } = place;
-  if (rivals.params.requests === undefined || !isBeforeSecondSession(statement)) return [];
+  if (rivals.kind !== 'requests' || !isBeforeSecondSession(statement)) return [];
   const others = rivals.requests.flatMap(({ statements }) => statements.find(isBeforeSecondSession) ?? []);
   if (others.length < rivals.requests.length) return [];
   return [

@@ -2,17 +2,17 @@
 // meanwhile. An example is "A's UPDATE, while B runs". `interruptions.ts`, `meetings.ts` and `expiries.ts` decide what
 // to try at each place. This class answers their questions about conflicts, and builds their faults and candidates.
 //
-// `rivals.statements` is all that the rivals sent in any observed run, and `rivals.last` is what the last rival sent in
-// this run. A statement's `chain` is all statements of its work, and its *round* is the rest of that chain up to a
-// pause.
-import { conflicts, isWrite } from '../access/conflicts.js';
+// A statement's `chain` is all statements of its work, and its *round* is the rest of that chain up to a pause.
+import { conflicts, isWrite, leavesTransactionOpen } from '../access/conflicts.js';
 import { countKey, holdFault, type HoldParams, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
-import { shortName, TIER, type Candidate } from './candidate.js';
+import { shortName, type Candidate } from './candidate.js';
 import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from './workload.js';
 
+/** In tiers: how much later a candidate is tried if it is routine, if it is an aside, and for each rival after the first. */
+const PENALTY = Object.freeze({ routine: 1, aside: 0.5, furtherRival: 0.5 });
 const PENALISED_RIVALS_MAX = 3;
 
 /** One statement of an observed run, with one choice of rivals. */
@@ -32,8 +32,7 @@ export class Place {
   ) {
     const { chain, index, work, shape } = statement;
     this.isConflict = this.conflictsWithRivals(statement);
-    // `fromUs` is the observed time that corresponds to the start of the hold, so anything after `limitUs` comes too
-    // late.
+    // A statement that was observed after this time would come when even the longest hold has ended.
     const limitUs = rivals.fromUs + workload.options.holdMaxMs * 1000;
     const needed = rivals.last.filter(
       (one) => one.work.id === firstOf(rivals.last).work.id && !workload.isRoutine(one),
@@ -80,19 +79,9 @@ export class Place {
    * @param detail Separates it from the group of candidates that are otherwise alike.
    */
   candidate(how: string, tier: number, faults: Candidate['faults'], detail = ''): Candidate {
-    const { statement, rivals, workload } = this;
+    const { statement, rivals } = this;
     // A poll that finds something is not grouped with those that find nothing.
     const emptyResults = statement.work.kind === 'request' ? [] : [this.earlier.at(-1), statement].map(foundNothing);
-    const isRoutine = workload.isRoutine(statement);
-    const { concurrentRequests } = workload;
-    // Where a test sends some requests together, the others usually set them up or check their result.
-    const isAside =
-      concurrentRequests.size > 0 &&
-      ![statement.request, ...rivals.requests].some((one) => concurrentRequests.has(one?.id ?? ''));
-    const furtherRivals = Math.min(Math.max(0, rivals.requests.length - 1), PENALISED_RIVALS_MAX);
-    // Rank it half a tier lower if it involves only such other requests, and half a tier for each rival after the
-    // first.
-    const penalty = (Number(isAside) + furtherRivals) / 2;
     const text = how.replace(/\{statement\}|\{rivals\}/g, (slot) =>
       slot === '{rivals}' ? rivals.names : shortName(statement),
     );
@@ -100,12 +89,24 @@ export class Place {
       kind: 'order',
       description: `${nameOf(statement)} ${text}`,
       group: JSON.stringify([how, statement.shape, detail, emptyResults, nameOf(statement), rivals.names]),
-      tier: tier + (isRoutine ? TIER.second : 0) + penalty,
+      tier: tier + this.penalty,
       statement,
       faults: this.isReachable ? faults : undefined,
     };
   }
 
+  private get penalty(): number {
+    const { statement, rivals, workload } = this;
+    const { concurrentRequests } = workload;
+    // Where a test sends some requests together, the others are *asides*: they set those up or check their result.
+    const involved = [statement.request, ...rivals.requests];
+    const isAside = concurrentRequests.size > 0 && !involved.some((one) => one && concurrentRequests.has(one.id));
+    const furtherRivals = rivals.requests.slice(1, 1 + PENALISED_RIVALS_MAX).length;
+    const routinePenalty = workload.isRoutine(statement) ? PENALTY.routine : 0;
+    return routinePenalty + (isAside ? PENALTY.aside : 0) + furtherRivals * PENALTY.furtherRival;
+  }
+
+  /** Holds a message while the rivals run. */
   hold(message: Message, params: HoldParams = {}): readonly PlannedFault[] {
     const forMs = Math.ceil(Math.min(this.rivals.forMs, this.workload.options.holdMaxMs) + (params.aloneMs ?? 0));
     return [holdFault('hold', message, forMs, { ...this.rivals.params, ...params })];
@@ -135,8 +136,7 @@ export function foundNothing(statement: Statement | undefined): boolean {
 
 /** Whether its effect is complete when it replies, because it is not in the middle of a transaction. */
 export function isVisible({ accesses }: Statement): boolean {
-  const { id, transaction } = lastOf(accesses);
-  return transaction === undefined || transaction.last === id;
+  return !leavesTransactionOpen(lastOf(accesses));
 }
 
 /**

@@ -78,6 +78,7 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
     if (message === undefined) continue;
     const chain = getOrInsert(chains, work.id, () => []);
     let statement = chain.at(-1);
+    // The accesses of a pipeline share a message, and so join the same statement.
     if (statement?.message !== message) {
       const request = chain[0]?.request ?? requestBehind(access, requests);
       statement = {
@@ -93,7 +94,9 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
         reply: reply && messageAt('socket:response', connection, reply.offset),
         endUs: reply?.sent.atUs ?? message.atUs,
       };
-      for (const list of [chain, statements, request?.statements]) list?.push(statement);
+      chain.push(statement);
+      statements.push(statement);
+      request?.statements.push(statement);
     }
     statement.accesses.push(access);
     for (const touch of access.touches) statement.touches.push(touch);
@@ -135,7 +138,7 @@ export function requestsOf(activities: readonly LoggedActivity[], clients: Reado
 function requestBehind({ work, reply }: Access, requests: readonly ClientRequest[]): ClientRequest | undefined {
   if (work.kind === 'background') return undefined;
   // A blocking pop is sent long before its job exists.
-  const { atUs } = (work.kind === 'job' && reply?.sent) || work.started;
+  const { atUs } = work.kind === 'job' && reply ? reply.sent : work.started;
   const count = countUpTo(requests, ({ startUs }) => startUs, atUs);
   // A handler can start before the last piece of its request has been read, so look for its connection among nearby turns.
   const near = requests.slice(Math.max(0, count - EARLIER_TURNS_MAX), count + 1);

@@ -8,7 +8,7 @@ import { interruptionsAt } from './interruptions.js';
 import { lossesOf } from './losses.js';
 import { meetingsAt } from './meetings.js';
 import { Place } from './place.js';
-import { type Routing, type Timeline } from './timeline.js';
+import type { ClientRequest, Routing, Timeline } from './timeline.js';
 import type { Workload } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
@@ -21,6 +21,11 @@ export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'
   readonly atUs: number;
 }
 
+/** A candidate, with the observed run that it changes. */
+interface Proposal extends Candidate {
+  readonly timeline: Timeline;
+}
+
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
 const POLLS_MAX = 2;
 /**
@@ -29,17 +34,15 @@ const POLLS_MAX = 2;
  */
 const FAMILY_SHARE = 12;
 
+/** An observed run that failed by itself comes before all others. */
+const FAILED_RUN_RANK = TIER.first - 1;
 /** How far a candidate drops for each earlier one of its group. */
 const REPEAT_PENALTY = 0.75;
 
 /** Derives the trials of a workload, most promising first. */
 export function trialsOf(workload: Workload): readonly Trial[] {
-  const seen = new Set<string>();
-  const all = workload.timelines.flatMap((timeline) =>
-    candidatesOf(timeline, workload, seen).map((candidate) => ({ ...candidate, timeline })),
-  );
   const distinct = uniqueBy(
-    all.sort((a, b) => a.tier - b.tier),
+    candidatesOf(workload).sort((a, b) => a.tier - b.tier),
     ({ timeline, faults, statement, description }) => keyOf(timeline, statement.endUs, faults ?? description),
   );
   const groups = groupBy(distinct, ({ group }) => group);
@@ -49,9 +52,7 @@ export function trialsOf(workload: Workload): readonly Trial[] {
       rank: candidate.tier + REPEAT_PENALTY * repeat,
     })),
   );
-  const families = groupBy(ranked.sort(byRank), ({ kind, statement: { work, database, endUs }, timeline }) =>
-    endUs < (timeline.requests[0]?.startUs ?? 0) ? 'start-up' : `${kind} ${work.kind} ${database}`,
-  );
+  const families = groupBy(ranked.sort(byRank), familyOf);
   const trials = [...families.values()].flatMap((family) =>
     family.map(({ kind, description, faults, rank, tier, timeline, statement }, index) => ({
       kind,
@@ -63,13 +64,23 @@ export function trialsOf(workload: Workload): readonly Trial[] {
       isSpare: tier >= TIER.spare,
     })),
   );
-  // An observed run that failed by itself comes before all others.
   const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
-  const serial = { kind: 'order', description: 'one request at a time', faults: [], rank: -1, atUs: 0 } as const;
+  const serial = {
+    kind: 'order',
+    description: 'one request at a time',
+    faults: [],
+    rank: FAILED_RUN_RANK,
+    atUs: 0,
+  } as const;
   return [...failed.map(({ routing }) => ({ ...serial, routing })), ...trials.sort(byRank)];
 }
 
-function withoutRepeatedPolls<T extends Candidate>(group: readonly T[]): readonly T[] {
+function familyOf({ kind, statement: { work, database, endUs }, timeline: { requests } }: Proposal): string {
+  const isStartUp = requests[0] !== undefined && endUs < requests[0].startUs;
+  return isStartUp ? 'start-up' : `${kind} ${work.kind} ${database}`;
+}
+
+function withoutRepeatedPolls(group: readonly Proposal[]): readonly Proposal[] {
   if (firstOf(group).statement.work.kind !== 'background') return group;
   const rounds = groupBy(group, ({ statement: { chain, index } }) =>
     [chain[index - 1], chain[index]].map((one) => one?.accesses[0]?.reply?.text).join(),
@@ -88,16 +99,32 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
  */
 function keyOf({ routing, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
+  const hasStarted = (request: ClientRequest | undefined): boolean => request !== undefined && request.startUs <= atUs;
   return JSON.stringify([
-    atUs >= (firstChoice?.startUs ?? Infinity) && routing.order,
-    atUs >= (requests[0]?.startUs ?? Infinity) && routing.replicas,
+    hasStarted(firstChoice) && routing.order,
+    hasStarted(requests[0]) && routing.replicas,
     faults,
   ]);
 }
 
-/** @param seen The groups of the candidates that need no rival. Only the first run that has a group supplies it. */
-function candidatesOf(timeline: Timeline, workload: Workload, seen: Set<string>): readonly Candidate[] {
-  const orders = timeline.statements
+function candidatesOf(workload: Workload): Proposal[] {
+  const proposals: Proposal[] = [];
+  /** Candidates that need no rival are alike in all observed runs, so only the first run that has a group supplies it. */
+  const suppliedGroups = new Set<string>();
+  for (const timeline of workload.timelines) {
+    const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
+    const withoutRivals = [...expiriesOf(timeline, workload), ...losses].filter(
+      ({ group }) => !suppliedGroups.has(group),
+    );
+    for (const { group } of withoutRivals) suppliedGroups.add(group);
+    for (const candidate of [...withRivals(timeline, workload), ...withoutRivals])
+      proposals.push({ ...candidate, timeline });
+  }
+  return proposals;
+}
+
+function withRivals(timeline: Timeline, workload: Workload): readonly Candidate[] {
+  return timeline.statements
     .filter((statement) => !workload.isIdleWait(statement))
     .flatMap((statement) =>
       workload.rivalsOf(statement, timeline).flatMap((rivals) => {
@@ -105,8 +132,4 @@ function candidatesOf(timeline: Timeline, workload: Workload, seen: Set<string>)
         return [...interruptionsAt(place), ...meetingsAt(place), ...expiriesAt(place)];
       }),
     );
-  const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
-  const fresh = [...expiriesOf(timeline, workload), ...losses].filter(({ group }) => !seen.has(group));
-  for (const { group } of fresh) seen.add(group);
-  return [...orders, ...fresh];
 }

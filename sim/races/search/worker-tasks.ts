@@ -25,7 +25,8 @@ export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: numb
     if (turn === undefined || sent.atUs > turn.endUs + LAG_MAX_US) pollShapes.add(shape);
     const round = roundsByLoop.get(work.id)?.at(-1);
     // A new round starts if the loop was idle when the latest request came, or if it repeats its first statement.
-    const wasIdle = (round?.at(-1)?.reply?.received?.atUs ?? Infinity) < (turn?.startUs ?? 0);
+    const lastReply = round?.at(-1)?.reply?.received;
+    const wasIdle = lastReply !== undefined && turn !== undefined && lastReply.atUs < turn.startUs;
     if (round === undefined || wasIdle || round[0].shape === shape) append(roundsByLoop, work.id, [access]);
     else round.push(access);
   }

@@ -5,7 +5,7 @@
 // rival*, such as a poller, runs by the clock, so the hold lasts until its next *round*: one burst of its statements.
 // Lengths of holds are generous estimates from the observed runs. Too short a hold misses the race.
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { conflicts, isWrite } from '../access/conflicts.js';
+import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { httpCallOf } from '../ordering/messages.js';
 import { countUpTo, firstOf, groupBy, itemAt, lastOf, uniqueBy } from '../../../runtime/collections/lists.js';
@@ -27,6 +27,8 @@ export interface SearchOptions {
 
 /** Other work that can run while a statement is held. */
 export interface Rivals {
+  /** `background` ends with a round of background work, which may come after some requests. */
+  readonly kind: 'requests' | 'background';
   /** For descriptions, such as `POST /a and POST /b`. */
   readonly names: string;
   /** The requests among them, in the order of their turns. */
@@ -103,26 +105,28 @@ export class Workload {
 
   /** Whether most routes send it, as they do for sessions and audit logs. Such conflicts are tried later. */
   isRoutine({ shape, work, accesses }: Statement): boolean {
-    const { id, transaction } = firstOf(accesses);
     // Every transaction ends with the same shape, `COMMIT`, but each commit applies its own writes.
-    return work.kind === 'request' && transaction?.last !== id && this.routineShapes.has(shape);
+    return work.kind === 'request' && !endsTransaction(firstOf(accesses)) && this.routineShapes.has(shape);
   }
 
   /** Whether it waits for data, as a blocking pop does. It then takes effect at its reply. */
   isIdleWait({ database, reply, message }: Statement): boolean {
     const { pipelined, settleMs } = this.options;
-    return pipelined.has(database) && (reply?.atUs ?? Infinity) - message.atUs > settleMs * 1000;
+    const isAnsweredSoon = reply !== undefined && reply.atUs - message.atUs <= settleMs * 1000;
+    return pipelined.has(database) && !isAnsweredSoon;
   }
 
   /** Each result is one choice of what runs during a hold. */
   rivalsOf(statement: Statement, timeline: Timeline): readonly Rivals[] {
     const requests = this.requestRivals(statement, timeline);
-    const longest = requests.filter((rivals) => rivals.requests.every((one) => this.overlap(statement.request, one)));
+    const allConcurrent = requests.findLast((rivals) =>
+      rivals.requests.every((one) => this.overlap(statement.request, one)),
+    );
     return [
       ...requests,
       ...this.backgroundRivals(statement, timeline, undefined),
       // A poller may have to see the other requests' work while the held one is unfinished.
-      ...longest.slice(-1).flatMap((rivals) => this.backgroundRivals(statement, timeline, rivals)),
+      ...(allConcurrent ? this.backgroundRivals(statement, timeline, allConcurrent) : []),
     ];
   }
 
@@ -145,8 +149,8 @@ export class Workload {
       return [...prefixes(concurrent), ...distant];
     }
     // No response waits for this statement, so later requests can overtake it too, up to one that waits for it on purpose.
-    const end = next.findIndex((other) => this.waitsForBackground(other));
-    return prefixes(next.slice(0, Math.max(concurrent.length, end < 0 ? next.length : end)));
+    const overtaking = takeUntil(next, (other) => this.waitsForBackground(other));
+    return prefixes(next.slice(0, Math.max(concurrent.length, overtaking.length)));
   }
 
   /**
@@ -171,6 +175,7 @@ export class Workload {
     const untilSentMs = Math.max(0, lastRequest.message.atUs - message.atUs) / 1000;
     const lastStartsAfterUs = Math.max(untilSentMs * 1000, lastRequest.startUs - firstOf(requests).startUs);
     return {
+      kind: 'requests',
       names:
         requests.length > 2
           ? `${requests.length - 1} requests and ${lastRequest.route}`
@@ -201,7 +206,8 @@ export class Workload {
     const fromUs = atUs + (after?.forMs ?? 0) * 1000;
     // If a request is held, include rounds beyond the longest hold, such as a poll 60 s later. They cannot be tried,
     // but the coverage report of a passing test then lists them as left out.
-    const untilUs = statement.work.kind === 'request' ? Infinity : atUs + holdMaxMs * 1000;
+    const isInReach = ({ message }: Statement): boolean =>
+      statement.work.kind === 'request' || message.atUs < atUs + holdMaxMs * 1000;
     // The first statement at or after `fromUs`.
     const first = countUpTo(statements, ({ message }) => message.atUs, fromUs - 1);
     const needsNoTurn = ({ work, request, index }: Statement): boolean => {
@@ -214,7 +220,7 @@ export class Workload {
     };
     const others = statements
       .slice(first, first + RIVAL_STATEMENTS_MAX)
-      .filter((other) => other !== statement && other.message.atUs < untilUs)
+      .filter((other) => other !== statement && isInReach(other))
       .filter((other) => needsNoTurn(other) && !this.isIdleWait(other) && conflicts(statement, other));
     // Keep one rival for each work, and then only one of the works that send the same shape from the same node.
     const firstOfEachWork = uniqueBy(others, ({ work }) => work.id);
@@ -222,6 +228,7 @@ export class Workload {
       const round = roundOf(other);
       const forMs = Math.ceil((lastOf(round).endUs - atUs) / 1000 + MARGIN_TRIPS.perRound * settleMs);
       return {
+        kind: 'background',
         names: after === undefined ? nameOf(other) : `${after.names} and ${nameOf(other)}`,
         requests: after?.requests ?? [],
         statements: round,
@@ -270,17 +277,23 @@ export class Workload {
 
 /** Whether its work sent something else, or responded, while it or the previous statement had no reply yet. */
 function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean {
-  const nextUs = Math.min(work.ended?.atUs ?? Infinity, chain[index + 1]?.message.atUs ?? Infinity);
-  return nextUs < endUs || (chain[index - 1]?.endUs ?? 0) > message.atUs;
+  const wentOn = [work.ended, chain[index + 1]?.message].some((event) => event !== undefined && event.atUs < endUs);
+  const previous = chain[index - 1];
+  return wentOn || (previous !== undefined && previous.endUs > message.atUs);
 }
 
 /** A statement and those after it, until its work pauses or its background loop repeats it. */
 export function roundOf({ chain, index, shape, work }: Statement): readonly Statement[] {
   const rest = chain.slice(index, index + NEARBY_STATEMENTS);
-  const end = rest.findIndex((one, n) => {
+  return takeUntil(rest, (one, n) => {
     if (n === 0) return false;
     const isRepeat = work.kind === 'background' && one.shape === shape;
     return isRepeat || one.endUs > itemAt(rest, n - 1).endUs + SLEEP_MAX_US;
   });
-  return end < 0 ? rest : rest.slice(0, end);
+}
+
+/** The items before the first one that is an end. */
+function takeUntil<T>(items: readonly T[], isEnd: (item: T, index: number) => boolean): readonly T[] {
+  const end = items.findIndex(isEnd);
+  return end < 0 ? items : items.slice(0, end);
 }

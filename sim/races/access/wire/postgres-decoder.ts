@@ -24,9 +24,11 @@ const SSL_REQUEST = 80_877_103;
 const GSS_REQUEST = 80_877_104;
 /** How a connection starts: 4 bytes of length below 65,536, then protocol version 3 or one of the three codes above. */
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
+/** The StartupMessage is the only message without a type byte. */
+const STARTUP = '';
 /** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
 const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
-  '': 'Z', // StartupMessage: ReadyForQuery
+  [STARTUP]: 'Z', // ReadyForQuery
   Q: 'Z', // Query
   F: 'Z', // FunctionCall
   S: 'Z', // Sync
@@ -159,6 +161,10 @@ export class PostgresDecoder implements Decoder {
       const ends = REPLY_ENDS[frame.type];
       if (ends !== undefined && !this.isSkipping) this.readReplies(ends, draft);
     }
+    this.exchanges.push(this.exchangeOf(frames, draft));
+  }
+
+  private exchangeOf(frames: readonly Frame[], draft: Draft): Exchange {
     const { portal, replySpan, error, isCutOff, isExecuted, tag = '', returned } = draft;
     const { sql } = portal.prepared;
     const { login, isInTransaction } = this;
@@ -175,21 +181,24 @@ export class PostgresDecoder implements Decoder {
     };
     const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;
     const isIdle = !isCutOff && !isInTransaction && REPLY_ENDS[last.type] === 'Z';
-    this.exchanges.push({
+    const hasStatement = isExecuted || sql !== '';
+    // Drivers report an error without waiting for the rest of the reply.
+    const isAnswered = error !== undefined || !isCutOff;
+    // Preparing a statement is the driver's routine, unless it failed or got no reply. It can already wait for a lock.
+    const isUneventful = !hasStatement || (error === undefined && !isCutOff);
+    return {
       request: { start: firstOf(frames).start, end: last.end, text },
-      ...(replySpan && (error || !isCutOff) && { reply: { ...replySpan, ...result } }),
-      ...((isExecuted || sql !== '') && { command: { shape, sql, parameters: portal.values, login, returned } }),
-      // A request that executes nothing is the driver's routine, unless it prepared a statement and failed or got no
-      // reply. Preparing can already wait for a lock.
-      isRoutine: !isExecuted && (sql === '' || !(error || isCutOff)),
+      ...(replySpan && isAnswered && { reply: { ...replySpan, ...result } }),
+      ...(hasStatement && { command: { shape, sql, parameters: portal.values, login, returned } }),
+      isRoutine: !isExecuted && isUneventful,
       isInTransaction,
       ...(isIdle && { idleAt: this.serverAt }),
-    });
+    };
   }
 
   private readRequest(frame: Frame, draft: Draft): void {
     switch (frame.type) {
-      case '': // StartupMessage
+      case STARTUP:
         this.login = frame.fields(() => frame.string());
         draft.text = `(log in as ${this.login.get('user')})`;
         draft.results.push('logged in');
@@ -240,7 +249,7 @@ export class PostgresDecoder implements Decoder {
   /** Consumes the server's messages up to and including the first whose type is in `ends`. */
   private readReplies(ends: string, draft: Draft): void {
     for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply()) {
-      // Drivers report an error without waiting for the rest of the reply.
+      // For a driver, the reply ends with its error.
       if (draft.error === undefined) draft.replySpan = { start: draft.replySpan?.start ?? frame.start, end: frame.end };
       // ReadyForQuery has the status I if no transaction is open.
       if (frame.type === 'Z') this.isInTransaction = frame.bytes(1) !== 'I';

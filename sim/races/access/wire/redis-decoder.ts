@@ -17,9 +17,10 @@ const BULK_TYPES = '$=!';
 /** A map or attributes, whose count is that of their pairs. */
 const PAIRED_TYPES = '%|';
 const ERROR_TYPES = '-!';
+const TYPE = Object.freeze({ nil: '_', boolean: '#', map: '%', attributes: '|', push: '>' });
 
 interface Value extends Span {
-  /** The first byte. Any nil has `_`. */
+  /** The first byte. The nils of RESP2 get `TYPE.nil` too. */
   readonly type: string;
   readonly bytes: string;
   readonly items?: readonly Value[];
@@ -48,7 +49,7 @@ export class RedisDecoder implements Decoder {
     for (let request = valueAt(client, 0); request?.items !== undefined; request = valueAt(client, request.end)) {
       const [first = '', ...args] = request.items.map(({ bytes }) => bytes);
       const name = utf8(first).toUpperCase();
-      const reply = this.replyTo(name, args);
+      const reply = this.readReplyTo(name, args);
       if (/^(MULTI|EXEC|DISCARD|RESET)$/.test(name)) isInTransaction = name === 'MULTI';
       exchanges.push({
         request: { start: request.start, end: request.end, text: commandText(name, args) },
@@ -56,7 +57,7 @@ export class RedisDecoder implements Decoder {
           reply: {
             ...replyOf(reply),
             checksum: hashText(server.slice(reply.start, reply.end)),
-            isAborted: name === 'EXEC' && reply.type === '_',
+            isAborted: name === 'EXEC' && reply.type === TYPE.nil,
           },
         }),
         ...(ROUTINE.test(name)
@@ -66,11 +67,13 @@ export class RedisDecoder implements Decoder {
         ...(reply && !isInTransaction && { idleAt: reply.end }),
       });
     }
-    return [...exchanges, ...this.unrequested().map((value) => ({ reply: replyOf(value), isInTransaction }))];
+    // Whatever follows the last reply was not requested either.
+    for (let value = this.readReply(); value !== undefined; value = this.readReply()) this.pushed.push(value);
+    return [...exchanges, ...this.pushed.map((value) => ({ reply: replyOf(value), isInTransaction }))];
   }
 
-  private replyTo(name: string, args: readonly string[]): Value | undefined {
-    const first = this.next();
+  private readReplyTo(name: string, args: readonly string[]): Value | undefined {
+    const first = this.readReply();
     const [, kind, unsubscribes] = SUBSCRIPTION.exec(name) ?? [];
     if (kind === undefined || first?.items === undefined) return first;
     // The server confirms each channel separately. All count as subscribed until then, even for UNSUBSCRIBE, so that
@@ -79,31 +82,27 @@ export class RedisDecoder implements Decoder {
     const channels = args.length > 0 ? args : [...subscribed];
     for (const channel of channels) subscribed.add(channel);
     // `first` confirmed the first channel. Consume one more reply for each other channel.
-    const last = channels.slice(1).reduce((latest) => this.next() ?? latest, first);
+    let last = first;
+    for (let count = 1; count < channels.length; count++) last = this.readReply() ?? last;
     if (unsubscribes) for (const channel of channels) subscribed.delete(channel);
     return { ...last, start: first.start };
   }
 
-  private unrequested(): readonly Value[] {
-    for (let value = this.next(); value !== undefined; value = this.next()) this.pushed.push(value);
-    return this.pushed;
-  }
-
-  /** Returns the next reply. It sets published messages aside, and skips attributes (`|`). */
-  private next(): Value | undefined {
+  /** Consumes the next reply. It sets published messages aside, and skips attributes. */
+  private readReply(): Value | undefined {
     for (;;) {
       const value = valueAt(this.server, this.serverAt);
       if (value === undefined) return undefined;
       this.serverAt = value.end;
-      this.hasPushType ||= value.type === '>';
+      this.hasPushType ||= value.type === TYPE.push;
       if (this.isPushed(value)) this.pushed.push(value);
-      else if (value.type !== '|') return value;
+      else if (value.type !== TYPE.attributes) return value;
     }
   }
 
   private isPushed({ type, items }: Value): boolean {
     const kind = items?.[0]?.bytes ?? '';
-    if (this.hasPushType) return type === '>' && !kind.endsWith('subscribe');
+    if (this.hasPushType) return type === TYPE.push && !kind.endsWith('subscribe');
     return /^[ps]?message$/.test(kind) && [...this.subscriptions.values()].some(({ size }) => size > 0);
   }
 }
@@ -116,7 +115,7 @@ function valueAt(stream: string, start: number, depth = 0): Value | undefined {
   const line = stream.slice(start + 1, lineEnd);
   let end = lineEnd + 2;
   if (ONE_LINE_TYPES.includes(type)) return { type, start, end, bytes: line };
-  if (line === '-1') return { type: '_', start, end, bytes: '' };
+  if (line === '-1') return { type: TYPE.nil, start, end, bytes: '' };
   if (!/^\d+$/.test(line)) return undefined;
   if (BULK_TYPES.includes(type)) {
     end += Number(line) + 2;
@@ -153,16 +152,16 @@ function replyOf(value: Value): NonNullable<Exchange['reply']> {
     errorCode,
     // A write usually replies with a status or a count.
     confirmsWrite: '+:'.includes(type),
-    isEmpty: type === '_' || items?.length === 0,
+    isEmpty: type === TYPE.nil || items?.length === 0,
   };
 }
 
 function replyText({ type, bytes, items }: Value): string {
-  if (type === '_') return 'nil';
-  if (type === '#') return String(bytes === 't');
+  if (type === TYPE.nil) return 'nil';
+  if (type === TYPE.boolean) return String(bytes === 't');
   if (items === undefined) return '$='.includes(type) ? valueText(bytes, '"') : utf8(bytes);
   const texts = [...items.slice(0, VALUES_MAX).map(replyText), ...(items.length > VALUES_MAX ? ['…'] : [])];
-  if (type !== '%') return `[${texts.join(', ')}]`;
+  if (type !== TYPE.map) return `[${texts.join(', ')}]`;
   // A map's keys and values alternate.
   const pairs = texts.flatMap((_, index) => (index % 2 === 0 ? texts.slice(index, index + 2).join(': ') : []));
   return `{${pairs.join(', ')}}`;

@@ -21,7 +21,7 @@ export class AcceptList {
   }
 
   add(entry: string): void {
-    const source = entry.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replace(/\*+/g, '.*');
+    const source = entry.split(/\*+/).map(RegExp.escape).join('.*');
     this.patterns.set(entry, new RegExp(`^${source}$`, 's'));
   }
 
@@ -29,24 +29,25 @@ export class AcceptList {
     this.patterns.delete(entry);
   }
 
-  /** A finding's name has the form `a + b`, `a interrupted` or `a repeated`. */
-  hasFinding(name: string): boolean {
+  /** Returns whether the finding is accepted. Its name has the form `a + b`, `a interrupted` or `a repeated`. */
+  applyToFinding(name: string): boolean {
     const names = [name, name.split(' + ').reverse().join(' + ')];
     // `order*` is meant for tables, and must not hide the findings of an operation called `order`.
-    return this.matches(names, (entry) => / \+ | (interrupted|repeated)$/.test(entry));
+    return this.useEntries(names, (entry) => / \+ | (interrupted|repeated)$/.test(entry));
   }
 
   /** Returns the row without its accepted columns, or undefined if all of it is accepted. */
-  without(row: Row): Row | undefined {
+  applyToRow(row: Row): Row | undefined {
     if (this.patterns.size === 0 || row.kind === 'result') return row;
-    if (this.matches([row.name])) return undefined;
+    if (this.useEntries([row.name])) return undefined;
     const columns = Object.entries(row.value as object);
     const isAccepted = (column: string): boolean =>
-      this.matches([`${row.name}.${column}`], (entry) => entry.includes('.'));
+      this.useEntries([`${row.name}.${column}`], (entry) => entry.includes('.'));
     return { ...row, value: Object.fromEntries(columns.filter(([column]) => !isAccepted(column))) };
   }
 
-  private matches(names: readonly string[], applies: (entry: string) => boolean = () => true): boolean {
+  /** Marks the entries that match one of the names as used, and returns whether there are any. */
+  private useEntries(names: readonly string[], applies: (entry: string) => boolean = () => true): boolean {
     const found = [...this.patterns].filter(
       ([entry, pattern]) => applies(entry) && names.some((name) => pattern.test(name)),
     );

@@ -30,7 +30,7 @@ export class Collector {
 
   constructor(private readonly setup: Setup) {
     const suffixes = setup.nodes.flatMap(({ id, hostName }) =>
-      hostName === undefined ? [] : `(?<=\\b${hostName.replaceAll('.', '\\.')})${id.slice(hostName.length)}\\b`,
+      hostName === undefined ? [] : `(?<=\\b${RegExp.escape(hostName)})${id.slice(hostName.length)}\\b`,
     );
     this.replicaSuffix = suffixes.length === 0 ? undefined : new RegExp(suffixes.join('|'), 'g');
   }
@@ -64,9 +64,12 @@ export class Collector {
     const [path, query] = url.split(/\?(.*)/s);
     const name = `${method} ${this.replaceReplicas(node, '')}${path}`;
     // A real service performs a request once if it has an idempotency key, or if it is the same PUT or DELETE.
-    const identity = idempotencyKey || (method === 'PUT' || method === 'DELETE' ? url + body : '');
-    if (identity !== '' && this.requests.has(name + identity)) return;
-    this.requests.add(name + identity);
+    const isIdempotent = idempotencyKey !== '' || method === 'PUT' || method === 'DELETE';
+    if (isIdempotent) {
+      const identity = name + (idempotencyKey || url + body);
+      if (this.requests.has(identity)) return;
+      this.requests.add(identity);
+    }
     const value = { ...formOf(query), ...(isForm ? formOf(body) : fieldsOf(body)) };
     const writtenMs = required(this.setup.epochMs, 'the epoch of a boot') + atUs / 1000;
     this.rows.push({ kind: 'request', name, value, count: 1, writtenMs });
@@ -75,9 +78,9 @@ export class Collector {
 
 /** Results are compared like data, because they can hold ids and times too. */
 export function resultRows(results: readonly Result[]): readonly Row[] {
-  return results.map(({ operation, status = '', isRefused, value = 'null' }) => ({
+  return results.map(({ operation, status, isRefused, value = 'null' }) => ({
     kind: 'result',
-    name: `${operation} ${status || (isRefused ? 'throws' : 'returns')}`,
+    name: `${operation} ${status ?? (isRefused ? 'throws' : 'returns')}`,
     value: { value: JSON.parse(value) as unknown },
     count: 1,
   }));

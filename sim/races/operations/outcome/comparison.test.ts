@@ -64,9 +64,9 @@ test.each([
 
 test('an accepted entry matches only its own kind', () => {
   const list = new AcceptList(['order*', 'b + a', 'users.seen', 'gone']);
-  expect(['a + b', 'order + order'].map((name) => list.hasFinding(name))).toEqual([true, false]);
-  expect(list.without(row('orders', {}))).toBeUndefined();
-  expect(list.without(row('users', { id: 1, seen: 2 })).value).toEqual({ id: 1 });
+  expect(['a + b', 'order + order'].map((name) => list.applyToFinding(name))).toEqual([true, false]);
+  expect(list.applyToRow(row('orders', {}))).toBeUndefined();
+  expect(list.applyToRow(row('users', { id: 1, seen: 2 })).value).toEqual({ id: 1 });
   expect(list.unused).toEqual(['gone']);
 });
 

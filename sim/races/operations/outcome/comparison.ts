@@ -52,17 +52,20 @@ export class Comparison {
     names: ReadonlyMap<string, string>,
   ): { readonly rows: readonly Difference[]; readonly names: Map<string, string> } {
     const { accepted, noise } = this;
+    /** For each id: the rows and paths at which it occurs. Their digest is its next name. */
     const uses = new Map<string, string[]>();
     const rows = given.flatMap((whole) => {
-      const row = accepted.without(whole);
+      const row = accepted.applyToRow(whole);
       if (row === undefined) return [];
       const ids: (readonly [id: string, path: string])[] = [];
       const flat = noise.mask(row, ({ text, path }) => {
         ids.push([text, path]);
         return names.get(text) ?? '<new>';
       });
-      const digest = ids.length === 0 ? '' : digestOf([textOf(flat)]);
-      for (const [id, path] of ids) append(uses, id, digest + path + row.count);
+      if (ids.length > 0) {
+        const digest = digestOf([textOf(flat)]);
+        for (const [id, path] of ids) append(uses, id, digest + path + row.count);
+      }
       return [{ ...flat, row, count: row.count }];
     });
     return { rows, names: new Map([...uses].map(([id, places]) => [id, `<new ${digestOf(places).slice(0, 6)}>`])) };

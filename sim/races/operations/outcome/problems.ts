@@ -24,6 +24,7 @@ export interface Problem {
   readonly differences: readonly Difference[];
 }
 
+/** An allowed outcome, and how a trial differs from it. */
 type Match = Required<Omit<Problem, 'kind'>>;
 
 export const EXPIRING_MS_MAX = 300_000;
@@ -129,8 +130,9 @@ function isRefusal(json: string | undefined): boolean {
   return /^(false|null|0|[45]\d\d)$|"errors?":(?!null|false|0|""|\[])|"(ok|success)":false/.test(json ?? '');
 }
 
+/** Leaves out the Redis keys that expire soon. */
 function lasting(differences: readonly Difference[]): readonly Difference[] {
-  return differences.filter(({ row: { ttlMs = Infinity } }) => ttlMs > EXPIRING_MS_MAX);
+  return differences.filter(({ row: { ttlMs } }) => ttlMs === undefined || ttlMs > EXPIRING_MS_MAX);
 }
 
 /** Middleware often sets a column such as `last_used_at` before a request is refused. */

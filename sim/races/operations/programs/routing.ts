@@ -29,13 +29,17 @@ const { fetch } = globalThis;
 let secondPool: unknown;
 globalThis.fetch = (input, init) => {
   if (replica() === 1) return fetch(input, init);
-  // The default pool exists once a class of fetch has been used.
-  void Headers;
-  const pools = [2, 1].map((version): unknown =>
-    Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`)),
-  );
-  const defaultPool = pools.find(Boolean);
-  if (!defaultPool) throw new Error('the connection pool of fetch is missing');
-  secondPool ??= Reflect.construct(defaultPool.constructor, []);
+  secondPool ??= newPool();
   return fetch(input, { dispatcher: secondPool, ...init } as RequestInit);
 };
+
+/** Node does not export the class of fetch's pool, so this takes it from the default pool. */
+function newPool(): unknown {
+  // Reading this global loads fetch's library, which creates the default pool.
+  void Headers;
+  const defaultPool = [2, 1]
+    .map((version): unknown => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`)))
+    .find(Boolean);
+  if (!defaultPool) throw new Error('the connection pool of fetch is missing');
+  return Reflect.construct(defaultPool.constructor, []);
+}

@@ -28,8 +28,8 @@ export interface Finding {
   readonly summary: string;
   /** The heading of the findings that have the same kind and tables. */
   readonly cause: string;
-  /** The statement that was interrupted, or an empty string. */
-  readonly place: string;
+  /** The statement that was interrupted, if the heading should name it. */
+  readonly place: string | undefined;
   /** The entries of `accept` that would hide the wrong rows. */
   readonly entries: readonly string[];
   /** The lines under the summary. */
@@ -85,22 +85,22 @@ export async function describeFinding(
     summary: summaryOf(suspect),
     cause: headingOf(suspect, place),
     // The heading of a half-finished write has the place already. Findings about responses share a heading without one.
-    place: kind === 'half-finished' || kind === 'response' ? '' : place,
+    place: kind === 'half-finished' || kind === 'response' ? undefined : place,
     details: [...notes, ...lines, ...(await keep(cause))],
     entries: entriesFor(differences),
   };
 }
 
-/** The interrupted statement and its line, such as `UPDATE carts (src/cart.js:12)`. Empty if there was none. */
-function placeOf(run: TrialRun, accesses: readonly Access[]): string {
-  if (!run.interrupted) return '';
+/** The interrupted statement and its line, such as `UPDATE carts (src/cart.js:12)`. */
+function placeOf(run: TrialRun, accesses: readonly Access[]): string | undefined {
+  if (!run.interrupted) return undefined;
   // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
   const statement = run.trial.interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1');
   const line = lineOf(interruptedAccess(run, accesses));
   return `${statement?.replace(/^WITH /, 'a statement on ')}${line === undefined ? '' : ` (${line})`}`;
 }
 
-function headingOf({ kind, run, nearest, differences }: Suspect, place: string): string {
+function headingOf({ kind, run, nearest, differences }: Suspect, place: string | undefined): string {
   const lacksRefusal = nearest !== undefined && hasRefusal(nearest) && !hasRefusal(run);
   const headings = {
     data: `Race on ${tablesOf(differences)}`,
@@ -108,7 +108,7 @@ function headingOf({ kind, run, nearest, differences }: Suspect, place: string):
     response: lacksRefusal
       ? 'Both requests succeeded, where the serial order refuses one'
       : 'Responses that no serial order gives',
-    'half-finished': `Half-finished write${place && ` at ${place}`}`,
+    'half-finished': place === undefined ? 'Half-finished write' : `Half-finished write at ${place}`,
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
   };

@@ -40,18 +40,16 @@ export function reportLines(result: SearchResult): readonly string[] {
   const groups = groupBy(failuresFirst, ({ isFailure, cause }) => (isFailure ? cause : `Warning: ${cause}`));
   const warningCount = findings.length - failures.length + warnings.length;
   const example = failures.find(({ kind }) => kind !== 'error');
-  const lines = [
-    `${counted(failures.length + unchecked.size, 'failure')} and ${counted(warningCount, 'warning')} in ${counted(operations.length, 'operation')} ` +
-      `(${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')})`,
-    ...(findings.some(({ entries }) => entries.length > 0)
-      ? ['A + row is only in this run. A - row is missing from it, compared with the nearest serial order.']
-      : []),
-    ...[...unchecked].flatMap(([name, reason]) => ['', `${name} cannot be checked, because ${reason}`]),
-    ...[...groups].flatMap(([heading, group]) => groupLines(heading, group)),
-    ...(warnings.length > 0 ? ['', ...warnings.map((warning) => `Warning: ${warning}`)] : []),
-    ...(result.coverage.size > 0 ? ['', ...tableLines(result)] : []),
-    ...(example ? adviceLines(example, operations.length) : []),
-  ];
+  const found = `${counted(failures.length + unchecked.size, 'failure')} and ${counted(warningCount, 'warning')}`;
+  const effort = `${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')}`;
+  const lines = [`${found} in ${counted(operations.length, 'operation')} (${effort})`];
+  if (findings.some(({ entries }) => entries.length > 0))
+    lines.push('A + row is only in this run. A - row is missing from it, compared with the nearest serial order.');
+  for (const [name, reason] of unchecked) lines.push('', `${name} cannot be checked, because ${reason}`);
+  for (const [heading, group] of groups) lines.push(...groupLines(heading, group));
+  if (warnings.length > 0) lines.push('', ...warnings.map((warning) => `Warning: ${warning}`));
+  if (result.coverage.size > 0) lines.push('', ...tableLines(result));
+  if (example) lines.push(...adviceLines(example, operations.length));
   return lines.map(printable);
 }
 
@@ -62,7 +60,7 @@ function adviceLines({ name, entries, operations }: Finding, operationCount: num
 }
 
 function groupLines(heading: string, findings: readonly Finding[]): readonly string[] {
-  const places = [...new Set(findings.flatMap(({ place }) => place || []))];
+  const places = [...new Set(findings.flatMap(({ place }) => place ?? []))];
   return [
     '',
     places.length > 0 && places.length <= 2 ? `${heading}, at ${places.join(' and ')}` : heading,

@@ -1,9 +1,8 @@
 // Chooses the statements that explain a finding, and prints them side by side, in one column for each operation.
 //
-// A *finding* is a trial that left wrong rows in some `tables`. `sideBySide`, at the end, is the entry point. It drops
-// the pollers that took no part, splits the statements between the operations (`run.spans` has one span of time for
-// each), selects at most about ten, and formats them. `order` is a statement's position among all moments of the run.
-import type { Access } from '../../access/access.js';
+// `sideBySide`, at the end, is the entry point. It drops the pollers that took no part, splits the statements between the
+// operations, selects about ten, and formats them. `tables` are the tables in which the trial left wrong rows.
+import { isBefore, startOf, type Access } from '../../access/access.js';
 import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
@@ -66,15 +65,15 @@ function withoutPollers(
   const faultedAccess = interruptedAccess(run, accesses);
   // A poller that sees the operations' rows sends statements that are not in `polls`. If a request was interrupted, the
   // race was between requests, so drop such statements after the operations have ended.
-  const endMs =
-    faultedAccess && !isBackground(faultedAccess, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
+  const isBetweenRequests = faultedAccess !== undefined && !isBackground(faultedAccess, run);
+  const endUs = Math.max(...run.spans.map(({ endMs }) => endMs * 1000));
   const isInvolved = (access: Access): boolean =>
     access.shape === faultedAccess?.shape || (!polls.has(access.shape) && changesAny(access, tables));
   const involved = new Set(accesses.filter(isInvolved).map(({ work }) => work.id));
   return accesses.filter((access) => {
     if (access === faultedAccess || !isBackground(access, run)) return true;
     const { shape, work, sent, reply } = access;
-    if (!polls.has(shape)) return involved.has(work.id) || sent.atUs < endMs * 1000;
+    if (!polls.has(shape)) return involved.has(work.id) || !isBetweenRequests || sent.atUs < endUs;
     return involved.has(work.id) && (reply?.isEmpty !== true || endsTransaction(access));
   });
 }
@@ -113,15 +112,15 @@ function select(
   return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
 }
 
-function orderOf({ started, sent }: Access): number {
-  return (started ?? sent).order;
+function orderOf(access: Access): number {
+  return startOf(access).order;
 }
 
 /** A statement's lines. Its result comes separately if it waited for a lock, or another statement started before it had finished. */
 function entriesOf(
   access: Access,
   shown: readonly Access[],
-  notes: readonly unknown[],
+  notes: readonly string[],
   width: number,
 ): readonly Entry[] {
   const { wait, reply, transaction, session } = access;
@@ -134,19 +133,19 @@ function entriesOf(
   const linesMax = Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length));
   const cells = [...(comment ? [`-- ${comment}`] : []), ...wrapped(text, width - 1, linesMax)];
   const order = orderOf(access);
-  const end = reply?.sent.order ?? Infinity;
   const result = reply?.text ?? 'no reply';
-  const commits =
-    reply !== undefined && !reply.errorCode && !reply.isEmpty && isWrite(access) && transaction === undefined;
+  const hasChangedRows = reply !== undefined && !reply.errorCode && !reply.isEmpty && isWrite(access);
+  const commits = hasChangedRows && transaction === undefined;
   const isOverlapped = shown.some(
-    (other) => other.session !== session && orderOf(other) > order && orderOf(other) < end,
+    (other) => other.session !== session && orderOf(other) > order && isBefore(startOf(other), reply?.sent),
   );
   const commitsLate = isOverlapped && reply !== undefined && (commits || endsTransaction(access));
   if (!wait && !commitsLate) return [{ access, order, cells: [...cells, `→ ${result}`] }];
   const suffix = commits ? ', committed' : '';
   return [
     { access, order, cells: [...cells, wait ? '… waits for a lock' : '… not committed yet'] },
-    { access, order: end, cells: [cut(`→ ${result}`, width - 2 - suffix.length) + suffix] },
+    // A result that never came is shown last.
+    { access, order: reply?.sent.order ?? Infinity, cells: [cut(`→ ${result}`, width - 2 - suffix.length) + suffix] },
   ];
 }
 
@@ -170,9 +169,10 @@ export function sideBySide(
   );
   const firstWork = accesses.find((access) => !isBackground(access, run))?.work;
   const faultedAccess = interruptedAccess(run, accesses);
-  const secondStartUs = (spans[1]?.startMs ?? Infinity) * 1000;
+  const [, second] = spans;
   const columnOf = ({ work }: Access): number => {
-    const isSecond = trial.startsTogether ? work.id !== firstWork?.id : work.started.atUs >= secondStartUs;
+    if (trial.startsTogether) return work.id === firstWork?.id ? 0 : 1;
+    const isSecond = second !== undefined && work.started.atUs >= second.startMs * 1000;
     return isSecond ? 1 : 0;
   };
   const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
@@ -194,8 +194,10 @@ export function sideBySide(
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
     .flatMap((access) => {
       const { kind, node } = access.work;
-      const owner = isBackground(access, run) && `${kind === 'job' ? 'a job' : 'background work'} on ${node}`;
-      return entriesOf(access, shown, [owner, access === faultedAccess && noteOf(trial, 'this')], width);
+      const notes: string[] = [];
+      if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
+      if (access === faultedAccess) notes.push(noteOf(trial, 'this'));
+      return entriesOf(access, shown, notes, width);
     })
     .sort((a, b) => a.order - b.order)
     .flatMap(({ access, cells }) =>

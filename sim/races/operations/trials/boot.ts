@@ -52,6 +52,7 @@ export class Boot {
     // A property sees every observation, so the collector is registered as one. It never fails.
     const collects = () => ({ observe: (record: ObservedRecord) => void this.collector.observe(record) });
     const properties = { always: { ...(isRecorded && scenario.properties.always), collects } };
+    // This hook leaves each random source as it is, and only keeps it for `vary`.
     const machineRandom = (_name: string, own: Random): Random => {
       this.randoms.push(own);
       return own;
@@ -75,12 +76,14 @@ export class Boot {
     return this.failure();
   }
 
-  /** Lets the servers idle until this time, and undoes their changes. Returns false if it cannot undo them. */
-  idleUntil(atMs: number): boolean {
-    if (atMs <= this.run.nowMs) return true;
+  /** Lets the servers idle until this time, and undoes their changes. */
+  idleUntil(atMs: number): 'done' | 'cannot-undo' {
+    if (atMs <= this.run.nowMs) return 'done';
     this.run.runFor(atMs - this.run.nowMs);
     this.readChanges();
-    return this.restore() || this.run.hasStopped;
+    const isRestored = this.restore();
+    // A process that has failed is reported by the next trial.
+    return isRestored || this.run.hasStopped ? 'done' : 'cannot-undo';
   }
 
   /** Skips one value of each random source, so that the servers get other values from now on than on other boots. */

@@ -1,13 +1,12 @@
-import type { Access, Touch } from '../../access/access.js';
-import { touchesConflict } from '../../access/conflicts.js';
-import { groupBy } from '../../../../runtime/collections/lists.js';
-
-type Footprint = Pick<Access, 'database' | 'touches'>;
+import type { Touch } from '../../access/access.js';
+import { touchesConflict, type DataUse } from '../../access/conflicts.js';
+import { getOrInsert, groupBy } from '../../../../runtime/collections/lists.js';
 
 /** Touches that differ only in their rows, as in the rounds of a loop. */
 interface Group {
   readonly database: string;
   readonly touch: Touch;
+  /** By column: the values that any of the touches selects. */
   readonly values: ReadonlyMap<string, Set<string>>;
 }
 
@@ -17,32 +16,30 @@ interface Group {
  */
 export class ConflictIndex {
   private readonly all: readonly Group[];
-  /** The groups that cover many names have the key undefined. */
-  private readonly byName: ReadonlyMap<string | undefined, readonly Group[]>;
+  /** The groups that cover many names, as a prefix does. */
+  private readonly wide: readonly Group[];
+  private readonly byName: ReadonlyMap<string, readonly Group[]>;
 
-  constructor(footprints: readonly Footprint[]) {
+  constructor(footprints: readonly DataUse[]) {
     const groups = new Map<string, Group>();
     for (const { database, touches } of footprints) {
       for (const { rows = {}, ...touch } of touches) {
         const columns = Object.keys(rows);
         const key = JSON.stringify([database, touch, columns]);
-        const group = groups.get(key) ?? {
-          database,
-          touch,
-          values: new Map(columns.map((column) => [column, new Set<string>()])),
-        };
-        groups.set(key, group);
+        const noValues = (): Group['values'] => new Map(columns.map((column) => [column, new Set()]));
+        const group = getOrInsert(groups, key, () => ({ database, touch, values: noValues() }));
         for (const [column, known] of group.values) for (const value of rows[column] ?? []) known.add(value);
       }
     }
     this.all = [...groups.values()];
-    this.byName = groupBy(this.all, ({ touch }) => (isWide(touch) ? undefined : touch.name));
+    this.wide = this.all.filter(({ touch }) => isWide(touch));
+    this.byName = groupBy(this.all, ({ touch }) => touch.name);
   }
 
-  conflictsWith({ database, touches }: Footprint): boolean {
-    const { all, byName } = this;
+  conflictsWith({ database, touches }: DataUse): boolean {
+    const { all, wide, byName } = this;
     return touches.some((touch) => {
-      const candidates = isWide(touch) ? [all] : [byName.get(touch.name), byName.get(undefined)];
+      const candidates = isWide(touch) ? [all] : [byName.get(touch.name), wide];
       const conflicts = (group: Group): boolean =>
         group.database === database && touchesConflict(touch, group.touch) && sharesRows(touch, group);
       return candidates.some((groups) => groups?.some(conflicts));

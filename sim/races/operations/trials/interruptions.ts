@@ -1,7 +1,7 @@
 // Derives the places at which to interrupt an operation from its serial runs. If `pay` sends a SELECT and an UPDATE that both
 // conflict with `refund`, one trial holds that UPDATE while `refund` runs.
 import type { Access } from '../../access/access.js';
-import { isWrite, readsWriteOf } from '../../access/conflicts.js';
+import { isWrite, leavesTransactionOpen, readsWriteOf, type DataUse } from '../../access/conflicts.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { timelineOf } from '../../search/timeline.js';
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
@@ -28,10 +28,11 @@ const BACKGROUND_WAIT_MS_MAX = 4_000;
  */
 export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
   const { messages, endMs } = itemAt(spans, slot);
-  const endUs = (spans[slot + 1]?.startMs ?? Infinity) * 1000;
-  const own = accesses.filter(
-    ({ shape, reply, sent }) => sent.atUs < endUs && (!polls.has(shape) || reply?.isEmpty === false),
-  );
+  const next = spans[slot + 1];
+  const own = accesses
+    .filter(({ sent }) => next === undefined || sent.atUs < next.startMs * 1000)
+    .filter(({ shape, reply }) => !polls.has(shape) || reply?.isEmpty === false);
+  // The timeline serves only to find the message that carried each statement.
   const log = { accesses: own, works: [], sessions: [] };
   const { statements } = timelineOf({ log, activities: messages, routing: {}, hasFailed: false }, new Set());
   const carried = groupBy(statements, ({ message }) => message);
@@ -48,7 +49,7 @@ export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Read
 
 /** What is known about the operation that runs while another is held. */
 export interface Rival {
-  /** When it runs first, and when it runs second. */
+  /** Its steps when it runs first, and when it runs second. */
   readonly steps: readonly [readonly Step[], readonly Step[]];
   readonly durationMs: number;
   readonly settleMs: number;
@@ -95,8 +96,7 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
   return withoutMiddleRounds(writes).flatMap(({ place, accesses }): Interruption[] => {
     const lost = { kind: 'reset', place } as const;
     const last = accesses.at(-1);
-    const isInTransaction = last?.transaction !== undefined && last.transaction.last !== last.id;
-    if (isInTransaction) return [lost];
+    if (last && leavesTransactionOpen(last)) return [lost];
     const isFromServer = last?.work.node !== CLIENT;
     return [
       lost,
@@ -106,7 +106,7 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
   });
 }
 
-function footprintOf({ peer, accesses }: Step): Pick<Access, 'database' | 'touches'> {
+function footprintOf({ peer, accesses }: Step): DataUse {
   return { database: peer, touches: accesses.flatMap(({ touches }) => touches) };
 }
 

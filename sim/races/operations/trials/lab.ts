@@ -8,7 +8,7 @@ import { EPOCH_MS, type Verdict } from '../scenario.js';
 import { lastOf } from '../../../../runtime/collections/lists.js';
 import { required } from '../../../../runtime/assert.js';
 import { Boot } from './boot.js';
-import { TrialRunner } from './trial-runner.js';
+import { TrialRunner, type Waits } from './trial-runner.js';
 import type { Trial, TrialRun } from './trial.js';
 
 /** `used` takes any boot. A `recorded` boot is fresh, and can become an artifact. */
@@ -42,6 +42,7 @@ export class Lab {
   /** By operation: the longest time from its return to its last write, which is how long its background work takes. */
   private readonly lagsMs = new Map<string, number>();
 
+  /** @param healMs The longest wait for background work. */
   constructor(
     private readonly scenario: Scenario,
     private readonly healMs: number,
@@ -66,20 +67,23 @@ export class Lab {
         const nothing = { rows: [], results: [], spans: [], accesses: [], interrupted: undefined };
         return { trial, failure, startMs: 0, endMs: 0, ...nothing };
       }
-      const waitsFully = trial.waitsFully || kind !== 'used';
-      const waits = {
-        // Keep the pause of a serial order short. An application may reject a double click only for a few seconds.
-        // After a long pause both calls would succeed, and that outcome would then excuse a race in the guard.
-        betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
-        afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
-        leastMs: trial.leastMs ?? (kind === 'used' ? 0 : this.period.lengthMs),
-      };
       this.trials++;
       this.trialsOfBoot++;
-      const run = new TrialRunner(this.currentBoot, trial, waits).run();
+      const run = new TrialRunner(this.currentBoot, trial, this.waitsFor(trial, kind)).run();
       if (run.failure !== undefined) this.retire();
       return run;
     });
+  }
+
+  private waitsFor(trial: Trial, kind: BootKind): Waits {
+    const waitsFully = trial.waitsFully || kind !== 'used';
+    return {
+      // Keep the pause of a serial order short. An application may reject a double click only for a few seconds. After a
+      // long pause both calls would succeed, and that outcome would then excuse a race in the guard.
+      betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
+      afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
+      leastMs: trial.leastMs ?? (kind === 'used' ? 0 : this.period.lengthMs),
+    };
   }
 
   /** How long to wait for the background work of these operations. */
@@ -89,14 +93,14 @@ export class Lab {
   }
 
   /** Learns how long to wait for the last operation of a serial trial that wrote these rows. */
-  noteWrites({ trial, spans }: TrialRun, rows: readonly Row[]): void {
+  noteLag({ trial, spans }: TrialRun, rows: readonly Row[]): void {
     const name = lastOf(trial.operations);
     const endMs = EPOCH_MS + lastOf(spans).endMs;
     const lagMs = rows.reduce((most, { writtenMs = 0 }) => Math.max(most, writtenMs - endMs), 0);
     this.lagsMs.set(name, Math.max(lagMs, this.lagsMs.get(name) ?? 0));
   }
 
-  forgetWrites(name: string): void {
+  forgetLag(name: string): void {
     this.lagsMs.delete(name);
   }
 
@@ -128,7 +132,8 @@ export class Lab {
   private restore(): boolean {
     const { boot, usableUntilMs } = this;
     if (boot === undefined || usableUntilMs === undefined) return false;
-    return boot.run.nowMs < usableUntilMs && this.trialsOfBoot < BOOT_MAX.trials && boot.restore();
+    if (boot.run.nowMs >= usableUntilMs || this.trialsOfBoot >= BOOT_MAX.trials) return false;
+    return boot.restore();
   }
 
   /** Boots the servers and runs `setup`. Returns any failure. */
@@ -139,7 +144,7 @@ export class Lab {
     this.boot = new Boot(this.scenario, kind === 'recorded');
     const failure = this.boot.prepare(this.healMs, this.setupUntilMs, isVaried);
     // If what the idle servers did cannot be undone, boot again and count it as part of `setup`.
-    if (failure === undefined && !this.boot.idleUntil(this.period.startMs)) {
+    if (failure === undefined && this.boot.idleUntil(this.period.startMs) === 'cannot-undo') {
       this.setupUntilMs = this.period.startMs;
       return this.start(isVaried, kind);
     }

@@ -5,8 +5,8 @@
 // with conflicting work (`mayHaveRaced`). Or an operation that is sent twice may take effect twice unless the job runs
 // in between (`jobStopsRepeat`). `polls` has the shapes of the statements that idle servers send, and identifies
 // periodic work.
-import type { Access } from '../../access/access.js';
-import { isWrite } from '../../access/conflicts.js';
+import { isBefore, startOf, type Access, type Moment } from '../../access/access.js';
+import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { firstOf, groupBy, lastOf, type NonEmpty } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Trial, TrialRun } from './trial.js';
@@ -35,7 +35,8 @@ export async function runWithJobLast(
   record: (trial: Trial) => Promise<TrialRun>,
 ): Promise<TrialRun | undefined> {
   if (!hasJobInPause(serial, polls)) return undefined;
-  for (let attempt = 1, delayMs = 0; ; attempt++) {
+  let delayMs = 0;
+  for (let attempt = 1; ; attempt++) {
     // Time the first operation alone, to learn how long its own background work takes.
     const alone = await record({ operations: serial.trial.operations.slice(0, 1), timing: { delayMs, pauseMs: 0 } });
     const first = roundsOf(alone.accesses, polls);
@@ -48,8 +49,7 @@ export async function runWithJobLast(
     const early = rounds.find(({ isPeriodic, startMs }) => isPeriodic && startMs < endMs);
     if (early === undefined || attempt === ATTEMPTS_MAX)
       return mayHaveRaced(rounds) || jobStopsRepeat(serial, run, rounds, polls) ? undefined : run;
-    // The job still ran before the operations had ended. Retry just after that round, when the next one is furthest
-    // away.
+    // The job still ran before the operations had ended. Retry just after that round, far from the next one.
     delayMs = early.endMs - run.startMs;
   }
 }
@@ -81,7 +81,7 @@ function jobStopsRepeat(
 }
 
 function hasWritten(access: Access): boolean {
-  return isWrite(access) && access.reply?.isEmpty !== true && access.transaction?.last !== access.id;
+  return isWrite(access) && access.reply?.isEmpty !== true && !endsTransaction(access);
 }
 
 /** When the operations' own work ended. */
@@ -93,25 +93,24 @@ function ownEndMs(rounds: readonly Round[]): number {
 function roundsOf(all: readonly Access[], polls: ReadonlySet<string>): readonly Round[] {
   const isPoll = ({ shape }: Access): boolean => polls.has(shape);
   const statements = all.filter(({ touches }) => touches.length > 0);
-  /** By node. A job that has found something to do may fork, as with `Promise.all`. */
+  const parts = [...groupBy(statements, ({ work }) => work.id).values()].flatMap(splitLoop);
+  /** By node: until when a periodic job that has found something to do is running. It may fork, as with `Promise.all`. */
   const busyUntilMs = new Map<string, number>();
-  return [...groupBy(statements, ({ work }) => work.id).values()]
-    .flatMap(splitLoop)
-    .sort((a, b) => a[0].sent.order - b[0].sent.order)
-    .map((accesses): Round => {
-      const [first] = accesses;
-      const last = lastOf(accesses);
-      const { kind, node } = first.work;
-      const startMs = first.sent.atUs / 1000;
-      const endMs = Math.ceil((last.reply ?? last).sent.atUs / 1000) + MARGIN_MS;
-      const onlyPolls = accesses.every(isPoll);
-      const untilMs = busyUntilMs.get(node) ?? 0;
-      // Background work is periodic if a poll started it, or if it forked from a periodic round that is still running.
-      const isPeriodic = kind === 'background' ? isPoll(first) || startMs < untilMs : kind === 'job' && onlyPolls;
-      if (isPeriodic && !onlyPolls) busyUntilMs.set(node, Math.max(untilMs, endMs));
-      return { accesses, isPeriodic, startMs, endMs };
-    })
-    .filter(({ isPeriodic, accesses }) => !isPeriodic || accesses.some(hasWritten));
+  const rounds: Round[] = [];
+  for (const accesses of parts.sort((a, b) => a[0].sent.order - b[0].sent.order)) {
+    const [first] = accesses;
+    const last = lastOf(accesses);
+    const { kind, node } = first.work;
+    const startMs = first.sent.atUs / 1000;
+    const endMs = Math.ceil((last.reply ?? last).sent.atUs / 1000) + MARGIN_MS;
+    const onlyPolls = accesses.every(isPoll);
+    const untilMs = busyUntilMs.get(node) ?? 0;
+    const isPolledOrForked = isPoll(first) || startMs < untilMs;
+    const isPeriodic = (kind === 'background' && isPolledOrForked) || (kind === 'job' && onlyPolls);
+    if (isPeriodic && !onlyPolls) busyUntilMs.set(node, Math.max(untilMs, endMs));
+    if (!isPeriodic || accesses.some(hasWritten)) rounds.push({ accesses, isPeriodic, startMs, endMs });
+  }
+  return rounds;
 }
 
 /** A background loop starts a new round whenever it repeats its first statement. */
@@ -129,8 +128,8 @@ function splitLoop(chain: NonEmpty<Access>): NonEmpty<Access>[] {
 /** Whether a periodic round overlapped with conflicting work. Rounds that take turns under a lock do not overlap. */
 function mayHaveRaced(rounds: readonly Round[]): boolean {
   let open: Round[] = [];
-  for (const round of rounds.toSorted((a, b) => startOrder(a) - startOrder(b))) {
-    open = open.filter((other) => endOrder(other) > startOrder(round));
+  for (const round of rounds.toSorted((a, b) => firstMoment(a).order - firstMoment(b).order)) {
+    open = open.filter((other) => isBefore(firstMoment(round), lastMoment(other)));
     const rivals = open.filter(({ isPeriodic }) => isPeriodic || round.isPeriodic);
     const index = new ConflictIndex(rivals.flatMap(({ accesses }) => accesses));
     if (round.accesses.some((access) => index.conflictsWith(access))) return true;
@@ -140,13 +139,14 @@ function mayHaveRaced(rounds: readonly Round[]): boolean {
 }
 
 /** A round that first waits for a lock starts when it has that lock. */
-function startOrder({ accesses }: Round): number {
+function firstMoment({ accesses }: Round): Moment {
   const first = firstOf(accesses);
-  return ((first.wait && !hasWritten(first) ? first.reply?.sent : first.started) ?? first.sent).order;
+  const onlyTakesLock = first.wait && !hasWritten(first);
+  return onlyTakesLock ? (first.reply ?? first).sent : startOf(first);
 }
 
-/** `COMMIT` may release its locks before it replies. */
-function endOrder({ accesses }: Round): number {
+/** A write lasts until its reply, but `COMMIT` may release its locks earlier. Undefined if the round never ended. */
+function lastMoment({ accesses }: Round): Moment | undefined {
   const last = lastOf(accesses);
-  return (last.wait || hasWritten(last) ? last.reply?.sent : last.started)?.order ?? Infinity;
+  return last.wait || hasWritten(last) ? last.reply?.sent : last.started;
 }

@@ -1,5 +1,12 @@
+// A simulation that the caller drives step by step. An ordinary run gets its whole workload and fault plan in advance. Here the
+// caller decides as it goes: `send` starts an operation, `runUntil` waits for its UPDATE, and `inject` holds that message.
+// `stop` returns these decisions as a workload and a plan, so an ordinary run can repeat them.
+//
+// The simulator advances in *windows* of time. `World` plans each window and keeps the faults, and `Group` runs the nodes
+// through it. A window must last 1 ms, so that its number is also its time.
 import type { AnyAddress } from '../../../../runtime/actor/address.js';
 import type { Access } from '../../access/access.js';
+import type { Mutable } from '../../access/transactions.js';
 import type { PlacedActivity } from '../../../faults/aiming/activity.js';
 import { logActivities, type LoggedActivity } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
@@ -12,11 +19,9 @@ import { prepareRun, type PreparedRun } from '../../../world/inputs/prepared-run
 import type { RunHooks } from '../../../world/run-hooks.js';
 import { resultOf } from '../../../world/run-in-progress.js';
 import { World } from '../../../world/world.js';
-import { required } from '../../../../runtime/assert.js';
+import { assert, required } from '../../../../runtime/assert.js';
 
-type OpenFault = Omit<PlannedFault, 'forMs'> & { forMs?: number };
-
-/** A run controls single messages only if its plan has such a fault. This one never starts. */
+/** A run can hold messages only if its initial plan has such a fault. This one's trigger never happens. */
 const PLACEHOLDER: PlannedFault = {
   name: 'placeholder',
   fault: 'hold-message',
@@ -26,10 +31,6 @@ const PLACEHOLDER: PlannedFault = {
   at: { on: 'socket:request', subject: 'nothing', occurrence: 1 },
 };
 
-/**
- * A run whose workload and faults are chosen while it goes on. Its result lists them, so an ordinary run repeats it.
- * The simulation advances in *windows* of time. The scenario's must be 1 ms long, so that a window's number is its time.
- */
 export class SteeredRun {
   /** Every event before this time has happened. */
   nowMs = 0;
@@ -38,8 +39,8 @@ export class SteeredRun {
   private readonly group: Group;
   private readonly workload: WorkItem[] = [];
   private readonly faults: PlannedFault[] = [];
-  /** The faults that last until `endFaults`, with their start. */
-  private readonly open = new Map<OpenFault, number>();
+  /** The faults that were injected without `forMs`, and have not been ended. */
+  private readonly openFaults: { readonly fault: Mutable<PlannedFault>; readonly startMs: number }[] = [];
   /** How often each kind of activity has happened, for `logActivities`. */
   private readonly counts = new Map<string, number>();
   private result: RunResult | undefined;
@@ -52,6 +53,7 @@ export class SteeredRun {
     private readonly onActivity: (activity: LoggedActivity) => void,
   ) {
     const prepared = prepareRun(scenario, { ...spec, plan: { faults: [PLACEHOLDER] } });
+    assert(prepared.timing.lookAheadUs === 1000, 'a steered run needs windows of 1 ms');
     this.prepared = prepared;
     this.world = new World(prepared, settings);
     this.group = new Group({ prepared, hosted: [...prepared.setup.nodes.keys()], settings, hooks });
@@ -70,14 +72,16 @@ export class SteeredRun {
     const { world, group } = this;
     const endMs = this.nowMs + limitMs;
     while (!isDone()) {
-      const plan = world.nextWindow(group.nextWindow) < endMs ? world.next(group.nextWindow) : undefined;
-      if (plan === undefined) {
+      const isNextInTime = world.nextWindow(group.nextWindow) < endMs;
+      const windows = isNextInTime ? world.next(group.nextWindow) : undefined;
+      if (windows === undefined) {
         if (!this.hasStopped) this.nowMs = endMs;
         return false;
       }
-      const report = group.run({ ...plan, limitWindow: Math.min(plan.limitWindow, endMs) }, []);
+      const report = group.run({ ...windows, limitWindow: Math.min(windows.limitWindow, endMs) }, []);
       this.nowMs = report.window + 1;
-      logActivities(report.activities, this.prepared.setup, this.counts).forEach(this.onActivity);
+      for (const activity of logActivities(report.activities, this.prepared.setup, this.counts))
+        this.onActivity(activity);
       world.finish([report]);
     }
     return true;
@@ -90,46 +94,47 @@ export class SteeredRun {
     this.workload.push(item);
   }
 
-  /** Starts a fault now, or after the activity that `onActivity` has just reported. */
-  inject({ forMs = Infinity, ...given }: PlannedFault, activity?: PlacedActivity): void {
+  /** Starts a fault now, or after the activity that `onActivity` has just reported. Without `forMs`, it lasts until `endFaults`. */
+  inject(planned: PlannedFault, activity?: PlacedActivity): void {
     const startMs = activity === undefined ? this.nowMs : Math.floor(activity.atUs / 1000) + 1;
-    const fault: OpenFault = { ...given, name: `${given.name}-${this.faults.length + 1}` };
-    if (forMs === Infinity) this.open.set(fault, startMs);
-    else fault.forMs = forMs;
+    const fault = { ...planned, name: `${planned.name}-${this.faults.length + 1}` };
+    if (fault.forMs === undefined) this.openFaults.push({ fault, startMs });
     this.faults.push(fault);
     this.world.ledger.schedule.addTriggered(fault, this.faults.length, startMs * 1000, activity?.nodeIndex, activity);
   }
 
+  /** Ends the open faults now. Each gets the `forMs` that it turned out to have, so that a replay ends it at the same time. */
   endFaults(): void {
     const { active, schedule } = this.world.ledger;
-    for (const [fault, startMs] of this.open) {
+    for (const { fault, startMs } of this.openFaults.splice(0)) {
       fault.forMs = Math.max(1, this.nowMs - startMs);
       const started = active.find(({ planned }) => planned === fault);
-      // The end is counted from the fault's start with the `forMs` just set, so the fault ends now.
       if (started !== undefined) schedule.planEnd(started, startMs * 1000);
     }
-    this.open.clear();
   }
 
-  /** Returns the accesses since this time, and forgets all. */
-  takeAccesses(fromUs: number): readonly Access[] {
-    const log = this.world.takeAccessLog((index) => this.group.databaseOf(index));
-    return log?.accesses.filter(({ sent }) => sent.atUs >= fromUs) ?? [];
+  /** Returns the accesses since the last call, and frees their records. */
+  takeAccesses(): readonly Access[] {
+    return this.world.takeAccessLog((index) => this.group.databaseOf(index))?.accesses ?? [];
   }
 
+  /** Describes what a node's process is waiting for. */
   waitsOf(node: string): string {
     const nodeIndex = this.prepared.setup.nodes.findIndex(({ id }) => id === node);
     return required(this.group.hostOf(nodeIndex), 'the host of a node').waits().join(', ');
   }
 
+  /** Says how to correct the addresses and logins that have failed. */
   advice(): readonly string[] {
     const { group, prepared } = this;
+    // One operation may use a wrong port while the others reach the same server, so that counts as unserved too.
     const problems = group
       .usedNames()
       .connectionProblems.map((one) => ({ ...one, unserved: one.unserved ?? one.wrongPort }));
     return adviceOf(prepared.setup, (index) => group.databaseOf(index), problems);
   }
 
+  /** Can be called repeatedly. */
   stop(): RunResult {
     const { world, group, prepared, workload, faults } = this;
     world.isStopped = true;

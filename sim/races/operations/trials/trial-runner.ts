@@ -1,6 +1,8 @@
 import { crashFault, holdFault, resetFault, type Message } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
 import { itemAt } from '../../../../runtime/collections/lists.js';
+import { required } from '../../../../runtime/assert.js';
+import type { Access } from '../../access/access.js';
 import type { Boot } from './boot.js';
 import { isSerial, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
@@ -10,40 +12,38 @@ const VARIED = { laterMs: 1_100, extraMs: 3 };
 /** Long enough for a held message to reach its receiver. */
 const ARRIVAL_MS = 3;
 
+/** How long to wait for background work after the first operation and after the last, and how long the trial lasts at least. */
+export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'leastMs', number>>;
+
 /**
  * Runs one trial on a boot. It starts the operations, counts the servers' messages until the planned one comes, and injects
  * the fault there. An operation's `slot` is its index in the trial.
  */
 export class TrialRunner {
-  private readonly spans: Span[] = [];
+  /** By slot. `finish` sets `endMs`. */
+  private readonly spans: { startMs: number; endMs?: number; messages: Span['messages'][number][] }[] = [];
   /** How often each subject has been sent since the latest operation started. */
   private readonly counts = new Map<string, number>();
-  /** The message at which the next fault starts. */
-  private awaited: { readonly place: Place; readonly faultFor: (message: Message) => PlannedFault } | undefined;
-  /** The connection on which the awaited reply will come. */
-  private replyConnection: string | undefined;
+  /** The next fault. If its place is a reply, `replyConnection` is set once the request has been sent. */
+  private awaited: { readonly kind: Interruption['kind']; readonly place: Place; replyConnection?: string } | undefined;
+  /** The messages that got a fault: one of the first operation, and at a meeting also one of the second. */
   private readonly interrupted: Message[] = [];
   /** Once an operation has timed out, the trial waits for no other. */
   private isStuck = false;
 
-  /** @param waits How long to wait for background work after the first operation, after the last, and in total. */
   constructor(
     private readonly boot: Boot,
     private readonly trial: Trial,
-    private readonly waits: Readonly<Record<'betweenMs' | 'afterMs' | 'leastMs', number>>,
+    private readonly waits: Waits,
   ) {}
 
   run(): TrialRun {
-    const { boot, trial, spans } = this;
+    const { boot, trial } = this;
     const { run, collector } = boot;
     const startMs = run.nowMs;
     const earliestEndMs = startMs + this.waits.leastMs;
     if (trial.timing?.delayMs) run.runFor(trial.timing.delayMs);
-    if (trial.isVaried) {
-      if (!trial.isOnTime) run.runFor(VARIED.laterMs);
-      const params = { extraMs: VARIED.extraMs };
-      run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
-    }
+    if (trial.isVaried) this.vary();
     boot.command({ observe: { type: 'trial-started' } });
     collector.results = [];
     const startUs = run.nowMs * 1000;
@@ -56,17 +56,31 @@ export class TrialRunner {
     boot.readChanges();
     const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
-    // A run that is reported keeps its accesses for its result.
-    const isReported = boot.isRecorded && trial.timing === undefined;
-    // Only a serial trial's accesses are used, but taking them is also what frees the others.
-    const accesses = isReported || failure !== undefined ? [] : run.takeAccesses(isSerial(trial) ? startUs : Infinity);
+    const accesses = failure === undefined ? this.takeAccesses(startUs) : [];
+    const spans = this.spans.map((span) => ({ ...span, endMs: required(span.endMs, 'the end of an operation') }));
     return { ...collector.outcome, trial, startMs, endMs, spans, accesses, interrupted: this.interrupted[0], failure };
+  }
+
+  private vary(): void {
+    const { run } = this.boot;
+    if (!this.trial.isOnTime) run.runFor(VARIED.laterMs);
+    const params = { extraMs: VARIED.extraMs };
+    run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
+  }
+
+  private takeAccesses(fromUs: number): readonly Access[] {
+    const { boot, trial } = this;
+    // A recorded run keeps its accesses for its report, unless it only serves to time a periodic job.
+    if (boot.isRecorded && trial.timing === undefined) return [];
+    // Only a serial trial's accesses are used, but the others must be taken too, to free them.
+    const accesses = boot.run.takeAccesses();
+    return isSerial(trial) ? accesses.filter(({ sent }) => sent.atUs >= fromUs) : [];
   }
 
   private runOperations(): void {
     const { operations, interruption } = this.trial;
     const { run } = this.boot;
-    if (interruption !== undefined) this.aim(interruption.kind, interruption.place);
+    if (interruption !== undefined) this.awaited = { kind: interruption.kind, place: interruption.place };
     if (interruption?.kind === 'hold') this.interleave(interruption);
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
@@ -91,7 +105,7 @@ export class TrialRunner {
     // The statement may belong to background work, and come after the operation has returned.
     run.runUntil(() => interrupted.length > 0, this.waits.betweenMs);
     this.awaited = undefined;
-    if (meeting !== undefined && interrupted.length > 0) this.aim('hold', meeting);
+    if (meeting !== undefined && interrupted.length > 0) this.awaited = { kind: 'hold', place: meeting };
     this.start(1);
     const untilMs = run.nowMs + limitMs;
     const haveMet = (): boolean => interrupted.length > 1;
@@ -102,28 +116,20 @@ export class TrialRunner {
     run.endFaults();
   }
 
-  private aim(kind: Interruption['kind'], place: Place): void {
-    const faultFor = (message: Message): PlannedFault => {
-      if (kind === 'hold') return holdFault(kind, message, Infinity);
-      if (kind === 'reset') return resetFault(kind, message);
-      return crashFault(message, message.at.node);
-    };
-    this.awaited = { place, faultFor };
-    this.replyConnection = undefined;
-  }
-
   private start(slot: number): void {
     const { boot, trial } = this;
     this.counts.clear();
-    this.spans.push({ startMs: boot.run.nowMs, endMs: Infinity, messages: [] });
+    this.spans.push({ startMs: boot.run.nowMs, messages: [] });
     boot.command({ operation: itemAt(trial.operations, slot), slot, replica: trial.isAcross ? slot + 1 : 1 });
   }
 
   private finish(slot: number): void {
     const { run } = this.boot;
-    this.isStuck ||= !run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
-    const span = itemAt(this.spans, slot);
-    span.endMs = Math.min(span.endMs, run.nowMs);
+    if (!this.isStuck) {
+      const hasReturned = run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
+      this.isStuck = !hasReturned;
+    }
+    itemAt(this.spans, slot).endMs ??= run.nowMs;
   }
 
   private hasEnded(slot: number): boolean {
@@ -134,18 +140,26 @@ export class TrialRunner {
   private note(message: Message): void {
     const { awaited, counts } = this;
     const { type, subject, connection } = message;
-    if (type === 'socket:request') {
-      const occurrence = (counts.get(subject) ?? 0) + 1;
-      counts.set(subject, occurrence);
-      this.spans.at(-1)?.messages.push({ ...message, place: { subject, occurrence } });
-      if (subject !== awaited?.place.subject || occurrence !== awaited.place.occurrence) return;
-      if (awaited.place.isReply) {
-        this.replyConnection = connection;
-        return;
-      }
-    } else if (awaited === undefined || connection !== this.replyConnection) return;
+    if (type !== 'socket:request') {
+      if (awaited && connection === awaited.replyConnection) this.interrupt(awaited.kind, message);
+      return;
+    }
+    const occurrence = (counts.get(subject) ?? 0) + 1;
+    counts.set(subject, occurrence);
+    this.spans.at(-1)?.messages.push({ ...message, place: { subject, occurrence } });
+    if (subject !== awaited?.place.subject || occurrence !== awaited.place.occurrence) return;
+    if (awaited.place.isReply) awaited.replyConnection = connection;
+    else this.interrupt(awaited.kind, message);
+  }
+
+  private interrupt(kind: Interruption['kind'], message: Message): void {
     this.awaited = undefined;
     this.interrupted.push(message);
-    this.boot.run.inject(awaited.faultFor(message), message);
+    this.boot.run.inject(faultFor(kind, message), message);
   }
+}
+
+function faultFor(kind: Interruption['kind'], message: Message): PlannedFault {
+  if (kind === 'hold') return holdFault(kind, message);
+  return kind === 'reset' ? resetFault(kind, message) : crashFault(message, message.at.node);
 }

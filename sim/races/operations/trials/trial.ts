@@ -48,8 +48,8 @@ export interface Trial {
 export interface Span {
   readonly startMs: number;
   /** When the operation returned. */
-  endMs: number;
-  readonly messages: (Message & { readonly place: Place })[];
+  readonly endMs: number;
+  readonly messages: readonly (Message & { readonly place: Place })[];
 }
 
 export interface TrialRun extends Outcome {
