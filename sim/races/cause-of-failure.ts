@@ -21,10 +21,7 @@ interface CauseOptions {
   readonly onRun?: (run: number) => void;
 }
 
-/**
- * Finds the cause of a failure by experiments in this thread. Without a server, only the facts of the recorded run are known.
- * Returns undefined for a run without a database.
- */
+/** Returns undefined for a run without a database. Without a server, only the facts of the recorded run are known. */
 export async function causeOfFailure(
   scenario: Scenario,
   runCase: RunCase,

@@ -91,7 +91,7 @@ export interface Access {
 }
 
 /** When the server read the access. If it never did, when the client sent it. */
-export function startOf({ started, sent }: Pick<Access, 'sent'> & { readonly started?: Moment | undefined }): Moment {
+export function startOf({ started, sent }: Access): Moment {
   return started ?? sent;
 }
 

@@ -22,7 +22,7 @@ export interface Call {
   /** Set if it waited for a lock. */
   readonly wait: { readonly holder?: string | undefined } | undefined;
   origin: Origin;
-  /** The ids by which later origins refer to its reply. */
+  /** The ids of the read and the promise that delivered its reply. With one as `Origin.after`, code has awaited this call. */
   readonly replyIds: number[];
 }
 

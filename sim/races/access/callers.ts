@@ -4,14 +4,17 @@
 // route uses, then `db.js:5` is a *wrapper*, and the line is `orders.js:12`.
 import { append, getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Caller } from './access.js';
-import type { Stack } from './records.js';
+import type { Origin, Stack } from './records.js';
 import type { Owned } from './works.js';
 
 /** A line spells a statement out if it contains this many of its first characters. */
 const QUOTED_LENGTH = 12;
 
-/** A wrapper sends different statements depending on who calls it. Each is given as the inner part of a stack. */
-export function findWrappers(statements: readonly Owned[]): ReadonlySet<string> {
+/** The application's query helpers, each given as the inner part of a stack. */
+export type Wrappers = ReadonlySet<string>;
+
+/** A wrapper sends different statements depending on who calls it. */
+export function findWrappers(statements: readonly Owned[]): Wrappers {
   /** For each inner part of a stack: the whole stacks that end in it, and the shapes that each of them sent. */
   const uses = new Map<string, Map<string, string[]>>();
   const seenCalls = new Set<string>();
@@ -23,8 +26,7 @@ export function findWrappers(statements: readonly Owned[]): ReadonlySet<string> 
     if (seenCalls.has(callKey)) continue;
     seenCalls.add(callKey);
     for (let count = 1; count < frames.length; count++) {
-      const innerStack = keyOf(frames.slice(0, count));
-      const shapesByCaller = getOrInsert(uses, innerStack, () => new Map());
+      const shapesByCaller = getOrInsert(uses, keyOf(frames.slice(0, count)), () => new Map());
       append(shapesByCaller, wholeStack, shape);
     }
   }
@@ -35,16 +37,11 @@ export function findWrappers(statements: readonly Owned[]): ReadonlySet<string> 
 /** Whether some caller sent none of the shapes that the first caller sent. */
 function dependsOnCaller([first, ...others]: readonly (readonly string[])[]): boolean {
   const firstShapes = new Set(first);
-  return others.some((shapes) => !shapes.some((shape) => firstShapes.has(shape)));
+  return others.some((shapes) => firstShapes.isDisjointFrom(new Set(shapes)));
 }
 
 /** Prefers the line that spells out the statement's `text`, and then the innermost line that is not a wrapper. */
-export function callerOf(
-  node: string,
-  stack: Stack | undefined,
-  wrappers: ReadonlySet<string>,
-  text?: string,
-): { caller?: Caller } {
+export function callerOf(node: string, { stack }: Origin, wrappers: Wrappers, text?: string): { caller?: Caller } {
   const { frames = [], step } = stack ?? {};
   const start = text?.slice(0, QUOTED_LENGTH);
   const frame =

@@ -16,10 +16,7 @@ export function readsWriteOf({ database, touches }: DataUse, writer: DataUse): b
   return isWrite(writer) && conflicts({ database, touches: reads }, writer);
 }
 
-/**
- * The names of the tables, keys, channels and locks on which two accesses conflict. A full name is preferred to a prefix.
- * If neither access names its data, this is the name of the database.
- */
+/** The tables, keys, channels and locks on which two accesses conflict, or their database if neither names its data. */
 export function sharedNames(a: DataUse, b: DataUse): readonly string[] {
   if (!conflicts(a, b)) return [];
   const names = a.touches.flatMap((one) =>

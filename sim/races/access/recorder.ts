@@ -1,15 +1,14 @@
 // Builds the access log of a run from its *narration records*: the events that simulated processes report, such as a socket
 // write or the start of a request (`records.ts`).
 //
-// `add` files each record. `take` then assembles the log: `Connection` decodes the bytes into calls, `Works` finds their
-// owners, and `addTransactions` groups them. One recorder can serve many trials, so open connections and unanswered
-// requests carry over to the next `take`.
+// `add` files each record. Then `Connection` decodes the bytes into calls, `Works` finds their owners, and `addTransactions`
+// groups them. One recorder can serve many trials, so open connections and unanswered requests carry over to the next `take`.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import type { Access, AccessLog, Moment, Work } from './access.js';
-import { callerOf, findWrappers } from './callers.js';
+import { callerOf, findWrappers, type Wrappers } from './callers.js';
 import type { Call } from './call.js';
 import { Connection } from './connection.js';
 import { addLockHolders } from './lock-holders.js';
@@ -72,17 +71,14 @@ export class AccessRecorder {
     const works = new Works(requests, this.settled, this.queued);
     const statements = this.takeStatements(works, footprintOf);
     const sent = statements.map(({ owned }) => owned);
-    // Wrappers are the application's query helpers. A report names the line that called the helper instead.
     const wrappers = findWrappers(sent);
     const responses = new Map([...this.requests].map(([key, { response }]) => [workOf(key), response]));
     const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
     const numbering = new Numbering();
     const entries = statements.map(({ owned, footprint }) => {
       const id = numbering.next(`${owned.work.id}: ${owned.shape}`);
-      const access: Access = {
-        ...accessOf(id, owned, footprint, wrappers),
-        ...(uncertain.has(owned) && { mayBeQueued: true }),
-      };
+      const access = { id, ...accessOf(owned, footprint, wrappers) };
+      if (uncertain.has(owned)) access.mayBeQueued = true;
       return { access, call: owned.call, footprint };
     });
     addTransactions(entries);
@@ -91,7 +87,7 @@ export class AccessRecorder {
     // Code that is stuck on a pool may have sent no statement. Its work is listed anyway, so that a report can name it.
     const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
       Object.assign(works.waiting(node, origin, since), {
-        waitsForPool: { since, ...callerOf(node, origin.stack, wrappers) },
+        waitsForPool: { since, ...callerOf(node, origin, wrappers) },
       }),
     );
     const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => workOf(key));
@@ -155,9 +151,8 @@ export class AccessRecorder {
     const { open, sessionCounts } = this;
     // The client reports `connect`. The server reports `open` when it accepts the connection.
     if (event === 'connect') {
-      const number = (sessionCounts.get(node) ?? 0) + 1;
-      sessionCounts.set(node, number);
-      const connection = new Connection(name, `${node}#${number}`, moment);
+      sessionCounts.set(node, (sessionCounts.get(node) ?? 0) + 1);
+      const connection = new Connection(name, `${node}#${sessionCounts.get(node)}`, moment);
       open.client.set(name, connection);
       this.connections.push(connection);
     } else if (event === 'open') {
@@ -229,10 +224,7 @@ export class AccessRecorder {
   }
 }
 
-/**
- * The tracer may learn only later for which request a queue in memory sent a statement. It then emits a
- * `process-origin` record with the id of the earlier record. This applies those corrections.
- */
+/** The tracer may learn only later for whom a queue in memory sent a statement. This applies its `process-origin` records. */
 function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly ObservedRecord[] {
   const origins = new Map<string, Origin>();
   for (const { node, observation } of records) {
@@ -246,18 +238,13 @@ function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly Obse
   });
 }
 
-function accessOf(
-  id: string,
-  { call, shape, work }: Owned,
-  { touches, expiry }: Footprint,
-  wrappers: ReadonlySet<string>,
-): Access {
+function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: Wrappers): Mutable<Omit<Access, 'id'>> {
+  const { touches, expiry } = footprint;
   const { connection, exchange, offset, sent, started, wait, reply } = call;
   const { node, database, session, name } = connection;
   const { text } = exchange.request;
   const { text: result = '', isEmpty = false, checksum = 0, errorCode } = exchange.reply ?? {};
   return {
-    id,
     work,
     database,
     session,
@@ -267,7 +254,7 @@ function accessOf(
     shape,
     sent,
     touches,
-    ...callerOf(node, call.origin.stack, wrappers, text),
+    ...callerOf(node, call.origin, wrappers, text),
     ...(started && { started }),
     ...(wait && { wait: wait.holder === undefined ? {} : { holder: wait.holder } }),
     ...(reply && {

@@ -3,10 +3,7 @@
 //
 // The rule: a driver settles its callers' promises in the order of the replies. If one read holds the replies to GET and
 // SET, and the driver then settles a promise of request A and one of request B, then A sent GET and B sent SET.
-//
-// Each call has two results. Its `origin` says who asked. Its `replyIds` are the ids of the read and of the settled
-// promise that delivered its reply, by which later code says "I awaited this statement". Promises, reads and writes get
-// their ids from one counter, so a lower id is earlier.
+// Promises, reads and writes get their ids from one counter, so a lower id is earlier.
 import { itemAt } from '../../../runtime/collections/lists.js';
 import type { Call, Transfer } from './call.js';
 import { UNTRACKED_REPLY, type SettledRecord } from './records.js';
@@ -24,10 +21,7 @@ const RETRY_DISTANCE = 100;
  */
 const RANK = Object.freeze({ result: 0, error: 1, unfinished: 2, routine: 3 });
 
-/**
- * Corrects the `origin` of each call, and fills in its `replyIds`.
- * @param reads The client's reads of the server's bytes.
- */
+/** Corrects the `origin` of each call, and fills in its `replyIds`. `reads` are the client's reads of the server's bytes. */
 export function assignReplies(calls: readonly Call[], reads: readonly Transfer[], isRedis: boolean): void {
   const answered = calls.filter((call): call is Answered => call.exchange.reply !== undefined);
   const assigned = new Set<Call>();
@@ -49,9 +43,9 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
     const unreported = recent.filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
     const reported = reportedCalls(completed, unreported);
     const waiting = [...reported].filter((call) => !assigned.has(call));
-    const rankInRead = (call: Answered): number =>
+    const rank = (call: Answered): number =>
       isRedis || !completed.includes(call) ? RANK.result : rankOf(call, readEnd);
-    for (const call of assignPromises(waiting, settled, rankInRead)) assigned.add(call);
+    for (const call of assignPromises(waiting, settled, rank)) assigned.add(call);
   }
 }
 
@@ -71,15 +65,11 @@ function rankOf({ exchange: { isRoutine, reply } }: Answered, readEnd: number): 
 }
 
 /** Pairs calls with the promises of one read, in order. Returns the calls that got one. */
-function assignPromises(
-  waiting: readonly Answered[],
-  settled: readonly SettledRecord[],
-  rankInRead: (call: Answered) => number,
-): readonly Call[] {
+function assignPromises(waiting: Answered[], settled: SettledRecord[], rank: (call: Answered) => number): Call[] {
   // A caller creates its promise before its statement is written.
   const lastWriteId = waiting.reduce((latest, { write }) => Math.max(latest, write.id ?? 0), 0);
   const promiseIds = [...new Set(settled.map(({ promise }) => promise))].filter((id) => id < lastWriteId);
-  const chosen = new Set(waiting.toSorted((a, b) => rankInRead(a) - rankInRead(b)).slice(0, promiseIds.length));
+  const chosen = new Set(waiting.toSorted((a, b) => rank(a) - rank(b)).slice(0, promiseIds.length));
   const calls = waiting.filter((call) => chosen.has(call));
   // If there are more promises than calls, keep the oldest. The others belong to later callers, to which a pool has
   // just passed the connection.
@@ -94,10 +84,7 @@ function assignPromises(
   return calls;
 }
 
-/**
- * The calls whose results the driver passes to its callers after these replies. Usually they are the same calls. But
- * postgres.js prepares a failed statement again before it reports the error, so that reply stands for the failed statement.
- */
+/** postgres.js prepares a failed statement again before it reports the error. That reply then stands for the failed one. */
 function reportedCalls(completed: readonly Answered[], unreportedErrors: readonly Answered[]): ReadonlySet<Answered> {
   const errors = new Set(unreportedErrors);
   const reported = new Set<Answered>();

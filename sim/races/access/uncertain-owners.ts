@@ -25,17 +25,17 @@ export interface Batch {
   readonly since: number;
 }
 
-/**
- * The statements that count for a request, but may have been sent for another one.
- * @param responses All requests in the order of their arrival, with the origin of the response if that is known.
- */
+/** All requests in the order of their arrival, with the origin of the response if that is known. */
+type Responses = ReadonlyMap<Work, Origin | undefined>;
+
+/** The statements that count for a request, but may have been sent for another one. */
 export function findUncertain(
-  statements: readonly Owned[],
+  sent: readonly Owned[],
   works: Works,
-  responses: ReadonlyMap<Work, Origin | undefined>,
-  batches: readonly Batch[],
-): ReadonlySet<Owned> {
-  return findUnawaited(statements, works, responses).union(findBatched(works, batches));
+  responses: Responses,
+  batches: Batch[],
+): Set<Owned> {
+  return findUnawaited(sent, works, responses).union(findBatched(works, batches));
 }
 
 /** The statements that some code had awaited, latest first: `last`, the one awaited before it was sent, and so on. */
@@ -44,11 +44,7 @@ function* awaitedChain(last: Owned | undefined): Generator<Owned> {
 }
 
 /** Case 1. */
-function findUnawaited(
-  statements: readonly Owned[],
-  works: Works,
-  responses: ReadonlyMap<Work, Origin | undefined>,
-): ReadonlySet<Owned> {
+function findUnawaited(statements: readonly Owned[], works: Works, responses: Responses): ReadonlySet<Owned> {
   const awaitedByResponse = new Set<Owned>();
   for (const [work, origin = {}] of responses) {
     for (const one of awaitedChain(works.awaitedBy(work.node, origin))) {
@@ -83,10 +79,7 @@ function findBatched(works: Works, batches: readonly Batch[]): ReadonlySet<Owned
   return batched;
 }
 
-/**
- * When each request stopped being the only one on its node. That is its own start if an earlier request was still
- * running, and otherwise the next request's start. A request that stayed alone has no entry.
- */
+/** When each request stopped being the only one on its node. A request that stayed alone has no entry. */
 function findAloneUntil(requests: Iterable<Work>): ReadonlyMap<Work, Moment> {
   const aloneUntil = new Map<Work, Moment>();
   for (const ofNode of Map.groupBy(requests, ({ node }) => node).values()) {

@@ -50,13 +50,11 @@ export class Works {
   /** By session: the work whose transaction is open. */
   private readonly transactions = new Map<string, Work | undefined>();
 
-  /**
-   * @param settled The origin of each promise that a driver settled.
-   * @param queued For each delivery of an in-memory queue, the request whose task ran next.
-   */
   constructor(
     private readonly requests: ReadonlyMap<string, Work>,
+    /** The origin of each promise that a driver settled. */
     private readonly settled: ReadonlyMap<string, Origin>,
+    /** For each delivery of a queue in memory, the request whose task ran next. */
     private readonly queued: ReadonlyMap<string, number>,
   ) {}
 

@@ -25,12 +25,11 @@ export function addContext(table: Table, order: Order, { showsWrites = false } =
   // A COMMIT repeats the touches of its whole transaction, so it says little about the data in question.
   const dataKeys = keys.every(endsTransaction) ? keys : keys.filter((key) => !endsTransaction(key));
   const dataNames = new Set(dataKeys.flatMap(({ touches }) => touches.map(({ name }) => name)));
-  const raceStart = Math.min(...keys.map((key) => timeOf(firstOf(order.bodyOf(key)))));
-  const raceEnd = Math.max(...keys.map(timeOf));
+  const raceStart = Math.min(...keys.map((key) => startOf(firstOf(order.bodyOf(key))).order));
+  const raceEnd = Math.max(...keys.map((key) => startOf(key).order));
   const ofShownWorks = nearestFirst(table, order, keys);
-  const ofOtherWorks = accesses.filter(
-    (one) => !table.has(one.work) && !endsTransaction(one) && dataKeys.some((key) => conflicts(one, key)),
-  );
+  const statements = accesses.filter((one) => !endsTransaction(one));
+  const ofOtherWorks = statements.filter((one) => !table.has(one.work) && dataKeys.some((key) => conflicts(one, key)));
 
   const sameData = ofShownWorks.filter(
     (one) => !endsTransaction(one) && one.touches.some(({ name }) => dataNames.has(name)),
@@ -41,7 +40,7 @@ export function addContext(table: Table, order: Order, { showsWrites = false } =
   table.add(...redisKeys.flatMap((key) => order.bodyOf(key).slice(0, SAME_DATA_MAX)));
   table.add(...dataKeys.filter((key) => !isWrite(key)).flatMap((read) => writeAfter(read, order) ?? []));
   const writesInBetween = ofOtherWorks.filter(
-    (one) => isWrite(one) && timeOf(order.commitOf(one) ?? one) > raceStart && timeOf(one) < raceEnd,
+    (one) => isWrite(one) && startOf(order.commitOf(one) ?? one).order > raceStart && startOf(one).order < raceEnd,
   );
   table.add(...writesInBetween.slice(-WRITES_BETWEEN_MAX));
   for (const key of keys) if (key.transaction) table.add(order.commitOf(key) ?? key, firstOf(order.bodyOf(key)));
@@ -52,14 +51,8 @@ export function addContext(table: Table, order: Order, { showsWrites = false } =
   table.add(...(isInHelper ? ofShownWorks : notRoutine).filter((one) => dataKeys.some((key) => areNearby(key, one))));
   if (showsWrites) table.add(...notRoutine.filter(isWrite).slice(0, OTHER_WRITES_MAX));
   // The last reader usually shows the damage.
-  const laterReads = ofOtherWorks.filter(
-    (one) => !isWrite(one) && timeOf(one) > raceEnd && one.work.kind === 'request',
-  );
-  table.add(...laterReads.slice(-1));
-}
-
-function timeOf(access: Access): number {
-  return startOf(access).order;
+  const laterReads = ofOtherWorks.filter((one) => !isWrite(one) && startOf(one).order > raceEnd);
+  table.add(...laterReads.filter(({ work }) => work.kind === 'request').slice(-1));
 }
 
 /** The next write from the same file, which usually acts on the result of the read. */
@@ -74,15 +67,13 @@ function nearestFirst(table: Table, order: Order, keys: readonly Access[]): read
   const placed = table.works.flatMap((work) => {
     const accesses = order.accessesOf(work);
     const places = keys.map((key) => accesses.indexOf(key)).filter((place) => place >= 0);
-    return accesses.map((access, index) => ({
-      access,
-      distance: Math.min(accesses.length, ...places.map((place) => Math.abs(place - index))),
-    }));
+    const distanceOf = (index: number): number =>
+      Math.min(accesses.length, ...places.map((at) => Math.abs(at - index)));
+    return accesses.map((access, index) => ({ access, distance: distanceOf(index) }));
   });
   const sorted = placed.sort((a, b) => a.distance - b.distance).map(({ access }) => access);
-  return uniqueBy(sorted, ({ work, text, reply }) => `${work.id} ${text} ${reply?.text}`).filter(
-    (access) => !keys.includes(access),
-  );
+  const different = uniqueBy(sorted, ({ work, text, reply }) => `${work.id} ${text} ${reply?.text}`);
+  return different.filter((access) => !keys.includes(access));
 }
 
 function fileOf({ caller }: Access): string | undefined {

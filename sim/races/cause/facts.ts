@@ -1,11 +1,10 @@
 // Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
 //
-// Each `describe…` function looks for one pattern, and returns its sentences or nothing. `table` holds the statements
-// that the report prints. `table.mention` names a statement and adds it there. Some patterns are common in harmless
-// work, so they count only for work that the table already has (`table.has`, `table.works`, `table.keys`).
-import type { Access, Moment } from '../access/access.js';
+// Each `describe…` function looks for one pattern. `table.mention` names a statement, and adds it to the report's table. Some
+// patterns are common in harmless work, so they count only for work that the table already has.
+import { isBefore, type Access, type Moment } from '../access/access.js';
 import { endsTransaction, isWrite, sharedNames, type DataUse } from '../access/conflicts.js';
-import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
+import { append, firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { hasCommitted } from './faults.js';
 import type { Order } from './order.js';
 import { durationText, type Table } from './table.js';
@@ -33,6 +32,17 @@ const ERRORS_MAX = 2;
 /** 25P02 (the transaction is aborted) follows from an earlier error. NOSCRIPT is part of a driver's routine. */
 const ROUTINE_ERRORS: readonly (string | undefined)[] = ['25P02', 'NOSCRIPT'];
 
+export function describeFacts(original: Trial, passing: Trial | undefined, table: Table): readonly string[] {
+  return [
+    ...describeUnheard(original, passing, table),
+    ...describeErrors(original.order, passing?.order, table),
+    ...describeExpiry(original.order, table),
+    ...describeSharedTransaction(original.order, table),
+    ...describeSharedWatch(original.order, table),
+    ...describeTimestamps(original.order, table),
+  ];
+}
+
 /** The last errors that were not retried successfully, and that the passing run does not have. */
 export function describeErrors(order: Order, passing: Order | undefined, table: Table): readonly string[] {
   const codeOf = (access: Access | undefined): string | undefined => access?.reply?.errorCode;
@@ -45,12 +55,12 @@ export function describeErrors(order: Order, passing: Order | undefined, table: 
 
 /** The first statement that ran in another request's transaction, as happens after `pool.query('BEGIN')`. */
 export function describeSharedTransaction({ log: { accesses } }: Order, table: Table): readonly string[] {
-  const openers = new Map<string | undefined, Access>();
+  const openers = new Map<string, Access>();
   for (const access of accesses) {
     const { id, work, transaction } = access;
-    if (work.kind !== 'request') continue;
-    if (transaction?.first === id) openers.set(id, access);
-    const opener = openers.get(transaction?.first);
+    if (work.kind !== 'request' || transaction === undefined) continue;
+    if (transaction.first === id) openers.set(id, access);
+    const opener = openers.get(transaction.first);
     if (opener === undefined || opener.work.id === work.id) continue;
     return [
       `${table.mention(access)} ran inside the transaction of ${table.mention(opener)}, because both requests used the same connection.`,
@@ -60,11 +70,11 @@ export function describeSharedTransaction({ log: { accesses } }: Order, table: T
 }
 
 /** `WATCH` belongs to a connection, so any `EXEC` on that connection ends it. */
-export function describeSharedWatch({ log: { accesses } }: Order, table: Table): readonly string[] {
-  const watches = new Map<string, readonly Access[]>();
+function describeSharedWatch({ log: { accesses } }: Order, table: Table): readonly string[] {
+  const watches = new Map<string, Access[]>();
   for (const access of accesses) {
     const { session, text, work } = access;
-    if (/^watch /i.test(text)) watches.set(session, [...(watches.get(session) ?? []), access]);
+    if (/^watch /i.test(text)) append(watches, session, access);
     if (!/^(exec|unwatch|discard)$/i.test(text)) continue;
     const other = watches.get(session)?.find((watch) => watch.work.id !== work.id && table.has(watch.work));
     if (other !== undefined)
@@ -78,21 +88,18 @@ export function describeSharedWatch({ log: { accesses } }: Order, table: Table):
  * `now()` is the time at which the transaction started. So if A begins first, but writes after B has committed, the
  * later write gets the earlier time. This finds two such writes of the same shape.
  */
-export function describeTimestamps(order: Order, table: Table): readonly string[] {
+function describeTimestamps(order: Order, table: Table): readonly string[] {
   const isInKeyTransaction = ({ transaction }: Access): boolean =>
     transaction !== undefined && [...table.keys].some((key) => key.transaction?.first === transaction.first);
   const writes = table.works
     .flatMap((work) => order.accessesOf(work))
     .filter((one) => hasCommitted(one) && isWrite(one) && USES_NOW.test(one.text) && isInKeyTransaction(one));
   const startedBefore = (a: Access | undefined, b: Access | undefined): boolean =>
-    a?.started !== undefined && b?.started !== undefined && a.started.order < b.started.order;
+    b?.started !== undefined && isBefore(a?.started, b.started);
   for (const older of writes) {
-    const newer = writes.find(
-      (one) =>
-        one.shape === older.shape &&
-        startedBefore(order.commitOf(one), older) &&
-        startedBefore(order.bodyOf(older)[0], order.bodyOf(one)[0]),
-    );
+    const newer = writes
+      .filter((one) => one.shape === older.shape && startedBefore(order.commitOf(one), older))
+      .find((one) => startedBefore(order.bodyOf(older)[0], order.bodyOf(one)[0]));
     if (newer !== undefined)
       return [
         `${table.mention(older)} ran after ${table.mention(newer)} but got an earlier now(), because its transaction started first.`,
@@ -180,8 +187,7 @@ function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
     // A trigger does not fire for a statement that changes no row.
     if (notify.reply?.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
     const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
-    return [...new Set(all.map(({ work }) => work.node))].flatMap((node) => {
-      const listeners = all.filter(({ work }) => work.node === node);
+    return [...Map.groupBy(all, ({ work }) => work.node)].flatMap(([node, listeners]) => {
       // A notification is no access. It counts as heard if a connection that was listening read anything later.
       const isHeard = listeners.some(
         ({ started, connection }) => started.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,

@@ -1,9 +1,7 @@
 // Finds out which injected faults a failure needs, by rerunning without each, and describes what they did to the statements.
 // An example is "A's INSERT took effect, but the connection was lost before the reply arrived."
 //
-// A `Trial` is one run with its outcome. `plan.faults` lists the planned faults, and `trial.faults` has those that
-// really started. An access keeps its id between runs, so `passing.find(access)` gives its counterpart in the passing
-// run. `table.mention` names a statement, and also adds it to the report's table.
+// `plan.faults` lists the planned faults, and `trial.faults` has those that really started.
 import type { Access } from '../access/access.js';
 import { endsTransaction, isWrite } from '../access/conflicts.js';
 import type { PlannedFault } from '../../faults/plan.js';
@@ -47,10 +45,8 @@ export function findNeededFaults(trials: Trials, original: Trial): readonly Plan
 export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): boolean {
   const { plan } = trials.original;
   const serial = { ...plan, processes: { order: 0, ...plan.processes } };
-  return (
-    trials.run({ ...serial, faults })?.outcome === 'fails' &&
-    trials.run({ ...serial, faults: [] })?.outcome === 'passes'
-  );
+  if (trials.run({ ...serial, faults })?.outcome !== 'fails') return false;
+  return trials.run({ ...serial, faults: [] })?.outcome === 'passes';
 }
 
 export function describeFault(planned: PlannedFault, trial: Trial): string {
@@ -125,19 +121,17 @@ export function describeOtherWrites(
   return [...repeated, ...missing];
 }
 
+type Repeat = Readonly<Record<'first' | 'again', Access>>;
+
 /** The writes that an interrupted work had committed, and that a later attempt committed again. Routine ones come last. */
-function findRepeatedWrites(
-  failing: Order,
-  passing: Order,
-  interrupted: readonly Access[],
-): readonly { readonly first: Access; readonly again: Access }[] {
+function findRepeatedWrites(failing: Order, passing: Order, interrupted: readonly Access[]): readonly Repeat[] {
   const passingWrites = writesByShape(passing);
-  // A shape that the passing run never commits is a different path, and not a repeat.
-  const isRepeated = (count: number, usual: readonly Access[] | undefined): boolean =>
-    usual !== undefined && count > usual.length;
+  const routineLast = ({ first }: Repeat): number => Number(failing.isRoutine(first));
   return [...writesByShape(failing)]
-    .filter(([shape, writes]) => isRepeated(writes.length, passingWrites.get(shape)))
-    .flatMap(([, writes]) => {
+    .flatMap(([shape, writes]) => {
+      // A shape that the passing run never commits is a different path, and not a repeat.
+      const usual = passingWrites.get(shape);
+      if (usual === undefined || writes.length <= usual.length) return [];
       const first = writes.findLast((write) =>
         interrupted.some(({ work, sent }) => work.id === write.work.id && write.sent.order <= sent.order),
       );
@@ -149,11 +143,7 @@ function findRepeatedWrites(
         later.find((write) => !passing.find(write) && lostAccesses(failing).length > 0);
       return again === undefined ? [] : { first, again };
     })
-    .sort(
-      (a, b) =>
-        Number(failing.isRoutine(a.first)) - Number(failing.isRoutine(b.first)) ||
-        b.first.sent.order - a.first.sent.order,
-    );
+    .sort((a, b) => routineLast(a) - routineLast(b) || b.first.sent.order - a.first.sent.order);
 }
 
 /** The writes of interrupted requests and of background work that only the passing run committed. */

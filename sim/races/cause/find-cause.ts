@@ -3,10 +3,8 @@
 // The first of these that holds is the cause: a deadlock or another wait that never ends (`waits.ts`), a race
 // (`race-search.ts`), or an injected fault (`faults.ts`). Otherwise the result lists facts, and says that nothing was proven.
 //
-// `investigate` decides, and the rest of the file writes the sentences. Here a `Trial` is one rerun with its outcome,
-// and `Trials` runs and remembers them within a budget. `Table` collects the statements that the report prints.
-// `table.mention(access)` returns a name such as "A's SELECT (api.js:5)", and also adds the statement to the table as a
-// key statement. `nameOf` gives each work its letter on first use. So the order of the `describe…` calls matters.
+// `investigate` decides, and the rest of the file writes the sentences. `table.mention(access)` returns a name such as "A's
+// SELECT (api.js:5)". It also adds the statement to the report's table, so the order of the `describe…` calls matters.
 import { isBefore, type Access, type Moment } from '../access/access.js';
 import { conflicts, endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
@@ -20,14 +18,7 @@ import type { ExecuteRun } from '../../explanation/what-if/no-return.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { addContext } from './context.js';
-import {
-  describeErrors,
-  describeExpiry,
-  describeSharedTransaction,
-  describeSharedWatch,
-  describeTimestamps,
-  describeUnheard,
-} from './facts.js';
+import { describeErrors, describeExpiry, describeFacts, describeSharedTransaction, describeUnheard } from './facts.js';
 import {
   areSufficient,
   describeFault,
@@ -69,13 +60,8 @@ export function findCause(
   // The experiments are cut short if no database server is available. No schema can be read then, so omit that note.
   const unread = trials.isCutShort ? [] : (original.order.log.unreadSchemas ?? []);
   const notes = [...finding.notes, ...unread.map((node) => `${describeUnreadSchema(node)}.`)];
-  return {
-    property: target.property,
-    ...finding,
-    notes,
-    ...(trials.isCutShort && { isCutShort: true }),
-    ...table.finish(),
-  };
+  const cause = { property: target.property, ...finding, notes };
+  return { ...cause, ...(trials.isCutShort && { isCutShort: true }), ...table.finish() };
 }
 
 function investigate(trials: Trials, original: Trial, table: Table): Finding {
@@ -86,12 +72,10 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   const alsoFaults = (): readonly string[] =>
     faults.length === 0 ? [] : [`This run also needs a fault: ${faultList}.`, ...describeLosses(order, table)];
   const wait = findWait(trials);
-  if (wait !== undefined)
-    return {
-      kind: wait.kind,
-      summary: wait.describe(table),
-      notes: [...describeSharedTransaction(order, table), ...alsoFaults()],
-    };
+  if (wait !== undefined) {
+    const summary = wait.describe(table);
+    return { kind: wait.kind, summary, notes: [...describeSharedTransaction(order, table), ...alsoFaults()] };
+  }
 
   const isFaultEnough = faults.length > 0 && areSufficient(trials, faults);
   const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
@@ -100,7 +84,7 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   const search = new RaceSearch(trials, original);
   const proof = search.findProof();
   if (proof === undefined) {
-    if (faults.length === 0) return unprovenFinding(trials, search.remainingPairs(), passing, table);
+    if (faults.length === 0) return unproven(trials, search.remainingPairs(), passing, table);
     const sentences = describeFaults(trials, faults, required(passing, 'the run without a needed fault'), table);
     if (isFaultEnough)
       return { kind: 'fault', summary: `Cause: an injected fault. ${firstOf(sentences)}`, notes: sentences.slice(1) };
@@ -109,32 +93,13 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
     return { kind: 'fault', summary, notes: sentences };
   }
   const summary = describePair(order, proof.pair, table);
-  const notes = [
-    describeProof(original, proof, table),
-    ...describeFacts(original, proof.passing, table),
-    ...alsoFaults(),
-  ];
-  return { kind: 'race', summary, notes };
-}
-
-function describeFacts(original: Trial, passing: Trial | undefined, table: Table): readonly string[] {
-  return [
-    ...describeUnheard(original, passing, table),
-    ...describeErrors(original.order, passing?.order, table),
-    ...describeExpiry(original.order, table),
-    ...describeSharedTransaction(original.order, table),
-    ...describeSharedWatch(original.order, table),
-    ...describeTimestamps(original.order, table),
-  ];
+  const notes = [describeProof(original, proof, table), ...describeFacts(original, proof.passing, table)];
+  return { kind: 'race', summary, notes: [...notes, ...alsoFaults()] };
 }
 
 /** Returns the most telling sentence first. */
-function describeFaults(
-  { original, settleMs }: Trials,
-  faults: readonly PlannedFault[],
-  passing: Trial,
-  table: Table,
-): readonly string[] {
+function describeFaults(trials: Trials, faults: readonly PlannedFault[], passing: Trial, table: Table): string[] {
+  const { original, settleMs } = trials;
   const { order } = original;
   const interrupted = interruptedAccesses(original, faults, settleMs * 1000);
   const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
@@ -161,12 +126,7 @@ function describeFaults(
   return [firstOf(leading), ...notes];
 }
 
-function unprovenFinding(
-  trials: Trials,
-  remaining: readonly Pair[],
-  passing: Trial | undefined,
-  table: Table,
-): Finding {
+function unproven(trials: Trials, remaining: readonly Pair[], passing: Trial | undefined, table: Table): Finding {
   const { original } = trials;
   const { order } = original;
   // This must come first. It adds work to the table, and `describeFacts` looks at the work in the table.
@@ -175,16 +135,12 @@ function unprovenFinding(
   // If no run passes, nothing suggests that a fact matters.
   const lead = passing === undefined ? undefined : facts.shift();
   const summary = lead === undefined ? 'No cause was proven.' : `Possible cause (not proven): ${lead}`;
-  const notes = [
-    ...facts,
-    ...experiments,
-    ...(trials.isExhausted ? ['Not every order of the conflicting statements was tried.'] : []),
-    ...(passing === undefined || remaining.length > 0
-      ? []
-      : describeOtherWrites(order, passing.order, [...table.keys], table)),
-    ...describeIdleTransactions(original, table),
-    ...(passing === undefined ? [] : describeRepeatedValues(trials.narrate(original), trials.narrate(passing))),
-  ];
+  const notes = [...facts, ...experiments];
+  if (trials.isExhausted) notes.push('Not every order of the conflicting statements was tried.');
+  if (passing && remaining.length === 0)
+    notes.push(...describeOtherWrites(order, passing.order, [...table.keys], table));
+  notes.push(...describeIdleTransactions(original, table));
+  if (passing) notes.push(...describeRepeatedValues(trials.narrate(original), trials.narrate(passing)));
   return { kind: 'unknown', summary, notes };
 }
 
@@ -198,10 +154,8 @@ function listFaults(faults: readonly PlannedFault[], trial: Trial): string {
 }
 
 function listed<T>(items: readonly T[], describe: (item: T) => string): string {
-  return (
-    items.slice(0, NAMES_MAX).map(describe).join('; ') +
-    (items.length > NAMES_MAX ? `; and ${items.length - NAMES_MAX} more` : '')
-  );
+  const names = items.slice(0, NAMES_MAX).map(describe).join('; ');
+  return items.length > NAMES_MAX ? `${names}; and ${items.length - NAMES_MAX} more` : names;
 }
 
 /** Runs the requests one at a time, in both directions, until a run passes. */
@@ -224,10 +178,8 @@ function describeControls({ all }: Trials, original: Trial, table: Table): reado
   const serial = all.filter(({ plan }) => plan.faults.length === 0 && plan.processes?.order !== undefined);
   if (!serial[0]?.order.log.works.some(({ kind }) => kind === 'request')) return [];
   const has = (outcome: Trial['outcome']): boolean => serial.some((trial) => trial.outcome === outcome);
-  if (has('fails'))
-    return [
-      `It also fails without faults, when the test's requests run one at a time${has('passes') ? ', but not in every order' : ''}.`,
-    ];
+  const exception = has('passes') ? ', but not in every order' : '';
+  if (has('fails')) return [`It also fails without faults, when the test's requests run one at a time${exception}.`];
   return has('passes') ? ["The run passes when the test's requests run one at a time."] : [];
 }
 
@@ -276,10 +228,7 @@ function describeProof(original: Trial, { pair: { access }, passing }: Proof, ta
 
 function describeRemaining(order: Order, pairs: readonly Pair[], table: Table): readonly string[] {
   if (pairs.length === 0) return [];
-  const texts = listed(
-    pairs,
-    ({ access, commit, sees }) =>
-      `${table.mention(access)} ran ${sees ? 'after' : 'before'} ${table.mention(order.find(commit) ?? commit)}`,
-  );
-  return [`Unlike in a passing run, ${texts}.`];
+  const describe = ({ access, commit, sees }: Pair): string =>
+    `${table.mention(access)} ran ${sees ? 'after' : 'before'} ${table.mention(order.find(commit) ?? commit)}`;
+  return [`Unlike in a passing run, ${listed(pairs, describe)}.`];
 }

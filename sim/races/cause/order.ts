@@ -7,7 +7,7 @@
 import type { Access, AccessLog, Work } from '../access/access.js';
 import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
-import { append, getOrInsert, groupBy } from '../../../runtime/collections/lists.js';
+import { append, groupBy } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 
 /** Two conflicting accesses of different works, and their order in one run. */
@@ -36,9 +36,8 @@ export class Order {
 
   constructor(readonly log: AccessLog) {
     this.byId = new Map(log.accesses.map((access) => [access.id, access]));
-    /** The transactions that keep a snapshot, and the statement that took it in each. */
-    const withSnapshot = new Set<string>();
-    const snapshotTakers = new Map<string, Access>();
+    /** For each transaction that keeps a snapshot: the statement that took it, once there is one. */
+    const snapshots = new Map<string, { taker?: Access }>();
     for (const access of log.accesses) {
       const { work, transaction, touches, connection, sent, text } = access;
       const previous = this.accessesOf(work).at(-1);
@@ -47,15 +46,12 @@ export class Order {
       const isPipelined = previous?.connection === connection && previous.sent.step === sent.step;
       if (isPipelined) this.leaders.set(access, this.leaderOf(previous));
       if (transaction === undefined || endsTransaction(access)) continue;
-      const { first } = transaction;
-      if (KEEPS_SNAPSHOT.test(text)) {
-        withSnapshot.add(first);
-        snapshotTakers.delete(first);
-      } else if (withSnapshot.has(first))
-        this.leaders.set(
-          access,
-          getOrInsert(snapshotTakers, first, () => access),
-        );
+      const snapshot = snapshots.get(transaction.first);
+      if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, {});
+      else if (snapshot !== undefined) {
+        snapshot.taker ??= access;
+        this.leaders.set(access, snapshot.taker);
+      }
     }
   }
 
@@ -152,10 +148,8 @@ export class Order {
     // A failure can end this run before a request has reached its commit. Then only the other run lists the pair. It
     // counts as reversed if the access saw the commit there, because here it cannot have.
     const unreached = other.pairs((pair) => pair.sees && !this.find(pair.commit) && this.reverses(pair));
-    return [
-      ...this.pairs((pair) => other.reverses(pair)),
-      ...unreached.map((pair) => ({ ...pair, access: this.get(pair.access), sees: false })),
-    ];
+    const missed = unreached.map((pair) => ({ ...pair, access: this.get(pair.access), sees: false }));
+    return [...this.pairs((pair) => other.reverses(pair)), ...missed];
   }
 
   /** Whether `other` is only another view of `pair`, so that no run can reverse one without the other. */
@@ -180,11 +174,9 @@ export class Order {
 }
 
 function routineShapes({ accesses }: AccessLog): ReadonlySet<string> {
-  const byShape = groupBy(accesses, ({ shape }) => shape);
-  const userCounts = [...byShape].map(([shape, uses]) => ({
-    shape,
-    count: new Set(uses.map(({ work }) => withoutIds(work.label))).size,
-  }));
+  const kindsOfWork = (uses: Access[]): number => new Set(uses.map(({ work }) => withoutIds(work.label))).size;
+  const byShape = Map.groupBy(accesses, ({ shape }) => shape);
+  const userCounts = [...byShape].map(([shape, uses]) => ({ shape, count: kindsOfWork(uses) }));
   // At least 2, so that a statement that only one kind of work sends is never routine.
   const most = userCounts.reduce((largest, { count }) => Math.max(largest, count), 2);
   return new Set(userCounts.filter(({ count }) => count > ROUTINE_SHARE * most).map(({ shape }) => shape));

@@ -67,19 +67,14 @@ export class RaceSearch {
   /** The pairs that no experiment has cleared, and that the most similar passing run has reversed. */
   remainingPairs(): readonly Pair[] {
     if (this.tried.size === 0) return [];
-    const lists = this.trials
-      .which('passes')
-      .map((passing) =>
-        this.reversed(this.original, passing).filter(
-          (pair) => !this.isCleared(pair) && hasEffect({ pair, failing: this.original, passing }),
-        ),
-      );
+    const { original: failing } = this;
+    const remainingIn = (passing: Trial): Pair[] =>
+      this.reversed(failing, passing).filter((pair) => !this.isCleared(pair) && hasEffect({ pair, failing, passing }));
+    const lists = this.trials.which('passes').map(remainingIn);
     const fewest = lists.sort((a, b) => a.length - b.length)[0] ?? [];
     // Whether a work sees a commit is best shown by its first statement that could.
-    return uniqueBy(
-      fewest.sort((a, b) => a.access.sent.order - b.access.sent.order),
-      ({ access, commit }) => `${access.work.id} ${commit.id}`,
-    );
+    fewest.sort((a, b) => a.access.sent.order - b.access.sent.order);
+    return uniqueBy(fewest, ({ access, commit }) => `${access.work.id} ${commit.id}`);
   }
 
   /** The order of experiments decides their cost, and which cause is named if there are several. It proves nothing. */
@@ -116,7 +111,9 @@ export class RaceSearch {
       if (repairs === 0 && this.proofFrom(pair, trial) === undefined) this.rebaseOnControl(pair);
       const proof = this.proofFrom(pair, trial);
       if (proof !== undefined) return this.confirm(proof);
-      const others = this.otherReversed(pair, this.base, trial).toSorted((a, b) => earlierStartOf(a) - earlierStartOf(b));
+      const others = this.otherReversed(pair, this.base, trial).toSorted(
+        (a, b) => earlierStartOf(a) - earlierStartOf(b),
+      );
       // Usually the repair puts the earliest other pair back, in the passing run. That is impossible for an inner pair:
       // in `A1 A2 B1 B2`, moving A1 behind B2 also moves A2 behind B1. So the inner pair is reversed in the failing run
       // instead, by testing it first if it is still open.
@@ -203,10 +200,8 @@ function earlierStartOf(pair: Pair): number {
 
 /** A delay can make a fault miss its statement, and then the order is not what made the run pass. */
 function lossesOf({ order }: Trial): string {
-  return lostAccesses(order)
-    .map(({ id }) => id)
-    .sort()
-    .join('\n');
+  const ids = lostAccesses(order).map(({ id }) => id);
+  return ids.sort().join('\n');
 }
 
 export function hasOtherReply(access: Access, one: Trial, other: Trial): boolean {
@@ -223,13 +218,8 @@ function hasEffect({ pair: { access, commit }, failing, passing }: Proof): boole
   const { kind, foundAtEnd } = violationOf(failing);
   if (foundAtEnd !== undefined && kind === 'always') return true;
   // Otherwise the order of two writes matters only if a later statement on that data gets another reply.
-  const fromOrder = failing.order.get(access).sent.order;
-  return failing.order.log.accesses.some(
-    (later) =>
-      later.reply &&
-      later.reply.sent.order > fromOrder &&
-      conflicts(later, access) &&
-      conflicts(later, commit) &&
-      hasOtherReply(later, failing, passing),
-  );
+  const { sent } = failing.order.get(access);
+  return failing.order.log.accesses
+    .filter((later) => later.reply && isBefore(sent, later.reply.sent))
+    .some((later) => conflicts(later, access) && conflicts(later, commit) && hasOtherReply(later, failing, passing));
 }

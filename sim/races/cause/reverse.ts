@@ -1,10 +1,8 @@
 // Builds the experiments of `race-search.ts`. To reverse "A's SELECT ran before B's UPDATE", it repeats the run with one more
 // fault, which holds the SELECT on the wire until the UPDATE has its reply.
 //
-// A hold ends at a *trigger* (`until`), such as "the 2nd reply to `UPDATE items`", or else after `forMs`. A new hold
-// shifts the later messages, so triggers must be renumbered (`replyTrigger`), and the plan's other holds adjusted
-// (`withHold`). `settleMs` is about one round trip. An access's *leader* is the first statement of its pipeline or
-// snapshot, which is the one that has to be held.
+// A hold ends at a *trigger* (`until`), such as "the 2nd reply to `UPDATE items`", or else after `forMs`. A new hold shifts
+// the later messages, so triggers must be renumbered (`replyTrigger`), and the plan's other holds adjusted (`withHold`).
 import { isBefore, type Access, type Work } from '../access/access.js';
 import { holdMessage, slowStatement } from '../../faults/kinds/database.js';
 import { holdFault, type HoldParams, type Message } from '../ordering/messages.js';
@@ -88,19 +86,14 @@ function replyTo(trial: Trial, { connection, reply }: Access): Delivery | undefi
 
 /** The message that started a request. */
 export function requestOf(trial: Trial, { connection, started }: Work): Message | undefined {
-  return lastMessage(trial, 'socket:request', connection, started.atUs);
+  return connection === undefined ? undefined : lastMessage(trial, 'socket:request', connection, started.atUs);
 }
 
 function isHold({ fault }: PlannedFault): boolean {
   return fault === holdMessage.name || fault === slowStatement.name;
 }
 
-function lastMessage(
-  { messages }: Trial,
-  type: string,
-  connection: string | undefined,
-  untilUs: number,
-): Message | undefined {
+function lastMessage({ messages }: Trial, type: string, connection: string, untilUs: number): Message | undefined {
   return messages.findLast((one) => one.connection === connection && one.type === type && one.atUs <= untilUs);
 }
 
@@ -111,9 +104,8 @@ function lastMessage(
 function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly Delivery[] {
   const { work, connection, sent, started = sent, database } = access;
   const own = { message: lastMessage(trial, 'socket:request', connection, sent.atUs), readUs: started.atUs };
-  const isShared = trial.order
-    .accessesOf(other)
-    .some((one) => one.connection === connection && one.offset > access.offset);
+  const ofOther = trial.order.accessesOf(other);
+  const isShared = ofOther.some((one) => one.connection === connection && one.offset > access.offset);
   const previous = trial.order
     .accessesOf(work)
     .findLast((one) => one.connection !== connection && isBefore(one.reply?.received, sent));

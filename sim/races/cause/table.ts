@@ -68,11 +68,9 @@ export class Table {
 
   /** Shows these accesses as key statements. */
   mark(...accesses: readonly Access[]): void {
-    for (const access of accesses) {
-      this.addColumns([access.work]);
-      this.keys.add(access);
-      this.shown.add(access);
-    }
+    this.addColumns(accesses.map(({ work }) => work));
+    for (const access of accesses) this.keys.add(access);
+    for (const access of accesses) this.shown.add(access);
   }
 
   /** Marks the first access that was delayed on its way to the server or back. */

@@ -8,11 +8,10 @@ import { append } from '../../../runtime/collections/lists.js';
 const LINES_MAX = 3;
 const TEXT_LENGTH_MAX = 80;
 
+type Narration = readonly ObservedRecord[];
+
 /** Lists the first lines of the application that repeated a value more often than in a passing run. */
-export function describeRepeatedValues(
-  failing: readonly ObservedRecord[],
-  passing: readonly ObservedRecord[],
-): readonly string[] {
+export function describeRepeatedValues(failing: Narration, passing: Narration): readonly string[] {
   const passingByLine = valuesByLine(passing);
   return [...valuesByLine(failing)]
     .flatMap(([line, values]) => {
@@ -25,13 +24,12 @@ export function describeRepeatedValues(
     .slice(0, LINES_MAX);
 }
 
-function valuesByLine(narration: readonly ObservedRecord[]): ReadonlyMap<string, readonly string[]> {
+function valuesByLine(narration: Narration): ReadonlyMap<string, readonly string[]> {
   const values = new Map<string, string[]>();
   for (const { observation } of narration) {
     if (observation.type !== 'process-callback') continue;
     for (const { place, source, value } of observation['lines'] as unknown as readonly RanLine[]) {
-      if (value === undefined) continue;
-      append(values, `${place} (${cut(source, TEXT_LENGTH_MAX)})`, value);
+      if (value !== undefined) append(values, `${place} (${cut(source, TEXT_LENGTH_MAX)})`, value);
     }
   }
   return values;

@@ -152,21 +152,14 @@ export function describeIdleTransactions({ order, endUs }: Trial, table: Table):
   }
   const latest = idle[0]?.access;
   if (latest === undefined) return [];
-  // `idle` is latest first, so these are the earliest.
-  const notes = idle
-    .slice(-MENTIONS_MAX)
-    .reverse()
-    .map(
-      ({ access, idleUs }) =>
-        `After ${table.mention(access)}, its transaction stayed open and idle for ${durationText(idleUs)}.`,
-    );
+  const notes: string[] = [];
+  for (const { access, idleUs } of idle.toReversed().slice(0, MENTIONS_MAX))
+    notes.push(`After ${table.mention(access)}, its transaction stayed open and idle for ${durationText(idleUs)}.`);
   const { database } = latest;
   const { node } = latest.work;
   const idleSessions = new Set(idle.map(({ access }) => access.session));
-  const areAllIdle = accesses.every(
-    (one) => one.work.node !== node || one.database !== database || idleSessions.has(one.session),
-  );
-  if (areAllIdle)
+  const ofPool = accesses.filter((one) => one.work.node === node && one.database === database);
+  if (ofPool.every(({ session }) => idleSessions.has(session)))
     notes.push(
       `${node} opened no other connection to ${database}. If its pool is full, every further statement waits for these.`,
     );

@@ -1,8 +1,5 @@
 // The change log of PostgreSQL. A trigger on every table copies each old row into `orrery.log` with the sign -1, and each new
 // row with +1. Summing the signs gives a trial's changes. Undoing deletes the added rows, and inserts the removed ones again.
-//
-// The methods are generators, because the log does no I/O itself: `yield* query(…)` passes a query to the caller, and
-// resumes with the rows.
 import { message, repliesIn, resultOf, startUp } from '../../database/engines/postgres-client.js';
 import type { DatabaseParams } from '../../database/params.js';
 import { parseJson, type Calls, type ChangeLog, type Row } from './change-log.js';
@@ -127,6 +124,7 @@ export class PostgresLog implements ChangeLog {
   }
 }
 
+/** The log does no I/O itself. `yield* query(…)` passes a query to the caller, and resumes with the rows. */
 function* query<T = Record<string, unknown>>(session: string, sql: string): Calls<readonly T[]> {
   return (yield { session, bytes: message('Q', sql), parse }) as T[];
 }

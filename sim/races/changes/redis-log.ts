@@ -2,9 +2,7 @@
 // also by scripts. A trial's changes are the differences in those keys, and undoing restores their saved dumps.
 // Keys and values are Latin-1 strings, because they may be binary.
 //
-// The methods are generators, because the log does no I/O itself: `yield* command(…)` passes a command to the caller,
-// and resumes with the reply. To compare keys like tables, each *member* of a value, such as an item of a list, is a
-// row.
+// To compare keys like tables, each *member* of a value, such as an item of a list, is a row.
 import { Buffer, isUtf8 } from 'node:buffer';
 import { parseReply, encodeCommand } from '../../database/engines/redis-client.js';
 import type { DatabaseParams } from '../../database/params.js';
@@ -155,12 +153,10 @@ export class RedisLog implements ChangeLog {
   }
 }
 
+/** The log does no I/O itself. `yield* command(…)` passes a command to the caller, and resumes with the reply. */
 function* command(words: readonly string[], session = 'data'): Calls<unknown> {
-  return yield {
-    session,
-    bytes: encodeCommand(words, 'latin1'),
-    parse: (received) => parseReply(received, 0, 'latin1'),
-  };
+  const bytes = encodeCommand(words, 'latin1');
+  return yield { session, bytes, parse: (received) => parseReply(received, 0, 'latin1') };
 }
 
 /** Lists and streams lose their order, as the rows of a table have none. */

@@ -8,10 +8,7 @@ import { CATALOG_QUERY, type Catalog } from './catalog.js';
 import { RedisFootprints } from './redis-footprints.js';
 import { SqlFootprints } from './sql-footprints.js';
 
-/**
- * Builds the access log of one run. `AccessRecorder` finds the statements and who sent them. This class adds the footprint
- * of each: what it reads and writes.
- */
+/** `AccessRecorder` finds the statements of a run and who sent them. This class adds what each reads and writes. */
 export class AccessLogs {
   /** A PostgreSQL node runs this query, and passes its result as `DatabaseFacts.catalog`. */
   static readonly catalogQuery = CATALOG_QUERY;

@@ -28,10 +28,7 @@ const FIELD_STEPS = new Map(
 /** A command with more fields touches the whole hash, which keeps comparisons cheap. */
 const FIELDS_MAX = 200;
 
-/**
- * @param name In lower case.
- * @param serverClockMs The server's wall clock when it ran the command.
- */
+/** `name` is in lower case. `serverClockMs` is the server's wall clock when it ran the command. */
 export function commandFootprint(name: string, args: readonly Argument[], serverClockMs: number): Footprint {
   const touches = channelTouches(name, args) ?? keyTouches(name, args);
   const control = CONTROLS.get(name);
@@ -117,8 +114,8 @@ function named(kind: Touch['kind'], mode: Touch['mode'], name: Argument): Touch 
   return name === undefined ? every(kind, mode) : { kind, name: utf8(name), mode };
 }
 
-/** A pattern such as `user:*:name` covers all names that start with `user:`. */
-function matching(kind: Touch['kind'], mode: Touch['mode'], pattern: Argument = ''): Touch {
+/** A pattern such as `user:*:name` covers all names that start with `user:`. An unknown one covers all names. */
+function matching(kind: Touch['kind'], mode: Touch['mode'], pattern: Argument = '*'): Touch {
   return { kind, name: utf8(pattern.replace(/[*?[\\].*/s, '')), isPrefix: true, mode };
 }
 

@@ -13,10 +13,7 @@ export class RedisFootprints {
   /** By SHA-1, as `EVALSHA` names them. A script that cannot be parsed is undefined. */
   private readonly scripts = new Map<string, LuaScript | undefined>();
 
-  /**
-   * Call this in the order of sending.
-   * @param serverClockMs The server's wall clock when it ran the command.
-   */
+  /** Call this in the order of sending. */
   of([first = '', ...args]: readonly string[], reply: Exchange['reply'], serverClockMs: number): Footprint {
     const name = first.toLowerCase();
     if (reply?.errorCode === 'NOSCRIPT') return { touches: [] };
@@ -49,12 +46,7 @@ function wasRefused(args: readonly string[], reply: Exchange['reply']): boolean 
   return reply?.errorCode !== undefined || (reply?.isEmpty === true && !returnsOldValue);
 }
 
-function scriptFootprint(
-  script: LuaScript,
-  keys: readonly string[],
-  args: readonly string[],
-  serverClockMs: number,
-): Footprint {
+function scriptFootprint(script: LuaScript, keys: string[], args: string[], serverClockMs: number): Footprint {
   const calls = script.calls(keys, args);
   const commands = calls.flatMap((call) => commandsOf(call, serverClockMs));
   const touches = distinct(commands.flatMap((command) => command.touches));
@@ -70,10 +62,7 @@ function scriptFootprint(
 }
 
 /** One command for each value of the first argument, which is usually the key. Any other word must have a single value. */
-function commandsOf(
-  { words: [names, firstArgs, ...otherArgs] }: ScriptCall,
-  serverClockMs: number,
-): readonly Footprint[] {
+function commandsOf({ words: [names, firstArgs, ...otherArgs] }: ScriptCall, serverClockMs: number): Footprint[] {
   const name = onlyValue(names)?.toLowerCase();
   if (name === undefined) return [{ touches: [anything('write')] }];
   const rest = otherArgs.map(onlyValue);

@@ -4,10 +4,8 @@
 // references to columns mark those as read. So `SELECT name FROM users WHERE id = 7` reads `name` and `id` in the rows whose
 // `id` is 7. Writes go through `addChange`. Views and functions are analysed as if they were written out.
 //
-// When in doubt, the analysis claims more: a needless conflict costs a trial, but a missing one hides a race. `Values`
-// lists the possible values of an expression, and undefined means any value. `Bindings` maps columns or variables to
-// their `Values`. `addChange` adds a write together with its constraint checks, cascades and triggers, and calls back
-// into this class for their SQL.
+// When in doubt, the analysis claims more: a needless conflict costs a trial, but a missing one hides a race. `Values` are
+// the possible values of an expression, where undefined means any value. `Bindings` has them by column or variable.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
@@ -42,9 +40,8 @@ const NOTHING: Bindings = new Map();
 /** Call `visit` with a statement's tree, and then read the public fields. */
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
-  /** Set by a deferrable constraint or trigger, which can make the commit fail. */
   isCheckedAtCommit = false;
-  /** Whether a new row may have met an existing one with the same key. Assumed without a `result`, or with DO NOTHING. */
+  /** Assumed without a `result`, and with DO NOTHING. */
   mayClash: boolean;
   /** The names of the functions that it calls. */
   readonly calls = new Set<string>();
@@ -202,20 +199,13 @@ export class SqlAnalysis implements Analysis {
         const { name } = element.IndexElem;
         if (name !== undefined && !hasSideEffects(table)) target.values.set(name, assigned.get(name));
       }
-      addChange(this, {
-        table,
-        kind: 'update',
-        before: target.values,
-        ...this.assignments(conflict.targetList, scope),
-      });
+      const assignments = this.assignments(conflict.targetList, scope);
+      addChange(this, { table, kind: 'update', before: target.values, ...assignments });
       this.addReads(scope);
     }
   }
 
-  /**
-   * The possible values of each column of a new row, and the columns whose default is new for every row.
-   * @param given The possible values of the columns that the statement lists, by position.
-   */
+  /** The possible values of a new row, and its columns whose default is new for every row. `given` is by listed column. */
   private insertedValues(
     { cols, override }: Sql.InsertStmt,
     { relation: { columns } }: Table,
@@ -281,10 +271,7 @@ export class SqlAnalysis implements Analysis {
   }
 
   /** Analyses a SET list. Two increments (`n = n + 1`) commute, so an increment does not count as reading `n`. */
-  private assignments(
-    list: readonly Sql.Node[] | undefined,
-    scope: Scope,
-  ): { assigned: Bindings; isIncrement: boolean } {
+  private assignments(list: Sql.Node[] | undefined, scope: Scope): { assigned: Bindings; isIncrement: boolean } {
     const targets = targetsOf(list);
     const isIncrement = scope.sources.length === 1 && targets.every(addsConstant);
     if (!isIncrement) this.visit(targets, scope);
@@ -416,12 +403,8 @@ function valueRowsOf({ valuesLists }: Sql.SelectStmt): readonly (readonly Sql.No
 
 /** Whether each row of the result is a row of the query's source. */
 function isPlain({ targetList, groupClause, distinctClause, havingClause }: Sql.SelectStmt): boolean {
-  return (
-    !groupClause &&
-    !distinctClause &&
-    !havingClause &&
-    targetsOf(targetList).every(({ val }) => val && 'ColumnRef' in val)
-  );
+  if (groupClause || distinctClause || havingClause) return false;
+  return targetsOf(targetList).every(({ val }) => val && 'ColumnRef' in val);
 }
 
 function isStar(node: Sql.Node): boolean {
@@ -434,9 +417,6 @@ function isStar(node: Sql.Node): boolean {
 function addsConstant({ name, val, indirection }: Sql.ResTarget): boolean {
   const { name: operator, lexpr, rexpr } = val && 'A_Expr' in val ? val.A_Expr : ({} as Sql.A_Expr);
   if (indirection || !lexpr || !rexpr || !['+', '-'].includes(namesOf(operator).join())) return false;
-  return (
-    'ColumnRef' in lexpr &&
-    namesOf(lexpr.ColumnRef.fields).at(-1) === name &&
-    ('A_Const' in rexpr || 'ParamRef' in rexpr)
-  );
+  const isOwnColumn = 'ColumnRef' in lexpr && namesOf(lexpr.ColumnRef.fields).at(-1) === name;
+  return isOwnColumn && ('A_Const' in rexpr || 'ParamRef' in rexpr);
 }

@@ -1,9 +1,8 @@
 // What follows from changing the rows of a table: checks of constraints, cascades and triggers. For example,
 // `DELETE FROM users WHERE id = 7` writes that row. With ON DELETE CASCADE, it also writes the orders whose `user_id` is 7.
 //
-// `addChange` is the entry point. `Bindings` maps each column to its possible values, where undefined means any value.
-// A table's `family` includes its partitions, each of which can have its own constraints and triggers. A check of a key
-// becomes a `share` touch (a shared lock), which conflicts with writes to that row, but not with other checks.
+// `addChange` is the entry point. A table's `family` includes its partitions, each with its own constraints and triggers. A
+// check of a key becomes a `share` touch (a shared lock), which conflicts with writes to that row, but not with other checks.
 import type { Touch } from '../access/access.js';
 import { itemAt } from '../../../runtime/collections/lists.js';
 import { columnNames, type Relation, type Routine, type Schema, type Table } from './catalog.js';

@@ -97,11 +97,8 @@ function isAboutSession(statement: Node): boolean {
 }
 
 /** The result of the last statement. Undefined if it failed or got no reply. */
-function resultOf(
-  statements: readonly Node[],
-  { returned }: SqlCommand,
-  { exchange: { reply }, wait }: Call,
-): Result | undefined {
+function resultOf(statements: readonly Node[], { returned }: SqlCommand, { exchange, wait }: Call): Result | undefined {
+  const { reply } = exchange;
   if (reply === undefined || reply.errorCode) return undefined;
   // After a wait, a statement has also locked rows that no longer matched.
   const isEmpty = wait === undefined && reply.isEmpty === true;

@@ -1,10 +1,8 @@
 // Resolves the names in a query, and finds the values that its conditions allow for each column. For example,
 // `WHERE id IN (1, 2) AND n > 0` restricts `id` to 1 and 2, and leaves `n` open. Only equality restricts a column.
 //
-// A `Scope` is one level of a query, and has a `Source` for each item of its FROM clause. The analysis calls `read` for
-// each column reference and `restrict` for each condition, and both record their result in the sources. The functions
-// at the end convert values to comparable strings. Whatever is in doubt becomes "any value", which can only add
-// conflicts.
+// A `Scope` is one level of a query, and has a `Source` for each item of its FROM clause. The analysis calls `read` for each
+// column reference and `restrict` for each condition. Whatever is in doubt becomes "any value", which can only add conflicts.
 import type { A_Const, A_Expr, Node, TypeCast } from 'libpg-query';
 import type { Rows } from '../access/access.js';
 import type { SqlValue } from '../access/wire/exchange.js';
@@ -82,10 +80,7 @@ export class Scope {
     if (mayBeOuter) this.outer?.read(names);
   }
 
-  /**
-   * Narrows these sources by a condition that their rows must meet. The first restriction of a column stays. Ignoring
-   * later ones only leaves too many rows.
-   */
+  /** Narrows these sources by a condition. Only a column's first restriction counts, which at worst leaves too many rows. */
   restrict(condition: Node | undefined, sources: readonly Source[] = this.sources): void {
     for (const { source, column, values } of condition ? this.constraintsOf(condition) : [])
       if (sources.includes(source) && !source.values.has(column)) source.values.set(column, values);
@@ -139,11 +134,9 @@ export class Scope {
 
   private comparison({ kind, name, lexpr, rexpr }: A_Expr): readonly Constraint[] {
     if (namesOf(name).at(-1) !== '=') return [];
+    const isNotNull = (value: string): boolean => value !== NULL;
     const equals = (column: Node | undefined, values: Values): readonly Constraint[] =>
-      this.constraint(
-        column,
-        values?.filter((value) => value !== NULL),
-      );
+      this.constraint(column, values?.filter(isNotNull));
     if (kind === 'AEXPR_OP') return [...equals(lexpr, this.valuesOf(rexpr)), ...equals(rexpr, this.valuesOf(lexpr))];
     return kind === 'AEXPR_IN' || kind === 'AEXPR_OP_ANY' ? equals(lexpr, this.elementsOf(rexpr)) : [];
   }

@@ -94,13 +94,8 @@ function needsExemption(table: string, changes: readonly Difference[], startMs: 
 }
 
 function eventsOf({ accesses, rows }: TrialRun): readonly IdleEvent[] {
-  return [
-    ...accesses.map(({ work, shape, sent }) => ({ kind: `${work.node} ${shape}`, atMs: sent.atUs / 1000 })),
-    ...rows
-      .filter(({ kind }) => kind === 'request')
-      .map(({ name, writtenMs }) => ({
-        kind: withoutIds(name),
-        atMs: required(writtenMs, 'the time of a request') - EPOCH_MS,
-      })),
-  ];
+  const events = accesses.map(({ work, shape, sent }) => ({ kind: `${work.node} ${shape}`, atMs: sent.atUs / 1000 }));
+  for (const { name, writtenMs } of rows.filter(({ kind }) => kind === 'request'))
+    events.push({ kind: withoutIds(name), atMs: required(writtenMs, 'the time of a request') - EPOCH_MS });
+  return events;
 }

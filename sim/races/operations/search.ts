@@ -44,14 +44,12 @@ export class OperationSearch implements SearchResult {
   readonly operations: readonly Operation[];
   readonly findings: Finding[] = [];
   readonly warnings: string[] = [];
-  /** By operation or check: why it could not be checked. */
   readonly unchecked = new Map<string, string>();
   readonly coverage = new Map<string, Coverage>();
   /** The checks whose findings the test's `accept` list suppressed. */
   readonly acceptedFindings = new Set<string>();
   readonly hasReplicas: boolean;
   readonly lab: Lab;
-  /** The operations that did something. It is filled in at the end. */
   readonly tested = new Set<string>();
   private readonly baseline: Baseline;
   private readonly completed = new Set<string>();
@@ -221,10 +219,7 @@ export class OperationSearch implements SearchResult {
   private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
     let isConfirmed = true;
     for (const suspect of suspects) {
-      if (suspect.kind !== 'error' && this.baseline.accepted.applyToFinding(check.name)) {
-        this.acceptedFindings.add(check.name);
-        continue;
-      }
+      if (suspect.kind !== 'error' && this.applyAccept(check.name)) continue;
       const { trial } = suspect.run;
       const run = await this.baseline.run(trial, 'recorded');
       const result = await this.endRecording({ ...suspect, run });
@@ -246,8 +241,8 @@ export class OperationSearch implements SearchResult {
     const runs = (await baseline.withJobsLast(serial)).filter((run) => check.problemOf(run, serial)?.kind === 'data');
     if (runs.length === 0) return serial;
     const warning = `${check.name}: the data depends on whether a periodic job runs between the two or after both. Both outcomes were allowed.`;
-    if (baseline.accepted.applyToFinding(check.name)) this.acceptedFindings.add(check.name);
-    else if (!warnings.includes(warning)) warnings.push(warning);
+    const isAccepted = this.applyAccept(check.name);
+    if (!isAccepted && !warnings.includes(warning)) warnings.push(warning);
     return [...serial, ...runs];
   }
 
@@ -257,23 +252,14 @@ export class OperationSearch implements SearchResult {
     await this.report(suspect, await this.endRecording(suspect));
   }
 
-  /**
-   * Ends the recorded boot with a violation, which makes its run a replayable failure. The violation carries a digest
-   * of the wrong data, and the noise and `accept` entries to leave out of it. The suspect's run must be the boot's
-   * latest.
-   */
+  /** Ends the recorded boot with a `Verdict`, which makes its run a replayable failure. The suspect must be its latest trial. */
   private endRecording(suspect: Suspect): Promise<RunResult> {
     const { comparison, accepted } = this.baseline;
     const rows = allRows(suspect.run);
     const digest = comparison.digest(rows);
     const noise = comparison.noise.save(rows);
-    return this.lab.fail({
-      type: 'trial-ended',
-      message: summaryOf(suspect),
-      digest,
-      noise,
-      ignored: accepted.entries,
-    });
+    const message = summaryOf(suspect);
+    return this.lab.fail({ type: 'trial-ended', message, digest, noise, ignored: accepted.entries });
   }
 
   private async report(suspect: Suspect, result: RunResult): Promise<void> {
@@ -291,11 +277,14 @@ export class OperationSearch implements SearchResult {
     return runs;
   }
 
+  /** Returns whether the test accepts the findings of a check, and notes for the report that it had one. */
+  private applyAccept(name: string): boolean {
+    if (this.baseline.accepted.applyToFinding(name)) this.acceptedFindings.add(name);
+    return this.acceptedFindings.has(name);
+  }
+
   private reportUnstable(name: string, entries: readonly string[]): void {
-    if (this.baseline.accepted.applyToFinding(name)) {
-      this.acceptedFindings.add(name);
-      return;
-    }
+    if (this.applyAccept(name)) return;
     const reason = `it leaves different data in ${entries.join(', ')} even without concurrency.`;
     this.unchecked.set(name, `${reason} Make that data repeatable, or add it to accept.`);
   }

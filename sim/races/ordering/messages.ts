@@ -97,9 +97,7 @@ export function settleMsOf({ latency, latencyMs, minLatencyMs = 1 }: Scenario, {
     typeof latency === 'function'
       ? nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => latency(from, to)))
       : [latency];
-  const slowestMs = Math.max(
-    minLatencyMs,
-    ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? DEFAULT_LATENCY_MS),
-  );
+  const longestMs = models.map((model) => model?.maxMs ?? latencyMs?.max ?? DEFAULT_LATENCY_MS);
+  const slowestMs = Math.max(minLatencyMs, ...longestMs);
   return Math.ceil(2 * slowestMs + READ_AND_SYNC_MS);
 }

@@ -6,10 +6,7 @@ export function inCallOrder(a: Write, b: Write): number {
   return a.nodeIndex - b.nodeIndex || httpCallOf(a).number - httpCallOf(b).number;
 }
 
-/**
- * Lets the HTTP requests of a run's clients take turns: one runs while the others wait in a line. It holds the requests that
- * have no response yet, each known by its connection.
- */
+/** The clients' HTTP requests that have no response yet, each known by its connection. One runs while the others wait. */
 export class RequestQueue {
   private readonly open = new Set<string>();
   private readonly running = new Set<string>();

@@ -179,16 +179,8 @@ export class TrafficControl {
     const aloneUntilUs = nowUs + (params.aloneMs ?? 0) * 1000;
     if (aloneUntilUs > nowUs) this.aloneUntilUs = aloneUntilUs;
     const suspended = new Set(this.queue.suspend());
-    this.holds.add({
-      fault,
-      message,
-      params,
-      aloneUntilUs,
-      suspended,
-      lockWaits: new Set(),
-      hasFollower: false,
-      turns: 0,
-    });
+    const nothingSeenYet = { lockWaits: new Set<string>(), hasFollower: false, turns: 0 };
+    this.holds.add({ fault, message, params, aloneUntilUs, suspended, ...nothingSeenYet });
     this.lastTurnChangeUs = nowUs;
     this.withhold(message);
   }

@@ -4,9 +4,8 @@
 // derives trials, such as "hold A's UPDATE while B runs", and gives the best ones to its seeds. So a seed's plan depends only
 // on the scenario and the seed, whichever thread runs it.
 //
-// `derive` does the expensive work, once for each block. `search` then looks up one seed's plan. Some seeds keep their
-// random faults, to find what the search does not look for. A *workload* is the requests that a seed's clients send. A
-// *spare* trial is a hold without a known conflict, which only fills seeds that are left over.
+// `derive` does the expensive work, once for each block. `search` then looks up one seed's plan. Some seeds keep their random
+// faults, to find what the search does not look for. A *workload* is the requests that a seed's clients send.
 import type { Plain } from '../../../runtime/schema/data.js';
 import { omitsDuration } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
@@ -98,8 +97,8 @@ export class Block {
     const unreadSchemas: string[] = [];
     let hasStatements = false;
     for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
-      const { workload, runs, isRandom } = this.observeWorkload(seed, observe);
-      unreadSchemas.push(...runs.flatMap(({ log }) => log.unreadSchemas ?? []));
+      const { workload, isRandom } = this.observeWorkload(seed, observe);
+      unreadSchemas.push(...workload.timelines.flatMap(({ log }) => log.unreadSchemas ?? []));
       requests.push(...workload.concurrentRequests);
       hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
       for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
@@ -153,10 +152,7 @@ export class Block {
   }
 
   /** Runs a seed's requests one at a time, in several orders. `isRandom` says whether other seeds may send other requests. */
-  private observeWorkload(
-    seed: number,
-    observe: Observe,
-  ): { workload: Workload; runs: ObservedRun[]; isRandom: boolean } {
+  private observeWorkload(seed: number, observe: Observe): { workload: Workload; isRandom: boolean } {
     const setup = this.setupOf(seed);
     const options = this.optionsFor(setup);
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
@@ -179,7 +175,7 @@ export class Block {
     for (const order of this.furtherOrders(concurrency)) runs.push(run(order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
     if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));
-    return { workload: new Workload(runs, options), runs, isRandom };
+    return { workload: new Workload(runs, options), isRandom };
   }
 
   /**

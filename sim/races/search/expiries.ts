@@ -1,10 +1,8 @@
 // The orders in which work is held until a lock, a lease or a cached value has expired. For example, A takes a lock with
 // `SET lock NX PX 4000` and reads a row. Its UPDATE is held for 4 s, so B gets the lock too, and changes the row first.
 //
-// There are three patterns: a lock in Redis, a lease in a row, and a key that expires between two uses. Each starts its
-// hold with `aloneMs`, a time in which no other request gets a turn, so that the rivals run only after the expiry.
-// `settleMs`, about one round trip, is added as a margin. A candidate without faults needs too long a wait, and is only
-// reported.
+// There are three patterns: a lock in Redis, a lease in a row, and a key that expires between two uses. Each starts its hold
+// with `aloneMs`, in which no other request gets a turn, so that the rivals run only after the expiry.
 import type { Access } from '../access/access.js';
 import { conflicts, isWrite } from '../access/conflicts.js';
 import { holdFault } from '../ordering/messages.js';
@@ -49,19 +47,15 @@ function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): rea
   const elapsedMs = (place.messageToHold.atUs - lock.sent.atUs) / 1000;
   const aloneMs = Math.ceil(Math.max(0, afterMs - elapsedMs) + workload.options.settleMs);
   const how = `held before {statement} until a key has expired after ${afterMs} ms, and then`;
-  if (afterMs > workload.options.expiryMaxMs)
-    return [place.candidate(`${how} while {rivals} can run`, TIER.first, undefined)];
-  const whole = place.candidate(
-    `${how} while {rivals} can run`,
-    TIER.first,
-    place.hold(place.messageToHold, { aloneMs }),
-  );
+  const isTooLong = afterMs > workload.options.expiryMaxMs;
+  const hold = isTooLong ? undefined : place.hold(place.messageToHold, { aloneMs });
+  const whole = place.candidate(`${how} while {rivals} can run`, TIER.first, hold);
   // If the held statement is the release, it comes late and can free the lock that the rival has taken since. So a
   // second candidate also stops the rival between its first and last use of the key, preferably at a conflicting write.
   const usesLock = (one: Statement): boolean => usesKey(one, key);
   const locked = rivals.last.slice(rivals.last.findIndex(usesLock) + 1, rivals.last.findLastIndex(usesLock));
   const inside = locked.find((one) => isWrite(one) && sinceLock.some((own) => conflicts(own, one))) ?? locked[0];
-  if (!usesLock(statement) || inside === undefined) return [whole];
+  if (isTooLong || !usesLock(statement) || inside === undefined) return [whole];
   const faults = place.handOver(lastOf(place.earlier), inside, { aloneMs });
   return [whole, place.candidate(`${how} in the middle of {rivals}`, TIER.first, faults)];
 }
@@ -87,14 +81,8 @@ function leaseExpiries(place: Place, earlierConflicts: readonly Statement[]): re
     : holdMaxMs;
   const aloneMs = Math.floor(allowedMs - rivals.forMs);
   if (aloneMs < 1) return [];
-  const faults = place.hold(place.messageToHold, { aloneMs });
-  return [
-    place.candidate(
-      'held before {statement} until a lease may have expired, and then while {rivals} can run',
-      TIER.second,
-      faults,
-    ),
-  ];
+  const how = 'held before {statement} until a lease may have expired, and then while {rivals} can run';
+  return [place.candidate(how, TIER.second, place.hold(place.messageToHold, { aloneMs }))];
 }
 
 /** Whether it has `now()`, `current_timestamp`, an ISO date or a time in milliseconds. */
@@ -120,10 +108,8 @@ export function expiriesOf({ statements }: Timeline, { options }: Workload): rea
 }
 
 /** If the statement uses an expiring key that its work has just read and found, how long that key still lives. */
-function lifetimeOfReadKeyMs(
-  { chain, index, touches, message }: Statement,
-  deadlinesUs: ReadonlyMap<string, number>,
-): number | undefined {
+function lifetimeOfReadKeyMs(statement: Statement, deadlinesUs: ReadonlyMap<string, number>): number | undefined {
+  const { chain, index, touches, message } = statement;
   for (const { name } of touches) {
     const deadlineUs = deadlinesUs.get(name);
     if (deadlineUs === undefined || deadlineUs <= message.atUs) continue;

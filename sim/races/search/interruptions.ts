@@ -1,8 +1,5 @@
 // The usual order: one piece of work is held at a statement while its rivals run. The most promising place lies between two
 // statements that both conflict with the rivals, as between the SELECT and the UPDATE of a lost update.
-//
-// A `Place` is the statement with its rivals. A lower `TIER` is tried sooner, and a *spare* only gets a seed that is
-// left over. A statement `isVisible` if others see its effect as soon as it replies, because no transaction stays open.
 import { conflicts, isWrite, locksOf } from '../access/conflicts.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
@@ -42,11 +39,8 @@ function holdBefore(place: Place): Candidate {
 function onlySwapsTurns({ statement, rivals }: Place): boolean {
   const { work, request, accesses } = statement;
   if (isWrite(statement) || firstOf(accesses).transaction !== undefined) return false;
-  return (
-    work.kind === 'request' &&
-    rivals.kind === 'requests' &&
-    rivals.requests.every(({ batch }) => batch === request?.batch)
-  );
+  const isAmongRequests = work.kind === 'request' && rivals.kind === 'requests';
+  return isAmongRequests && rivals.requests.every(({ batch }) => batch === request?.batch);
 }
 
 /** Holds the reply, because the application may keep the result in memory, or pass it on to another service. */

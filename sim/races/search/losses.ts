@@ -23,15 +23,10 @@ interface Loss {
 /** In tiers. */
 const UNLIKELY_PENALTY = 2;
 
-/**
- * Proposes to lose each request's response, each write or its reply, and each notification. The last ones come first, because
- * later work can repair the damage of earlier ones.
- */
+/** The last losses come first, because later work can repair the damage of earlier ones. */
 export function lossesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {
-  const responses = groupBy(
-    timeline.activities.filter(isMessage).filter(({ type }) => type === 'socket:response'),
-    ({ connection }) => connection,
-  );
+  const sent = timeline.activities.filter(isMessage).filter(({ type }) => type === 'socket:response');
+  const responses = groupBy(sent, ({ connection }) => connection);
   const losses = [
     ...timeline.requests.flatMap((request) => lostResponse(request, responses, workload)),
     ...timeline.statements.filter(isWrite).flatMap((statement) => lossesAtWrite(statement, workload)),

@@ -34,9 +34,8 @@ function simultaneousWrites(place: Place): readonly Candidate[] {
   if (workload.options.pipelined.has(statement.database) || !isWrite(statement) || !isVisible(statement)) return [];
   const other = rivals.last.find((one) => one.work.id !== statement.work.id && readsWriteOf(statement, one));
   if (other === undefined) return [];
-  return [
-    place.candidate('sending {statement} at the same time as {rivals}', TIER.first, barrier(place, [statement, other])),
-  ];
+  const faults = barrier(place, [statement, other]);
+  return [place.candidate('sending {statement} at the same time as {rivals}', TIER.first, faults)];
 }
 
 /** The statement after which a request asks the pool for a second connection, although it needs its first one again. */
@@ -53,13 +52,8 @@ function nestedSessions(place: Place): readonly Candidate[] {
   if (rivals.kind !== 'requests' || !isBeforeSecondSession(statement)) return [];
   const others = rivals.requests.flatMap(({ statements }) => statements.find(isBeforeSecondSession) ?? []);
   if (others.length < rivals.requests.length) return [];
-  return [
-    place.candidate(
-      'keeping a connection at {statement} together with {rivals}',
-      TIER.first,
-      barrier(place, [statement, ...others]),
-    ),
-  ];
+  const faults = barrier(place, [statement, ...others]);
+  return [place.candidate('keeping a connection at {statement} together with {rivals}', TIER.first, faults)];
 }
 
 /**
@@ -86,13 +80,8 @@ function betweenCommands(place: Place): readonly Candidate[] {
       // another connection.
       const isRivalsFirst = !rivalCommand.chain.slice(0, rivalCommand.index).some(sharesConnection);
       const held = earlier.findLast((own) => isRivalsFirst || !sharesConnection(own)) ?? lastOf(earlier);
-      const faults = place.handOver(held, rivalCommand);
-      return place.candidate(
-        'sending {statement} between two commands of {rivals}',
-        TIER.first,
-        faults,
-        rivalCommand.shape,
-      );
+      const how = 'sending {statement} between two commands of {rivals}';
+      return place.candidate(how, TIER.first, place.handOver(held, rivalCommand), rivalCommand.shape);
     });
 }
 

@@ -82,9 +82,7 @@ export class Place {
     const { statement, rivals } = this;
     // A poll that finds something is not grouped with those that find nothing.
     const emptyResults = statement.work.kind === 'request' ? [] : [this.earlier.at(-1), statement].map(foundNothing);
-    const text = how.replace(/\{statement\}|\{rivals\}/g, (slot) =>
-      slot === '{rivals}' ? rivals.names : shortName(statement),
-    );
+    const text = how.replace('{statement}', () => shortName(statement)).replace('{rivals}', () => rivals.names);
     return {
       kind: 'order',
       description: `${nameOf(statement)} ${text}`,
@@ -123,10 +121,9 @@ export class Place {
     const restMs = (lastOf(roundOf(statement)).endUs - held.message.atUs) / 1000;
     // The rest of this work may take half as long again as observed. `rivals.forMs` leaves time for a third request.
     const forMs = Math.ceil(Math.min(workload.options.holdMaxMs, 1.5 * restMs + rivals.forMs));
-    return [
-      ...this.hold(held === statement ? held.message : (held.reply ?? held.message), { ...params, until: message.at }),
-      holdFault('hold-2', message, forMs, { quietMs: rivals.params.quietMs }),
-    ];
+    const ownMessage = held === statement ? held.message : (held.reply ?? held.message);
+    const rivalHold = holdFault('hold-2', message, forMs, { quietMs: rivals.params.quietMs });
+    return [...this.hold(ownMessage, { ...params, until: message.at }), rivalHold];
   }
 }
 

@@ -106,10 +106,8 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
 
 /** The clients' HTTP requests, in the order of their turns. Their `statements` are still empty. */
 export function requestsOf(activities: readonly LoggedActivity[], clients: ReadonlySet<NodeId>): ClientRequest[] {
-  const reads = groupBy(
-    activities.filter(({ type }) => type === 'socket:read'),
-    ({ at, connection }) => `${at.node} ${connection}`,
-  );
+  const allReads = activities.filter(({ type }) => type === 'socket:read');
+  const reads = groupBy(allReads, ({ at, connection }) => `${at.node} ${connection}`);
   /** When a node next read from a message's connection, or else the end of the run. */
   const readUs = (node: NodeId, { connection, atUs }: Message): number => {
     const all = reads.get(`${node} ${connection}`) ?? [];

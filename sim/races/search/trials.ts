@@ -1,6 +1,5 @@
 // Collects the candidates of a workload and ranks them. A candidate starts at the rank of its tier. It drops for each similar
 // one that comes before it, so that the first seeds try different things.
-import type { PlannedFault } from '../../faults/plan.js';
 import { firstOf, groupBy, uniqueBy } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { expiriesAt, expiriesOf } from './expiries.js';
@@ -41,16 +40,11 @@ const REPEAT_PENALTY = 0.75;
 
 /** Derives the trials of a workload, most promising first. */
 export function trialsOf(workload: Workload): readonly Trial[] {
-  const distinct = uniqueBy(
-    candidatesOf(workload).sort((a, b) => a.tier - b.tier),
-    ({ timeline, faults, statement, description }) => keyOf(timeline, statement.endUs, faults ?? description),
-  );
+  const byTier = candidatesOf(workload).sort((a, b) => a.tier - b.tier);
+  const distinct = uniqueBy(byTier, keyOf);
   const groups = groupBy(distinct, ({ group }) => group);
   const ranked = [...groups.values()].flatMap((group) =>
-    withoutRepeatedPolls(group).map((candidate, repeat) => ({
-      ...candidate,
-      rank: candidate.tier + REPEAT_PENALTY * repeat,
-    })),
+    withoutRepeatedPolls(group).map((one, repeat) => ({ ...one, rank: one.tier + REPEAT_PENALTY * repeat })),
   );
   const families = groupBy(ranked.sort(byRank), familyOf);
   const trials = [...families.values()].flatMap((family) =>
@@ -65,14 +59,8 @@ export function trialsOf(workload: Workload): readonly Trial[] {
     })),
   );
   const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
-  const serial = {
-    kind: 'order',
-    description: 'one request at a time',
-    faults: [],
-    rank: FAILED_RUN_RANK,
-    atUs: 0,
-  } as const;
-  return [...failed.map(({ routing }) => ({ ...serial, routing })), ...trials.sort(byRank)];
+  const serial = { kind: 'order', description: 'one request at a time', faults: [], atUs: 0 } as const;
+  return [...failed.map(({ routing }) => ({ ...serial, routing, rank: FAILED_RUN_RANK })), ...trials.sort(byRank)];
 }
 
 function familyOf({ kind, statement: { work, database, endUs }, timeline: { requests } }: Proposal): string {
@@ -97,14 +85,12 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
  * so the `order` counts only for a fault after that. Likewise, the choice of replicas counts only from the first
  * request on.
  */
-function keyOf({ routing, requests }: Timeline, atUs: number, faults: readonly PlannedFault[] | string): string {
+function keyOf({ timeline: { routing, requests }, statement, faults, description }: Proposal): string {
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
-  const hasStarted = (request: ClientRequest | undefined): boolean => request !== undefined && request.startUs <= atUs;
-  return JSON.stringify([
-    hasStarted(firstChoice) && routing.order,
-    hasStarted(requests[0]) && routing.replicas,
-    faults,
-  ]);
+  const hasStarted = (one: ClientRequest | undefined): boolean => one !== undefined && one.startUs <= statement.endUs;
+  const order = hasStarted(firstChoice) && routing.order;
+  const replicas = hasStarted(requests[0]) && routing.replicas;
+  return JSON.stringify([order, replicas, faults ?? description]);
 }
 
 function candidatesOf(workload: Workload): Proposal[] {
@@ -113,12 +99,9 @@ function candidatesOf(workload: Workload): Proposal[] {
   const suppliedGroups = new Set<string>();
   for (const timeline of workload.timelines) {
     const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
-    const withoutRivals = [...expiriesOf(timeline, workload), ...losses].filter(
-      ({ group }) => !suppliedGroups.has(group),
-    );
-    for (const { group } of withoutRivals) suppliedGroups.add(group);
-    for (const candidate of [...withRivals(timeline, workload), ...withoutRivals])
-      proposals.push({ ...candidate, timeline });
+    const alone = [...expiriesOf(timeline, workload), ...losses].filter(({ group }) => !suppliedGroups.has(group));
+    for (const { group } of alone) suppliedGroups.add(group);
+    for (const candidate of [...withRivals(timeline, workload), ...alone]) proposals.push({ ...candidate, timeline });
   }
   return proposals;
 }

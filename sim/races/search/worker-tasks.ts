@@ -11,10 +11,7 @@ interface Turn {
 /** Background work that starts later than this after a response is taken for a poller. */
 const LAG_MAX_US = 1_000_000;
 
-/**
- * Splits each background loop that runs only after requests into jobs, so that its rounds can race with each other.
- * @param turnAt Returns the last request that had started at a time.
- */
+/** Splits each background loop that runs only after requests into jobs. `turnAt` gives the last request started by a time. */
 export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: number) => Turn | undefined): Access[] {
   const pollShapes = new Set<string>();
   const roundsByLoop = new Map<string, NonEmpty<Access>[]>();

@@ -7,7 +7,7 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
-import { httpCallOf } from '../ordering/messages.js';
+import { httpCallOf, type HoldParams } from '../ordering/messages.js';
 import { countUpTo, firstOf, groupBy, itemAt, lastOf, uniqueBy } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { timelineOf, type ClientRequest, type ObservedRun, type Statement, type Timeline } from './timeline.js';
@@ -46,11 +46,7 @@ export interface Rivals {
   readonly fromUs: number;
   /** How long the hold may have to last until the rivals have ended or blocked. */
   readonly forMs: number;
-  /**
-   * The hold ends early once `requests` other requests have ended or blocked. They count as blocked after a silence of
-   * `quietMs`. For the first `aloneMs`, no request gets a turn.
-   */
-  readonly params: { readonly quietMs: number; readonly requests?: number; readonly aloneMs?: number };
+  readonly params: HoldParams & { readonly quietMs: number };
 }
 
 /** Up to this many requests run during one interruption. More run only to reach the first one that conflicts. */
@@ -91,10 +87,8 @@ export class Workload {
     this.timelines = runs.map((run) => timelineOf(run, options.clients));
     const requests = this.timelines.flatMap((timeline) => timeline.requests);
     for (const [id, copies] of groupBy(requests, (request) => request.id)) {
-      const different = uniqueBy(
-        copies.flatMap(({ statements }) => statements),
-        ({ shape, touches }) => JSON.stringify([shape, touches]),
-      );
+      const sent = copies.flatMap(({ statements }) => statements);
+      const different = uniqueBy(sent, ({ shape, touches }) => JSON.stringify([shape, touches]));
       this.footprints.set(id, different.slice(0, RIVAL_STATEMENTS_MAX));
     }
     for (const request of requests) this.notePace(request);
@@ -171,24 +165,21 @@ export class Workload {
     const { settleMs } = this.options;
     const paces = requests.map(({ route }) => required(this.paces.get(route), 'the pace of an observed route'));
     const lastRequest = lastOf(requests);
+    const marginMs = MARGIN_TRIPS.perRequest * settleMs;
     // The last rival cannot start before its client has sent it, nor before the other rivals have had their turns.
     const untilSentMs = Math.max(0, lastRequest.message.atUs - message.atUs) / 1000;
     const lastStartsAfterUs = Math.max(untilSentMs * 1000, lastRequest.startUs - firstOf(requests).startUs);
+    const firstRoutes =
+      requests.length > 2 ? [`${requests.length - 1} requests`] : requests.slice(0, -1).map(({ route }) => route);
     return {
       kind: 'requests',
-      names:
-        requests.length > 2
-          ? `${requests.length - 1} requests and ${lastRequest.route}`
-          : requests.map(({ route }) => route).join(' and '),
+      names: [...firstRoutes, lastRequest.route].join(' and '),
       fromUs: lastRequest.startUs - lastStartsAfterUs,
       requests,
       statements: requests.flatMap(({ id }) => this.footprintOf(id)),
       added: this.footprintOf(lastRequest.id),
       last: lastRequest.statements,
-      forMs: paces.reduce(
-        (sum, { durationMs }) => sum + SLOWDOWN_MAX * durationMs + MARGIN_TRIPS.perRequest * settleMs,
-        untilSentMs,
-      ),
+      forMs: paces.reduce((sum, { durationMs }) => sum + SLOWDOWN_MAX * durationMs + marginMs, untilSentMs),
       params: {
         requests: requests.length,
         quietMs: Math.ceil(Math.max(...paces.map(({ silenceMs }) => silenceMs)) + MARGIN_TRIPS.silence * settleMs),
@@ -196,10 +187,7 @@ export class Workload {
     };
   }
 
-  /**
-   * The next round of each job, poller or other work that needs no turn, and that conflicts with the statement.
-   * @param after Requests that run first during the same hold. The round must then come after them.
-   */
+  /** The next round of each conflicting job or poller. With `after`, those requests run first during the same hold. */
   private backgroundRivals(statement: Statement, { statements }: Timeline, after: Rivals | undefined): Rivals[] {
     const { settleMs, holdMaxMs } = this.options;
     const { atUs } = statement.message;

@@ -32,20 +32,18 @@ export type Command = SqlCommand | RedisCommand;
 
 /** A request and its reply. A notification has no request. */
 export interface Exchange {
-  /** `text` is one line for display, here and in the reply. */
+  /** `text` is one line for display. */
   readonly request?: Span & { readonly text: string };
+  /** `Reply` in `access.ts` describes `text`, `errorCode`, `isEmpty` and `checksum`. */
   readonly reply?: Span & {
     readonly text: string;
     /** Where the server's last message for the request ends. After an error, that is later than `end`. */
     readonly lastEnd?: number;
-    /** The SQLSTATE, or the first word of a Redis error. */
     readonly errorCode?: string | undefined;
-    /** Whether it found or changed no row, or is nil or an empty list. */
     readonly isEmpty?: boolean;
     /** Whether it looks like the confirmation of a write. This only helps to choose the steps that explain a failure. */
     readonly confirmsWrite?: boolean;
-    /** Of the whole result, whereas `text` is cut. */
-    readonly checksum?: number;
+    readonly checksum?: number | undefined;
     /** Whether the server rolled back instead of committing. */
     readonly isAborted?: boolean;
   };
@@ -94,10 +92,7 @@ export function hostsOf(connection: string): { readonly client: string; readonly
 }
 
 /** Finds the socket write or read that carried the byte at this offset. Each one's `end` is the offset after its last byte. */
-export function transferAt<Transfer extends { readonly end: number }>(
-  transfers: readonly Transfer[],
-  offset: number,
-): Transfer | undefined {
+export function transferAt<T extends Pick<Span, 'end'>>(transfers: readonly T[], offset: number): T | undefined {
   return transfers[countUpTo(transfers, ({ end }) => end, offset)];
 }
 

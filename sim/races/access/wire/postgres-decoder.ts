@@ -8,16 +8,9 @@
 // such as `string()`, each consume the next field, so the order of the calls matters.
 import { hashText } from '../../../fate.js';
 import { firstOf, lastOf } from '../../../../runtime/collections/lists.js';
-import {
-  displayed,
-  TEXT_LENGTH_MAX,
-  type Decoder,
-  type Exchange,
-  type Span,
-  type SqlCommand,
-  type SqlValue,
-} from './exchange.js';
-import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js';
+import type { Decoder, Exchange, Span, SqlCommand, SqlValue } from './exchange.js';
+import { displayed, TEXT_LENGTH_MAX } from './exchange.js';
+import { displayedValue, exactValue, frameAt, withTypes, type Frame } from './postgres-frames.js';
 
 const CANCEL_REQUEST = 80_877_102;
 const SSL_REQUEST = 80_877_103;
@@ -223,9 +216,9 @@ export class PostgresDecoder implements Decoder {
         const name = frame.string();
         const prepared = this.statementNamed(frame.string());
         const formats = frame.list(() => frame.integer(2));
-        const encoded = frame.values();
-        const parameters = valueTexts(encoded, prepared.parameterTypes, formats);
-        const values = sqlValues(encoded, prepared.parameterTypes, formats);
+        const encoded = withTypes(frame.values(), prepared.parameterTypes, formats);
+        const parameters = encoded.map(displayedValue);
+        const values = encoded.map(exactValue);
         this.portals.set(name, { prepared, parameters, values, resultFormats: frame.list(() => frame.integer(2)) });
         break;
       }
@@ -309,20 +302,19 @@ function readResult(frame: Frame, draft: Draft): void {
 
 function completeResult(tag: string, draft: Draft): void {
   const { prepared, resultFormats } = draft.portal;
-  const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => row.values());
   const { columns } = prepared;
   const types = columns.map(({ type }) => type);
+  const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => withTypes(row.values(), types, resultFormats));
   const shown = rows.slice(0, ROWS_SHOWN_MAX).map((row) => {
-    const values = valueTexts(row, types, resultFormats);
-    return `(${values.map((value, index) => `${columns[index]?.name ?? index + 1} = ${value}`).join(', ')})`;
+    const cells = row.map((value, index) => `${columns[index]?.name ?? index + 1} = ${displayedValue(value)}`);
+    return `(${cells.join(', ')})`;
   });
   const count = Number(/\d+$/.exec(tag)?.[0] ?? draft.rows.length);
   const isQuery = tag === '' || tag.startsWith('SELECT');
   const summary = isQuery ? `${count} ${count === 1 ? 'row' : 'rows'}` : tag.replace(/^INSERT 0/, 'INSERT');
-  draft.results.push(
-    shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_SHOWN_MAX ? ', …' : ''}`,
-  );
-  const values = rows.map((row) => sqlValues(row, types, resultFormats));
+  const more = rows.length > ROWS_SHOWN_MAX ? ', …' : '';
+  draft.results.push(shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${more}`);
+  const values = rows.map((row) => row.map(exactValue));
   // Keep the values only if they are the whole result, because the SQL analysis narrows a footprint to these rows.
   if (tag !== '' && count === rows.length)
     draft.returned = new Map(columns.map(({ number }, index) => [number, values.map((row) => row[index])]));
@@ -335,10 +327,8 @@ function errorOf(frame: Frame): { readonly text: string; readonly errorCode: str
   const fields = frame.fields(() => frame.bytes(1));
   const detail = fields.get('D')?.replaceAll('\n', ' ');
   const errorCode = fields.get('C') ?? '';
-  return {
-    text: `${fields.get('S')} ${errorCode}: ${fields.get('M')}${detail === undefined ? '' : `. ${detail}`}`,
-    errorCode,
-  };
+  const head = `${fields.get('S')} ${errorCode}: ${fields.get('M')}`;
+  return { text: detail === undefined ? head : `${head}. ${detail}`, errorCode };
 }
 
 function unprepared(sql: string): Prepared {
@@ -356,11 +346,9 @@ function statementText(sql: string, parameters: readonly string[]): string {
 }
 
 function shapeOf(sql: string): string {
-  return shortened(
-    compact(sql)
-      .replaceAll(VARYING, '?')
-      .replaceAll(/\?(, ?\?)+/g, '?'),
-  );
+  const withoutValues = compact(sql).replaceAll(VARYING, '?');
+  // A list such as `?, ?, ?` may have any length.
+  return shortened(withoutValues.replaceAll(/\?(, ?\?)+/g, '?'));
 }
 
 /** A long statement loses its middle, which is usually a list of columns. */

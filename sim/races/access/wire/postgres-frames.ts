@@ -61,34 +61,28 @@ export function frameAt(bytes: string, start: number, hasType = true): Frame | u
   return new Frame(bytes.slice(start, lengthAt), start, end, bytes.slice(lengthAt + 4, end));
 }
 
-function isBinary(formats: readonly number[], index: number): boolean {
-  // 1 is binary and 0 is text. A single entry applies to all values.
-  return (formats[index] ?? formats[0]) === 1;
+/** A parameter, or a column of a row. */
+interface Encoded {
+  readonly bytes: string | null;
+  readonly type: number | undefined;
+  readonly isBinary: boolean;
 }
 
-export function valueTexts(
-  values: readonly (string | null)[],
-  types: readonly number[],
-  formats: readonly number[],
-): string[] {
-  return values.map((bytes, index) => {
-    if (bytes === null) return 'NULL';
-    // True is `t`, `true`, `yes`, `on` or `1` as text, and the byte 1 in binary.
-    if (types[index] === TYPE.bool) return String(/^([ty1\x01]|on)/i.test(bytes));
-    return (isBinary(formats, index) ? binaryText(bytes, types[index]) : undefined) ?? valueText(bytes, "'");
-  });
+/** The format 1 is binary, and 0 is text. A single format applies to all values. */
+export function withTypes(values: (string | null)[], types: readonly number[], formats: readonly number[]): Encoded[] {
+  return values.map((bytes, index) => ({ bytes, type: types[index], isBinary: (formats[index] ?? formats[0]) === 1 }));
 }
 
-/** Like `valueTexts`, but exact and without quotes. */
-export function sqlValues(
-  values: readonly (string | null)[],
-  types: readonly number[],
-  formats: readonly number[],
-): SqlValue[] {
-  return values.map((bytes, index) => {
-    if (bytes === null) return null;
-    return isBinary(formats, index) ? binaryText(bytes, types[index])?.replaceAll("'", '') : utf8(bytes);
-  });
+export function displayedValue({ bytes, type, isBinary }: Encoded): string {
+  if (bytes === null) return 'NULL';
+  // True is `t`, `true`, `yes`, `on` or `1` as text, and the byte 1 in binary.
+  if (type === TYPE.bool) return String(/^([ty1\x01]|on)/i.test(bytes));
+  return (isBinary ? binaryText(bytes, type) : undefined) ?? valueText(bytes, "'");
+}
+
+export function exactValue({ bytes, type, isBinary }: Encoded): SqlValue {
+  if (bytes === null) return null;
+  return isBinary ? binaryText(bytes, type)?.replaceAll("'", '') : utf8(bytes);
 }
 
 /** Decodes a binary number or UUID, none of which has more than 16 bytes. Returns undefined for other types. */

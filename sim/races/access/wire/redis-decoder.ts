@@ -51,18 +51,13 @@ export class RedisDecoder implements Decoder {
       const name = utf8(first).toUpperCase();
       const reply = this.readReplyTo(name, args);
       if (/^(MULTI|EXEC|DISCARD|RESET)$/.test(name)) isInTransaction = name === 'MULTI';
+      const command = { shape: shapeOf(name, args), words: [name, ...args] };
+      const checksum = reply && hashText(server.slice(reply.start, reply.end));
+      const isAborted = name === 'EXEC' && reply?.type === TYPE.nil;
       exchanges.push({
         request: { start: request.start, end: request.end, text: commandText(name, args) },
-        ...(reply && {
-          reply: {
-            ...replyOf(reply),
-            checksum: hashText(server.slice(reply.start, reply.end)),
-            isAborted: name === 'EXEC' && reply.type === TYPE.nil,
-          },
-        }),
-        ...(ROUTINE.test(name)
-          ? { isRoutine: true }
-          : { command: { shape: shapeOf(name, args), words: [name, ...args] } }),
+        ...(reply && { reply: { ...replyOf(reply), checksum, isAborted } }),
+        ...(ROUTINE.test(name) ? { isRoutine: true } : { command }),
         isInTransaction,
         ...(reply && !isInTransaction && { idleAt: reply.end }),
       });

@@ -48,9 +48,8 @@ export class AcceptList {
 
   /** Marks the entries that match one of the names as used, and returns whether there are any. */
   private useEntries(names: readonly string[], applies: (entry: string) => boolean = () => true): boolean {
-    const found = [...this.patterns].filter(
-      ([entry, pattern]) => applies(entry) && names.some((name) => pattern.test(name)),
-    );
+    const candidates = [...this.patterns].filter(([entry]) => applies(entry));
+    const found = candidates.filter(([, pattern]) => names.some((name) => pattern.test(name)));
     for (const [entry] of found) this.used.add(entry);
     return found.length > 0;
   }

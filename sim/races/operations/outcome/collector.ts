@@ -13,10 +13,7 @@ export interface Outcome {
   readonly results: readonly Result[];
 }
 
-/**
- * Builds the outcome of the current trial from observations: the databases' changes, the operations' results, and the
- * requests to sinks. A *sink* is a server that stands for an outside service, such as a payment provider.
- */
+/** Builds the current trial's outcome from observations: the databases' changes, the results, and the requests to sinks. */
 export class Collector {
   isSetUp = false;
   results: Result[] = [];

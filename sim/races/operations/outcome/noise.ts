@@ -3,9 +3,8 @@
 // The rule: a field that differs between two runs of the same serial order is noise. If `orders.id` is 17 and then 18, it holds
 // generated ids, which are renamed. If `orders.created_at` differs, it is ignored. `orders.total` stays the same, so it is compared.
 //
-// A *field* is one value in a row, and its *path* is its place, such as `orders.id`. A row's `count` is positive if the
-// trial added it, and negative if the trial removed it. Ids are renamed instead of ignored, so that a comparison still
-// sees which rows refer to each other.
+// Ids are renamed instead of ignored, so that a comparison still sees which rows refer to each other. A *field* is one value
+// in a row, and its *path* is its place, such as `orders.id`.
 import type { Row } from '../../changes/change-log.js';
 import { groupBy } from '../../../../runtime/collections/lists.js';
 import { flatten, type Field, type FlatRow } from './fields.js';
@@ -66,10 +65,7 @@ export class Noise {
     }
   }
 
-  /**
-   * Compares two runs of the same order. On the same boot, a number or word that differs may come from the servers' memory, so
-   * it does not count as noise.
-   */
+  /** Compares two runs of the same order. */
   learn(first: readonly Row[], second: readonly Row[], { isSameBoot }: { readonly isSameBoot: boolean }): void {
     const repeated = wordsOf(second);
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);

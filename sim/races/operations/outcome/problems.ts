@@ -51,10 +51,8 @@ export function raceProblem(
   // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
   const mayBeRefused = results.map(({ isRefused, value }, slot) => isRefused || (isUnseen[slot] && isRefusal(value)));
   // If one operation was refused, the other's outcome alone is allowed.
-  const withRefusals = [
-    ...alone.filter((_, slot) => mayBeRefused[1 - slot]),
-    ...(mayBeRefused.every(Boolean) ? [NOTHING] : []),
-  ];
+  const withRefusals = alone.filter((_, slot) => mayBeRefused[1 - slot]);
+  if (mayBeRefused.every(Boolean)) withRefusals.push(NOTHING);
   const partial = withRefusals.map((reference) => match(comparison, outcome, reference));
   const response = { kind: 'response', nearest: (equal[0] ?? firstOf(matches)).nearest, differences: [] } as const;
   // A refusal explains the data. That is fine, unless the refusal is a 5xx status that no serial order gives.
@@ -81,11 +79,7 @@ function dataProblem(outcome: Outcome, serial: readonly Match[], partial: readon
 }
 
 /** An operation must have its effect once. If it was refused and not repeated, it may have none. */
-export function effectProblem(
-  comparison: Comparison,
-  outcome: Outcome,
-  whole: readonly Reference[],
-): Problem | undefined {
+export function effectProblem(comparison: Comparison, outcome: Outcome, whole: Reference[]): Problem | undefined {
   const { results } = outcome;
   const { isRefused, value } = firstOf(results);
   const hasFailed = isRefused || (isRefusal(value) && value !== firstOf(whole).results[0]?.value);

@@ -7,7 +7,7 @@ import type { Outcome } from '../outcome/collector.js';
 import type { Difference } from '../outcome/comparison.js';
 import { byName, changedColumns, entriesFor, EXPIRING_MS_MAX, type Problem } from '../outcome/problems.js';
 import { PROPERTY } from '../scenario.js';
-import type { TrialRun } from '../trials/trial.js';
+import type { Polls, TrialRun } from '../trials/trial.js';
 import { interruptedAccess, lineOf, sideBySide } from './statements.js';
 
 /** A trial whose outcome is not allowed. */
@@ -58,22 +58,19 @@ export function summaryOf({ name, kind, run, differences }: Suspect): string {
   return `${name}: ${texts[kind]}`;
 }
 
-/**
- * @param polls The shapes of the statements that idle servers send.
- * @param keep Saves the artifact, and returns the lines that say how to open it.
- */
+/** @param keep Saves the artifact, and returns the lines that say how to open it. */
 export async function describeFinding(
   suspect: Suspect,
   log: AccessLog | undefined,
-  polls: ReadonlySet<string>,
+  polls: Polls,
   keep: (cause: Cause | undefined) => Promise<readonly string[]>,
 ): Promise<Finding> {
   const { name, kind, run, differences } = suspect;
   // If no operation started, the log has only the statements of `setup`.
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
   const place = placeOf(run, accesses);
-  const wrongTables = new Set(differences.map(({ row }) => row.name));
-  const { shown, lines } = sideBySide(run, accesses, wrongTables, polls);
+  const tables = new Set(differences.map(({ row }) => row.name));
+  const { shown, lines } = sideBySide({ run, tables, polls }, accesses);
   const notes = notesOf(suspect);
   const hasCause = kind !== 'error' && shown.length > 0;
   const cause = hasCause ? causeOf(suspect, notes, { works: [], sessions: [], ...log, accesses }, shown) : undefined;

@@ -1,5 +1,5 @@
 // Formats the result of a test with `operations`: the findings by cause, the warnings, and a table of what was tried.
-import { firstOf, groupBy, itemAt } from '../../../../runtime/collections/lists.js';
+import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { printable, type Finding } from './finding.js';
 
 /** What was tried for one check. */
@@ -89,15 +89,10 @@ function tableLines(result: SearchResult): readonly string[] {
     ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`, result))),
     ...extras.map((extra) => cellOf(`${name} ${extra}`, result)),
   ]);
-  const rows = [
-    ['', '', ...names.map((_, index) => `#${index + 1}`), ...extras],
-    ...names.map((name, index) => [
-      `#${index + 1}`,
-      tested.size === 0 || tested.has(name) ? name : `${name} (tested nothing)`,
-      ...itemAt(cells, index),
-    ]),
-  ];
-  const widths = firstOf(rows).map((_, column) => Math.max(...rows.map((row) => itemAt(row, column).length)));
+  const labelOf = (name: string): string => (tested.size === 0 || tested.has(name) ? name : `${name} (tested nothing)`);
+  const header = ['', '', ...names.map((_, index) => `#${index + 1}`), ...extras];
+  const rows = [header, ...names.map((name, index) => [`#${index + 1}`, labelOf(name), ...itemAt(cells, index)])];
+  const widths = header.map((_, column) => Math.max(...rows.map((row) => itemAt(row, column).length)));
   const legend = Object.entries(MARKS).filter(([mark]) => cells.join().includes(mark));
   return [
     `Interleavings tried for each pair, on one replica${hasReplicas ? ' and across two' : ' (set replicas: 2 to try two)'}:`,

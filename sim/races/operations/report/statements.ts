@@ -1,14 +1,17 @@
 // Chooses the statements that explain a finding, and prints them side by side, in one column for each operation.
 //
 // `sideBySide`, at the end, is the entry point. It drops the pollers that took no part, splits the statements between the
-// operations, selects about ten, and formats them. `tables` are the tables in which the trial left wrong rows.
+// operations, selects about ten, and formats them.
 import { isBefore, startOf, type Access } from '../../access/access.js';
 import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
-import type { Trial, TrialRun } from '../trials/trial.js';
+import type { Polls, Trial, TrialRun } from '../trials/trial.js';
 import { required } from '../../../../runtime/assert.js';
+
+/** A trial, and the tables in which it left wrong rows. */
+type Case = { readonly run: TrialRun; readonly tables: ReadonlySet<string>; readonly polls: Polls };
 
 /** Consecutive lines in the column of a statement. */
 interface Entry {
@@ -56,12 +59,7 @@ function isBackground({ work }: Access, { startMs }: TrialRun): boolean {
 }
 
 /** Keeps a poller only if it was interrupted, or went on to write the wrong rows. */
-function withoutPollers(
-  run: TrialRun,
-  accesses: readonly Access[],
-  tables: ReadonlySet<string>,
-  polls: ReadonlySet<string>,
-): readonly Access[] {
+function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[]): readonly Access[] {
   const faultedAccess = interruptedAccess(run, accesses);
   // A poller that sees the operations' rows sends statements that are not in `polls`. If a request was interrupted, the
   // race was between requests, so drop such statements after the operations have ended.
@@ -83,12 +81,7 @@ function changesAny({ touches }: Access, tables: ReadonlySet<string>): boolean {
 }
 
 /** Picks the statements that explain the wrong rows, and the ends of their transactions. */
-function select(
-  run: TrialRun,
-  columns: readonly (readonly Access[])[],
-  faultedAccess: Access | undefined,
-  tables: ReadonlySet<string>,
-): readonly Access[] {
+function select({ run, tables }: Case, columns: readonly Access[][], faultedAccess: Access | undefined): Access[] {
   const isRace = run.trial.interruption?.kind === 'hold' || run.trial.startsTogether;
   const rankOf = (access: Access): number => {
     if (access === faultedAccess) return RANK.interrupted;
@@ -103,10 +96,8 @@ function select(
   });
   const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
   // If the candidates do not all fit, and enough essential ones exist to show a race, show only the essential ones.
-  const count =
-    candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS
-      ? Math.min(essential, STATEMENTS_MAX)
-      : STATEMENTS_MAX;
+  const onlyEssential = candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS;
+  const count = onlyEssential ? Math.min(essential, STATEMENTS_MAX) : STATEMENTS_MAX;
   const chosen = candidates.sort((a, b) => rankOf(a) - rankOf(b) || orderOf(a) - orderOf(b)).slice(0, count);
   const ids = new Set(chosen.flatMap(({ id, transaction }) => [id, transaction?.last]));
   return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
@@ -117,12 +108,7 @@ function orderOf(access: Access): number {
 }
 
 /** A statement's lines. Its result comes separately if it waited for a lock, or another statement started before it had finished. */
-function entriesOf(
-  access: Access,
-  shown: readonly Access[],
-  notes: readonly string[],
-  width: number,
-): readonly Entry[] {
+function entriesOf(access: Access, shown: readonly Access[], notes: readonly string[], width: number): Entry[] {
   const { wait, reply, transaction, session } = access;
   const comment = [lineOf(access), ...notes].filter(Boolean).join(', ');
   // Shorten an ORM's SQL: `"User"."id"` becomes `id` outside of strings, and a long list of columns becomes `…`.
@@ -149,24 +135,12 @@ function entriesOf(
   ];
 }
 
-/**
- * Shows a trial's statements in one column for each operation.
- * @param tables The tables whose rows are wrong.
- * @param polls The shapes of the statements that idle servers send.
- */
-export function sideBySide(
-  run: TrialRun,
-  all: readonly Access[],
-  tables: ReadonlySet<string>,
-  polls: ReadonlySet<string>,
-): { readonly shown: readonly Access[]; readonly lines: readonly string[] } {
+/** Shows a trial's statements in one column for each operation. */
+export function sideBySide(wrong: Case, all: readonly Access[]): { shown: Access[]; lines: string[] } {
+  const { run } = wrong;
   const { spans, trial } = run;
-  const accesses = withoutPollers(
-    run,
-    all.filter(({ sent }) => sent.atUs >= run.startMs * 1000),
-    tables,
-    polls,
-  );
+  const ofTrial = all.filter(({ sent }) => sent.atUs >= run.startMs * 1000);
+  const accesses = withoutPollers(wrong, ofTrial);
   const firstWork = accesses.find((access) => !isBackground(access, run))?.work;
   const faultedAccess = interruptedAccess(run, accesses);
   const [, second] = spans;
@@ -176,7 +150,7 @@ export function sideBySide(
     return isSecond ? 1 : 0;
   };
   const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
-  const shown = select(run, columns, faultedAccess, tables);
+  const shown = select(wrong, columns, faultedAccess);
   if (shown.length === 0) return { shown, lines: [] };
 
   const width = (COLUMN_WIDTH * 2) / spans.length;

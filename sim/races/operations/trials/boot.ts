@@ -1,4 +1,4 @@
-// The simulated cluster on which trials run. Starting servers is slow, so one boot runs `setup` once, and then logs
+// One start of the servers, on which many trials can run. Starting is slow, so a boot runs `setup` once, and then logs
 // the databases' changes. After each trial, `readChanges` reports them and `restore` undoes them. Commands reach the
 // simulated processes as messages, and their replies come back as observations, which the `Collector` gathers.
 import { addressOf } from '../../../../runtime/actor/address.js';
@@ -26,10 +26,7 @@ const VARIED_SKIPPED_IDS = 7;
 const SETUP_MS_MAX = 3_600_000;
 const REPORT_MS_MAX = 60_000;
 
-/**
- * One start of the servers and their client, on which many trials can run. Its methods advance the simulation, so call them
- * inside `fromEventLoop`.
- */
+/** The methods advance the simulation, so call them inside `fromEventLoop`. */
 export class Boot {
   readonly run: SteeredRun;
   readonly setup: Setup;

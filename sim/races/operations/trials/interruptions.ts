@@ -6,7 +6,7 @@ import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { timelineOf } from '../../search/timeline.js';
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
-import type { Interruption, Place, TrialRun } from './trial.js';
+import type { Interruption, Place, Polls, TrialRun } from './trial.js';
 
 /** A message of an operation, with the statements in it. A request to another server has none. */
 export interface Step {
@@ -22,11 +22,8 @@ const COLD_START_MS = 100;
 /** A longer hold would mostly test the drivers' timeouts. */
 const BACKGROUND_WAIT_MS_MAX = 4_000;
 
-/**
- * The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing.
- * @param polls The shapes of the statements that idle servers send.
- */
-export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
+/** The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing. */
+export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Polls): readonly Step[] {
   const { messages, endMs } = itemAt(spans, slot);
   const next = spans[slot + 1];
   const own = accesses
@@ -97,12 +94,9 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
     const lost = { kind: 'reset', place } as const;
     const last = accesses.at(-1);
     if (last && leavesTransactionOpen(last)) return [lost];
+    const replyLost = { ...lost, place: { ...place, isReply: true } };
     const isFromServer = last?.work.node !== CLIENT;
-    return [
-      lost,
-      { ...lost, place: { ...place, isReply: true } },
-      ...(crashes && isFromServer ? [{ kind: 'crash', place } as const] : []),
-    ];
+    return crashes && isFromServer ? [lost, replyLost, { kind: 'crash', place }] : [lost, replyLost];
   });
 }
 

@@ -3,13 +3,12 @@
 //
 // The run with the job last must not excuse a real bug, so it is rejected in two cases. The job may have overlapped
 // with conflicting work (`mayHaveRaced`). Or an operation that is sent twice may take effect twice unless the job runs
-// in between (`jobStopsRepeat`). `polls` has the shapes of the statements that idle servers send, and identifies
-// periodic work.
+// in between (`jobStopsRepeat`).
 import { isBefore, startOf, type Access, type Moment } from '../../access/access.js';
 import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { firstOf, groupBy, lastOf, type NonEmpty } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
-import type { Trial, TrialRun } from './trial.js';
+import type { Polls, Trial, TrialRun } from './trial.js';
 
 /** The statements of a request, of a job, or of one round of background work. */
 interface Round {
@@ -20,20 +19,15 @@ interface Round {
   readonly endMs: number;
 }
 
+/** Runs a trial on a boot that tracks the owners of statements. */
+type Recorder = (trial: Trial) => Promise<TrialRun>;
+
 /** Long enough for a reply to arrive, or for a pool to open a connection. */
 const MARGIN_MS = 20;
 const ATTEMPTS_MAX = 2;
 
-/**
- * If a periodic job ran in the pause of a serial run, repeats that run with a pause that lasts only until the first
- * operation's own background work has ended. Returns undefined if there was no such job, or if the new run is rejected.
- * @param record Runs a trial on a boot that tracks the owners of statements.
- */
-export async function runWithJobLast(
-  serial: TrialRun,
-  polls: ReadonlySet<string>,
-  record: (trial: Trial) => Promise<TrialRun>,
-): Promise<TrialRun | undefined> {
+/** Repeats a serial run with the shortest possible pause. Undefined if no job ran in its pause, or the new run is rejected. */
+export async function runWithJobLast(serial: TrialRun, polls: Polls, record: Recorder): Promise<TrialRun | undefined> {
   if (!hasJobInPause(serial, polls)) return undefined;
   let delayMs = 0;
   for (let attempt = 1; ; attempt++) {
@@ -55,19 +49,14 @@ export async function runWithJobLast(
 }
 
 /** Whether a poller may have changed data during the pause of a serial order. */
-function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: ReadonlySet<string>): boolean {
+function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: Polls): boolean {
   if (first === undefined || second === undefined) return false;
   const paused = accesses.filter(({ sent }) => sent.atUs > first.endMs * 1000 && sent.atUs < second.startMs * 1000);
   return paused.some(({ shape }) => polls.has(shape)) && paused.some(hasWritten);
 }
 
 /** Whether an operation that runs twice repeats a write or a request, unless the job runs between the two calls. */
-function jobStopsRepeat(
-  jobBetween: TrialRun,
-  jobLast: TrialRun,
-  jobLastRounds: readonly Round[],
-  polls: ReadonlySet<string>,
-): boolean {
+function jobStopsRepeat(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: Round[], polls: Polls): boolean {
   if (new Set(jobLast.trial.operations).size > 1) return false;
   const own = jobLastRounds.flatMap(({ isPeriodic, accesses }) => (isPeriodic ? [] : accesses));
   const shapes = new Set(own.map(({ shape }) => shape).filter((shape) => !polls.has(shape)));
@@ -90,7 +79,7 @@ function ownEndMs(rounds: readonly Round[]): number {
 }
 
 /** Leaves out the periodic rounds that changed nothing, such as that of a replica that did not get the lock. */
-function roundsOf(all: readonly Access[], polls: ReadonlySet<string>): readonly Round[] {
+function roundsOf(all: readonly Access[], polls: Polls): Round[] {
   const isPoll = ({ shape }: Access): boolean => polls.has(shape);
   const statements = all.filter(({ touches }) => touches.length > 0);
   const parts = [...groupBy(statements, ({ work }) => work.id).values()].flatMap(splitLoop);

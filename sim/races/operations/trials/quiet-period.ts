@@ -26,12 +26,7 @@ interface Burst {
 const MARGIN_MS = 1_000;
 
 /** Finds the first period of `lengthMs` in which only pollers run. The servers were watched from `fromMs` to `untilMs`. */
-export function quietPeriod(
-  events: readonly IdleEvent[],
-  fromMs: number,
-  untilMs: number,
-  lengthMs: number,
-): QuietPeriod {
+export function quietPeriod(events: IdleEvent[], fromMs: number, untilMs: number, lengthMs: number): QuietPeriod {
   const sorted = events.toSorted((a, b) => a.atMs - b.atMs);
   const isPoller = ({ firstMs, lastMs }: Burst): boolean =>
     firstMs <= fromMs + lengthMs && lastMs >= untilMs - lengthMs;
@@ -50,11 +45,8 @@ export function quietPeriod(
   // No such period was seen. Avoid at least the jobs that ran only once.
   const oneOffs = jobs.filter((bursts) => bursts.length === 1).flat();
   // A poller that has started late never ends, so the trials start once it runs.
-  const ended = oneOffs.map(({ firstMs, lastMs }) => ({
-    firstMs,
-    lastMs: lastMs < untilMs - lengthMs ? lastMs : firstMs,
-  }));
-  return { startMs: startAfter(ended), isCertain: false };
+  for (const burst of oneOffs) if (burst.lastMs >= untilMs - lengthMs) burst.lastMs = burst.firstMs;
+  return { startMs: startAfter(oneOffs), isCertain: false };
 }
 
 function burstsOf(events: readonly IdleEvent[], gapMs: number): Burst[] {

@@ -22,14 +22,8 @@ import { World } from '../../../world/world.js';
 import { assert, required } from '../../../../runtime/assert.js';
 
 /** A run can hold messages only if its initial plan has such a fault. This one's trigger never happens. */
-const PLACEHOLDER: PlannedFault = {
-  name: 'placeholder',
-  fault: 'hold-message',
-  target: { kind: 'all' },
-  forMs: 1,
-  params: {},
-  at: { on: 'socket:request', subject: 'nothing', occurrence: 1 },
-};
+const NEVER = { on: 'socket:request', subject: 'nothing', occurrence: 1 };
+const PLACEHOLDER = { name: 'placeholder', fault: 'hold-message', at: NEVER, forMs: 1, params: {} };
 
 export class SteeredRun {
   /** Every event before this time has happened. */
@@ -52,7 +46,7 @@ export class SteeredRun {
     hooks: RunHooks,
     private readonly onActivity: (activity: LoggedActivity) => void,
   ) {
-    const prepared = prepareRun(scenario, { ...spec, plan: { faults: [PLACEHOLDER] } });
+    const prepared = prepareRun(scenario, { ...spec, plan: { faults: [{ ...PLACEHOLDER, target: { kind: 'all' } }] } });
     assert(prepared.timing.lookAheadUs === 1000, 'a steered run needs windows of 1 ms');
     this.prepared = prepared;
     this.world = new World(prepared, settings);
@@ -134,7 +128,6 @@ export class SteeredRun {
     return adviceOf(prepared.setup, (index) => group.databaseOf(index), problems);
   }
 
-  /** Can be called repeatedly. */
   stop(): RunResult {
     const { world, group, prepared, workload, faults } = this;
     world.isStopped = true;

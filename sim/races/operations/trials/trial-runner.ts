@@ -15,10 +15,7 @@ const ARRIVAL_MS = 3;
 /** How long to wait for background work after the first operation and after the last, and how long the trial lasts at least. */
 export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'leastMs', number>>;
 
-/**
- * Runs one trial on a boot. It starts the operations, counts the servers' messages until the planned one comes, and injects
- * the fault there. An operation's `slot` is its index in the trial.
- */
+/** Starts a trial's operations, counts the servers' messages until the planned one comes, and injects the fault there. */
 export class TrialRunner {
   /** By slot. `finish` sets `endMs`. */
   private readonly spans: { startMs: number; endMs?: number; messages: Span['messages'][number][] }[] = [];
@@ -125,10 +122,8 @@ export class TrialRunner {
 
   private finish(slot: number): void {
     const { run } = this.boot;
-    if (!this.isStuck) {
-      const hasReturned = run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
-      this.isStuck = !hasReturned;
-    }
+    if (!this.isStuck) run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
+    if (!this.hasEnded(slot)) this.isStuck = true;
     itemAt(this.spans, slot).endMs ??= run.nowMs;
   }
 

@@ -3,6 +3,9 @@ import type { Access } from '../../access/access.js';
 import type { Message, Write } from '../../ordering/messages.js';
 import type { Outcome } from '../outcome/collector.js';
 
+/** The shapes of the statements that idle servers send. */
+export type Polls = ReadonlySet<string>;
+
 /** A message from a server, named so that it can be found again on any replica and in any trial. */
 export interface Place {
   /** As in `db (UPDATE carts)`. */
