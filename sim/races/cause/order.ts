@@ -7,7 +7,7 @@
 import type { Access, AccessLog, Work } from '../access/access.js';
 import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
-import { append, groupBy } from '../../../runtime/collections/lists.js';
+import { append } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 
 /** Two conflicting accesses of different works, and their order in one run. */
