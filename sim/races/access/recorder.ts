@@ -1,18 +1,17 @@
-// Builds the access log of a run from its narration records. It collects the traffic of each database connection and the
-// requests that servers received. Then it decodes the statements, gives each an owner, and groups them into transactions.
+// Builds the access log of a run from its *narration records*: the events that simulated processes report, such as a socket
+// write or the start of a request (`records.ts`).
 //
-// *Narration records* are the events that simulated processes report, such as a socket write or the start of a request
-// (`records.ts`). `add` files each one. `take` then assembles the log: `Connection` decodes the bytes into calls,
-// `Works` finds their owners, and `addTransactions` groups them. One recorder can serve many trials, so open
-// connections and unanswered requests carry over to the next `take`.
+// `add` files each record. Then `Connection` decodes the bytes into calls, `Works` finds their owners, and `addTransactions`
+// groups them. One recorder can serve many trials, so open connections and unanswered requests carry over to the next `take`.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import type { Access, AccessLog, Moment, Work } from './access.js';
-import { callerOf, findWrappers } from './callers.js';
+import { callerOf, findWrappers, type Wrappers } from './callers.js';
 import type { Call } from './call.js';
 import { Connection } from './connection.js';
+import { addLockHolders } from './lock-holders.js';
 import { recordKey, type AccessRecord, type Origin, type RequestRecord, type SocketEvent } from './records.js';
 import { addTransactions, type Footprint, type Mutable } from './transactions.js';
 import { findUncertain, type Batch } from './uncertain-owners.js';
@@ -24,7 +23,8 @@ const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-
 type FootprintOf = (call: Call, command: Command) => Footprint;
 
 interface Request {
-  readonly work: Mutable<Work>;
+  /** It gets its id in `numberRequests`, once the order of all requests is known. */
+  readonly work: Mutable<Omit<Work, 'id'>>;
   readonly isHttp: boolean;
   /** The order in which the client issued it. Unlike the order of arrival, the network does not change it. */
   readonly issued: number;
@@ -46,9 +46,7 @@ export class AccessRecorder {
   /** The last `Moment.order` that was assigned. */
   private order = 0;
   private connections: Connection[] = [];
-  /**
-   * By connection name, for each side. A restarted node can reuse a name, so each side keeps the one it opened last.
-   */
+  /** By connection name, for each side. A restarted node can reuse a name, so each side keeps the one it opened last. */
   private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
@@ -73,25 +71,23 @@ export class AccessRecorder {
     const works = new Works(requests, this.settled, this.queued);
     const statements = this.takeStatements(works, footprintOf);
     const sent = statements.map(({ owned }) => owned);
-    // Wrappers are the application's query helpers. A report names the line that called the helper instead.
     const wrappers = findWrappers(sent);
     const responses = new Map([...this.requests].map(([key, { response }]) => [workOf(key), response]));
     const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
     const numbering = new Numbering();
     const entries = statements.map(({ owned, footprint }) => {
       const id = numbering.next(`${owned.work.id}: ${owned.shape}`);
-      const access: Access = {
-        ...accessOf(id, owned, footprint, wrappers),
-        ...(uncertain.has(owned) && { mayBeQueued: true }),
-      };
+      const access = { id, ...accessOf(owned, footprint, wrappers) };
+      if (uncertain.has(owned)) access.mayBeQueued = true;
       return { access, call: owned.call, footprint };
     });
     addTransactions(entries);
+    addLockHolders(entries);
     const accesses = entries.map(({ access }) => access);
     // Code that is stuck on a pool may have sent no statement. Its work is listed anyway, so that a report can name it.
     const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
       Object.assign(works.waiting(node, origin, since), {
-        waitsForPool: { since, ...callerOf(node, origin.stack, '', wrappers) },
+        waitsForPool: { since, ...callerOf(node, origin, wrappers) },
       }),
     );
     const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => workOf(key));
@@ -146,7 +142,7 @@ export class AccessRecorder {
       case 'database-wait':
         return server.get(record.connection)?.startWait();
       case 'database-wait-end':
-        return server.get(record.connection)?.endWait(server.get(record.holder ?? '')?.session);
+        return server.get(record.connection)?.endWait(record.holder && server.get(record.holder)?.session);
     }
   }
 
@@ -155,9 +151,8 @@ export class AccessRecorder {
     const { open, sessionCounts } = this;
     // The client reports `connect`. The server reports `open` when it accepts the connection.
     if (event === 'connect') {
-      const number = (sessionCounts.get(node) ?? 0) + 1;
-      sessionCounts.set(node, number);
-      const connection = new Connection(name, `${node}#${number}`, moment);
+      sessionCounts.set(node, (sessionCounts.get(node) ?? 0) + 1);
+      const connection = new Connection(name, `${node}#${sessionCounts.get(node)}`, moment);
       open.client.set(name, connection);
       this.connections.push(connection);
     } else if (event === 'open') {
@@ -185,25 +180,17 @@ export class AccessRecorder {
     if (request !== undefined) request.work.ended = moment;
   }
 
-  /**
-   * Records the start of a request. A record without a connection stands for a job. `numberRequests` fills in the id.
-   */
+  /** A record without a connection stands for a job. */
   private addRequest(node: string, { id, connection, label, isStream }: RequestRecord, started: Moment): void {
     if (connection === undefined) {
-      const work: Work = {
-        id: '',
-        kind: 'job',
-        label: displayed(required(label, 'the label of a job')),
-        node,
-        started,
-      };
+      const work = { kind: 'job', label: displayed(required(label, 'the label of a job')), node, started } as const;
       return void this.requests.set(recordKey(node, id), { work, isHttp: false, issued: id });
     }
     const inbound = this.inbound.get(connection) ?? {};
     const shown = displayed(
       label?.replaceAll(SECRET_PARAMETER, '$1***') ?? `message from ${hostsOf(connection).client}`,
     );
-    const work: Work = { id: '', kind: 'request', label: shown, node, connection, started };
+    const work = { kind: 'request', label: shown, node, connection, started } as const;
     const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
     // Streams share their connection, so a write may be for any of them. A `process-response` record ends them instead.
     inbound.request = isStream ? undefined : request;
@@ -214,12 +201,13 @@ export class AccessRecorder {
   /** Gives each request its id, such as `client POST /orders #2`. Returns copies, which later records do not change. */
   private numberRequests(): ReadonlyMap<string, Work> {
     const numbering = new Numbering();
-    for (const { work } of [...this.requests.values()].sort((a, b) => a.issued - b.issued)) {
+    const works = new Map<string, Work>();
+    for (const [key, { work }] of [...this.requests].sort(([, a], [, b]) => a.issued - b.issued)) {
       const sender = hostsOf(work.connection ?? work.node).client;
       const route = withoutIds(firstOf(work.label.split('?')));
-      work.id = numbering.next(`${sender} ${route}`);
+      works.set(key, { id: numbering.next(`${sender} ${route}`), ...work });
     }
-    return new Map([...this.requests].map(([key, { work }]) => [key, { ...work }]));
+    return works;
   }
 
   private forgetFinished(): void {
@@ -236,10 +224,7 @@ export class AccessRecorder {
   }
 }
 
-/**
- * The tracer may learn only later for which request a queue in memory sent a statement. It then emits a
- * `process-origin` record with the id of the earlier record. This applies those corrections.
- */
+/** The tracer may learn only later for whom a queue in memory sent a statement. This applies its `process-origin` records. */
 function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly ObservedRecord[] {
   const origins = new Map<string, Origin>();
   for (const { node, observation } of records) {
@@ -253,18 +238,13 @@ function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly Obse
   });
 }
 
-function accessOf(
-  id: string,
-  { call, shape, work }: Owned,
-  { touches, expiry }: Footprint,
-  wrappers: ReadonlySet<string>,
-): Access {
+function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: Wrappers): Mutable<Omit<Access, 'id'>> {
+  const { touches, expiry } = footprint;
   const { connection, exchange, offset, sent, started, wait, reply } = call;
   const { node, database, session, name } = connection;
   const { text } = exchange.request;
   const { text: result = '', isEmpty = false, checksum = 0, errorCode } = exchange.reply ?? {};
   return {
-    id,
     work,
     database,
     session,
@@ -274,7 +254,7 @@ function accessOf(
     shape,
     sent,
     touches,
-    ...callerOf(node, call.origin.stack, text, wrappers),
+    ...callerOf(node, call.origin, wrappers, text),
     ...(started && { started }),
     ...(wait && { wait: wait.holder === undefined ? {} : { holder: wait.holder } }),
     ...(reply && {

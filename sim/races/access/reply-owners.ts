@@ -3,13 +3,10 @@
 //
 // The rule: a driver settles its callers' promises in the order of the replies. If one read holds the replies to GET and
 // SET, and the driver then settles a promise of request A and one of request B, then A sent GET and B sent SET.
-//
-// Each call has two results. Its `origin` says who asked. Its `replyIds` are the ids of the read and of the settled
-// promise that delivered its reply, by which later code says "I awaited this statement". Promises, reads and writes get
-// their ids from one counter, so a lower id is earlier.
+// Promises, reads and writes get their ids from one counter, so a lower id is earlier.
 import { itemAt } from '../../../runtime/collections/lists.js';
 import type { Call, Transfer } from './call.js';
-import type { SettledRecord } from './records.js';
+import { UNTRACKED_REPLY, type SettledRecord } from './records.js';
 import type { Exchange } from './wire/exchange.js';
 
 type Answered = Call & { readonly exchange: Required<Pick<Exchange, 'reply'>> };
@@ -24,10 +21,7 @@ const RETRY_DISTANCE = 100;
  */
 const RANK = Object.freeze({ result: 0, error: 1, unfinished: 2, routine: 3 });
 
-/**
- * Corrects the `origin` of each call, and fills in its `replyIds`.
- * @param reads The client's reads of the server's bytes.
- */
+/** Corrects the `origin` of each call, and fills in its `replyIds`. `reads` are the client's reads of the server's bytes. */
 export function assignReplies(calls: readonly Call[], reads: readonly Transfer[], isRedis: boolean): void {
   const answered = calls.filter((call): call is Answered => call.exchange.reply !== undefined);
   const assigned = new Set<Call>();
@@ -35,9 +29,9 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
   let fromIndex = 0;
   let untilIndex = 0;
   let readStart = 0;
-  for (const { id: readId = 0, end: readEnd, settled } of reads) {
-    while ((answered[fromIndex]?.exchange.reply.lastEnd ?? Infinity) <= readStart) fromIndex++;
-    while ((answered[untilIndex]?.exchange.reply.start ?? Infinity) < readEnd) untilIndex++;
+  for (const { id: readId = UNTRACKED_REPLY, end: readEnd, settled } of reads) {
+    while (endsBy(answered[fromIndex], readStart)) fromIndex++;
+    while (startsBefore(answered[untilIndex], readEnd)) untilIndex++;
     readStart = readEnd;
     const inRead = answered.slice(fromIndex, untilIndex);
     const completed = inRead.filter(({ exchange }) => exchange.reply.end - EARLY_BYTES <= readEnd);
@@ -45,16 +39,23 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
     (completed.at(-1) ?? inRead[0])?.replyIds.push(readId);
     if (settled.length === 0) continue;
 
-    // The reply to a driver's check of an error stands for the failed statement (see `takeCheckedBy`).
-    const unreported = answered
-      .slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex)
-      .filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
-    const reported = new Set(completed.map((call) => takeCheckedBy(call, unreported) ?? call));
+    const recent = answered.slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex);
+    const unreported = recent.filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
+    const reported = reportedCalls(completed, unreported);
     const waiting = [...reported].filter((call) => !assigned.has(call));
-    const rankInRead = (call: Answered): number =>
+    const rank = (call: Answered): number =>
       isRedis || !completed.includes(call) ? RANK.result : rankOf(call, readEnd);
-    for (const call of assignPromises(waiting, settled, rankInRead)) assigned.add(call);
+    for (const call of assignPromises(waiting, settled, rank)) assigned.add(call);
   }
+}
+
+function endsBy(call: Answered | undefined, offset: number): boolean {
+  const lastEnd = call?.exchange.reply.lastEnd;
+  return lastEnd !== undefined && lastEnd <= offset;
+}
+
+function startsBefore(call: Answered | undefined, offset: number): boolean {
+  return call !== undefined && call.exchange.reply.start < offset;
 }
 
 function rankOf({ exchange: { isRoutine, reply } }: Answered, readEnd: number): number {
@@ -64,15 +65,11 @@ function rankOf({ exchange: { isRoutine, reply } }: Answered, readEnd: number): 
 }
 
 /** Pairs calls with the promises of one read, in order. Returns the calls that got one. */
-function assignPromises(
-  waiting: readonly Answered[],
-  settled: readonly SettledRecord[],
-  rankInRead: (call: Answered) => number,
-): readonly Call[] {
+function assignPromises(waiting: Answered[], settled: SettledRecord[], rank: (call: Answered) => number): Call[] {
   // A caller creates its promise before its statement is written.
   const lastWriteId = waiting.reduce((latest, { write }) => Math.max(latest, write.id ?? 0), 0);
   const promiseIds = [...new Set(settled.map(({ promise }) => promise))].filter((id) => id < lastWriteId);
-  const chosen = new Set(waiting.toSorted((a, b) => rankInRead(a) - rankInRead(b)).slice(0, promiseIds.length));
+  const chosen = new Set(waiting.toSorted((a, b) => rank(a) - rank(b)).slice(0, promiseIds.length));
   const calls = waiting.filter((call) => chosen.has(call));
   // If there are more promises than calls, keep the oldest. The others belong to later callers, to which a pool has
   // just passed the connection.
@@ -87,16 +84,19 @@ function assignPromises(
   return calls;
 }
 
-/**
- * postgres.js prepares a failed statement again before it reports the error. If `check` is such a request, this removes the
- * failed statement from the list and returns it.
- */
-function takeCheckedBy(check: Call, unreported: Answered[]): Answered | undefined {
-  const { command, isRoutine } = check.exchange;
-  if (!isRoutine || command === undefined) return undefined;
-  const index = unreported.findIndex(
-    ({ offset, exchange }) =>
-      offset < check.offset && exchange.command && command.shape.endsWith(exchange.command.shape),
-  );
-  return index < 0 ? undefined : unreported.splice(index, 1)[0];
+/** postgres.js prepares a failed statement again before it reports the error. That reply then stands for the failed one. */
+function reportedCalls(completed: readonly Answered[], unreportedErrors: readonly Answered[]): ReadonlySet<Answered> {
+  const errors = new Set(unreportedErrors);
+  const reported = new Set<Answered>();
+  for (const call of completed) {
+    const failed = errors.values().find((error) => preparesAgain(call, error));
+    if (failed !== undefined) errors.delete(failed);
+    reported.add(failed ?? call);
+  }
+  return reported;
+}
+
+function preparesAgain({ exchange: { command, isRoutine }, offset }: Call, failed: Call): boolean {
+  if (!isRoutine || command === undefined || failed.exchange.command === undefined) return false;
+  return failed.offset < offset && command.shape.endsWith(failed.exchange.command.shape);
 }

@@ -75,8 +75,10 @@ export function logActivities(
     });
 }
 
-export function holdFault(name: string, { at, peer }: Message, forMs: number, params: HoldParams = {}): PlannedFault {
-  return { name, fault: 'hold-message', at, target: { kind: 'node', node: peer }, forMs, params };
+/** Without `forMs`, the hold lasts until something else ends it. */
+export function holdFault(name: string, { at, peer }: Message, forMs?: number, params: HoldParams = {}): PlannedFault {
+  const target = { kind: 'node', node: peer } as const;
+  return { name, fault: 'hold-message', at, target, ...(forMs !== undefined && { forMs }), params };
 }
 
 export function resetFault(name: string, { at, peer }: Message): PlannedFault {
@@ -95,9 +97,7 @@ export function settleMsOf({ latency, latencyMs, minLatencyMs = 1 }: Scenario, {
     typeof latency === 'function'
       ? nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => latency(from, to)))
       : [latency];
-  const slowestMs = Math.max(
-    minLatencyMs,
-    ...models.map((model) => model?.maxMs ?? latencyMs?.max ?? DEFAULT_LATENCY_MS),
-  );
+  const longestMs = models.map((model) => model?.maxMs ?? latencyMs?.max ?? DEFAULT_LATENCY_MS);
+  const slowestMs = Math.max(minLatencyMs, ...longestMs);
   return Math.ceil(2 * slowestMs + READ_AND_SYNC_MS);
 }

@@ -11,10 +11,7 @@ interface Turn {
 /** Background work that starts later than this after a response is taken for a poller. */
 const LAG_MAX_US = 1_000_000;
 
-/**
- * Splits each background loop that runs only after requests into jobs, so that its rounds can race with each other.
- * @param turnAt Returns the last request that had started at a time.
- */
+/** Splits each background loop that runs only after requests into jobs. `turnAt` gives the last request started by a time. */
 export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: number) => Turn | undefined): Access[] {
   const pollShapes = new Set<string>();
   const roundsByLoop = new Map<string, NonEmpty<Access>[]>();
@@ -25,7 +22,8 @@ export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: numb
     if (turn === undefined || sent.atUs > turn.endUs + LAG_MAX_US) pollShapes.add(shape);
     const round = roundsByLoop.get(work.id)?.at(-1);
     // A new round starts if the loop was idle when the latest request came, or if it repeats its first statement.
-    const wasIdle = (round?.at(-1)?.reply?.received?.atUs ?? Infinity) < (turn?.startUs ?? 0);
+    const lastReply = round?.at(-1)?.reply?.received;
+    const wasIdle = lastReply !== undefined && turn !== undefined && lastReply.atUs < turn.startUs;
     if (round === undefined || wasIdle || round[0].shape === shape) append(roundsByLoop, work.id, [access]);
     else round.push(access);
   }

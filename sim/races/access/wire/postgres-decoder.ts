@@ -8,25 +8,20 @@
 // such as `string()`, each consume the next field, so the order of the calls matters.
 import { hashText } from '../../../fate.js';
 import { firstOf, lastOf } from '../../../../runtime/collections/lists.js';
-import {
-  displayed,
-  TEXT_LENGTH_MAX,
-  type Decoder,
-  type Exchange,
-  type Span,
-  type SqlCommand,
-  type SqlValue,
-} from './exchange.js';
-import { frameAt, sqlValues, valueTexts, type Frame } from './postgres-frames.js';
+import type { Decoder, Exchange, Span, SqlCommand, SqlValue } from './exchange.js';
+import { displayed, TEXT_LENGTH_MAX } from './exchange.js';
+import { displayedValue, exactValue, frameAt, withTypes, type Frame } from './postgres-frames.js';
 
 const CANCEL_REQUEST = 80_877_102;
 const SSL_REQUEST = 80_877_103;
 const GSS_REQUEST = 80_877_104;
 /** How a connection starts: 4 bytes of length below 65,536, then protocol version 3 or one of the three codes above. */
 const FIRST_MESSAGE = /^\0\0[^]{2}(\0\x03\0|\x04\xd2\x16)/;
+/** The StartupMessage is the only message without a type byte. */
+const STARTUP = '';
 /** For each type of message from the client, the types that can end the server's reply. The others get no reply. */
 const REPLY_ENDS: Readonly<Record<string, string>> = Object.freeze({
-  '': 'Z', // StartupMessage: ReadyForQuery
+  [STARTUP]: 'Z', // ReadyForQuery
   Q: 'Z', // Query
   F: 'Z', // FunctionCall
   S: 'Z', // Sync
@@ -159,6 +154,10 @@ export class PostgresDecoder implements Decoder {
       const ends = REPLY_ENDS[frame.type];
       if (ends !== undefined && !this.isSkipping) this.readReplies(ends, draft);
     }
+    this.exchanges.push(this.exchangeOf(frames, draft));
+  }
+
+  private exchangeOf(frames: readonly Frame[], draft: Draft): Exchange {
     const { portal, replySpan, error, isCutOff, isExecuted, tag = '', returned } = draft;
     const { sql } = portal.prepared;
     const { login, isInTransaction } = this;
@@ -175,21 +174,24 @@ export class PostgresDecoder implements Decoder {
     };
     const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;
     const isIdle = !isCutOff && !isInTransaction && REPLY_ENDS[last.type] === 'Z';
-    this.exchanges.push({
+    const hasStatement = isExecuted || sql !== '';
+    // Drivers report an error without waiting for the rest of the reply.
+    const isAnswered = error !== undefined || !isCutOff;
+    // Preparing a statement is the driver's routine, unless it failed or got no reply. It can already wait for a lock.
+    const isUneventful = !hasStatement || (error === undefined && !isCutOff);
+    return {
       request: { start: firstOf(frames).start, end: last.end, text },
-      ...(replySpan && (error || !isCutOff) && { reply: { ...replySpan, ...result } }),
-      ...((isExecuted || sql !== '') && { command: { shape, sql, parameters: portal.values, login, returned } }),
-      // A request that executes nothing is the driver's routine, unless it prepared a statement and failed or got no
-      // reply. Preparing can already wait for a lock.
-      isRoutine: !isExecuted && (sql === '' || !(error || isCutOff)),
+      ...(replySpan && isAnswered && { reply: { ...replySpan, ...result } }),
+      ...(hasStatement && { command: { shape, sql, parameters: portal.values, login, returned } }),
+      isRoutine: !isExecuted && isUneventful,
       isInTransaction,
       ...(isIdle && { idleAt: this.serverAt }),
-    });
+    };
   }
 
   private readRequest(frame: Frame, draft: Draft): void {
     switch (frame.type) {
-      case '': // StartupMessage
+      case STARTUP:
         this.login = frame.fields(() => frame.string());
         draft.text = `(log in as ${this.login.get('user')})`;
         draft.results.push('logged in');
@@ -214,9 +216,9 @@ export class PostgresDecoder implements Decoder {
         const name = frame.string();
         const prepared = this.statementNamed(frame.string());
         const formats = frame.list(() => frame.integer(2));
-        const encoded = frame.values();
-        const parameters = valueTexts(encoded, prepared.parameterTypes, formats);
-        const values = sqlValues(encoded, prepared.parameterTypes, formats);
+        const encoded = withTypes(frame.values(), prepared.parameterTypes, formats);
+        const parameters = encoded.map(displayedValue);
+        const values = encoded.map(exactValue);
         this.portals.set(name, { prepared, parameters, values, resultFormats: frame.list(() => frame.integer(2)) });
         break;
       }
@@ -240,7 +242,7 @@ export class PostgresDecoder implements Decoder {
   /** Consumes the server's messages up to and including the first whose type is in `ends`. */
   private readReplies(ends: string, draft: Draft): void {
     for (let frame = this.nextReply(); frame !== undefined; frame = this.nextReply()) {
-      // Drivers report an error without waiting for the rest of the reply.
+      // For a driver, the reply ends with its error.
       if (draft.error === undefined) draft.replySpan = { start: draft.replySpan?.start ?? frame.start, end: frame.end };
       // ReadyForQuery has the status I if no transaction is open.
       if (frame.type === 'Z') this.isInTransaction = frame.bytes(1) !== 'I';
@@ -300,20 +302,19 @@ function readResult(frame: Frame, draft: Draft): void {
 
 function completeResult(tag: string, draft: Draft): void {
   const { prepared, resultFormats } = draft.portal;
-  const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => row.values());
   const { columns } = prepared;
   const types = columns.map(({ type }) => type);
+  const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => withTypes(row.values(), types, resultFormats));
   const shown = rows.slice(0, ROWS_SHOWN_MAX).map((row) => {
-    const values = valueTexts(row, types, resultFormats);
-    return `(${values.map((value, index) => `${columns[index]?.name ?? index + 1} = ${value}`).join(', ')})`;
+    const cells = row.map((value, index) => `${columns[index]?.name ?? index + 1} = ${displayedValue(value)}`);
+    return `(${cells.join(', ')})`;
   });
   const count = Number(/\d+$/.exec(tag)?.[0] ?? draft.rows.length);
   const isQuery = tag === '' || tag.startsWith('SELECT');
   const summary = isQuery ? `${count} ${count === 1 ? 'row' : 'rows'}` : tag.replace(/^INSERT 0/, 'INSERT');
-  draft.results.push(
-    shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${rows.length > ROWS_SHOWN_MAX ? ', …' : ''}`,
-  );
-  const values = rows.map((row) => sqlValues(row, types, resultFormats));
+  const more = rows.length > ROWS_SHOWN_MAX ? ', …' : '';
+  draft.results.push(shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${more}`);
+  const values = rows.map((row) => row.map(exactValue));
   // Keep the values only if they are the whole result, because the SQL analysis narrows a footprint to these rows.
   if (tag !== '' && count === rows.length)
     draft.returned = new Map(columns.map(({ number }, index) => [number, values.map((row) => row[index])]));
@@ -326,10 +327,8 @@ function errorOf(frame: Frame): { readonly text: string; readonly errorCode: str
   const fields = frame.fields(() => frame.bytes(1));
   const detail = fields.get('D')?.replaceAll('\n', ' ');
   const errorCode = fields.get('C') ?? '';
-  return {
-    text: `${fields.get('S')} ${errorCode}: ${fields.get('M')}${detail === undefined ? '' : `. ${detail}`}`,
-    errorCode,
-  };
+  const head = `${fields.get('S')} ${errorCode}: ${fields.get('M')}`;
+  return { text: detail === undefined ? head : `${head}. ${detail}`, errorCode };
 }
 
 function unprepared(sql: string): Prepared {
@@ -347,11 +346,9 @@ function statementText(sql: string, parameters: readonly string[]): string {
 }
 
 function shapeOf(sql: string): string {
-  return shortened(
-    compact(sql)
-      .replaceAll(VARYING, '?')
-      .replaceAll(/\?(, ?\?)+/g, '?'),
-  );
+  const withoutValues = compact(sql).replaceAll(VARYING, '?');
+  // A list such as `?, ?, ?` may have any length.
+  return shortened(withoutValues.replaceAll(/\?(, ?\?)+/g, '?'));
 }
 
 /** A long statement loses its middle, which is usually a list of columns. */

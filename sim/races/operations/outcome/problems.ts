@@ -24,6 +24,7 @@ export interface Problem {
   readonly differences: readonly Difference[];
 }
 
+/** An allowed outcome, and how a trial differs from it. */
 type Match = Required<Omit<Problem, 'kind'>>;
 
 export const EXPIRING_MS_MAX = 300_000;
@@ -50,10 +51,8 @@ export function raceProblem(
   // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
   const mayBeRefused = results.map(({ isRefused, value }, slot) => isRefused || (isUnseen[slot] && isRefusal(value)));
   // If one operation was refused, the other's outcome alone is allowed.
-  const withRefusals = [
-    ...alone.filter((_, slot) => mayBeRefused[1 - slot]),
-    ...(mayBeRefused.every(Boolean) ? [NOTHING] : []),
-  ];
+  const withRefusals = alone.filter((_, slot) => mayBeRefused[1 - slot]);
+  if (mayBeRefused.every(Boolean)) withRefusals.push(NOTHING);
   const partial = withRefusals.map((reference) => match(comparison, outcome, reference));
   const response = { kind: 'response', nearest: (equal[0] ?? firstOf(matches)).nearest, differences: [] } as const;
   // A refusal explains the data. That is fine, unless the refusal is a 5xx status that no serial order gives.
@@ -80,11 +79,7 @@ function dataProblem(outcome: Outcome, serial: readonly Match[], partial: readon
 }
 
 /** An operation must have its effect once. If it was refused and not repeated, it may have none. */
-export function effectProblem(
-  comparison: Comparison,
-  outcome: Outcome,
-  whole: readonly Reference[],
-): Problem | undefined {
+export function effectProblem(comparison: Comparison, outcome: Outcome, whole: Reference[]): Problem | undefined {
   const { results } = outcome;
   const { isRefused, value } = firstOf(results);
   const hasFailed = isRefused || (isRefusal(value) && value !== firstOf(whole).results[0]?.value);
@@ -129,8 +124,9 @@ function isRefusal(json: string | undefined): boolean {
   return /^(false|null|0|[45]\d\d)$|"errors?":(?!null|false|0|""|\[])|"(ok|success)":false/.test(json ?? '');
 }
 
+/** Leaves out the Redis keys that expire soon. */
 function lasting(differences: readonly Difference[]): readonly Difference[] {
-  return differences.filter(({ row: { ttlMs = Infinity } }) => ttlMs > EXPIRING_MS_MAX);
+  return differences.filter(({ row: { ttlMs } }) => ttlMs === undefined || ttlMs > EXPIRING_MS_MAX);
 }
 
 /** Middleware often sets a column such as `last_used_at` before a request is refused. */

@@ -7,7 +7,7 @@ import type { Outcome } from '../outcome/collector.js';
 import type { Difference } from '../outcome/comparison.js';
 import { byName, changedColumns, entriesFor, EXPIRING_MS_MAX, type Problem } from '../outcome/problems.js';
 import { PROPERTY } from '../scenario.js';
-import type { TrialRun } from '../trials/trial.js';
+import type { Polls, TrialRun } from '../trials/trial.js';
 import { interruptedAccess, lineOf, sideBySide } from './statements.js';
 
 /** A trial whose outcome is not allowed. */
@@ -28,8 +28,8 @@ export interface Finding {
   readonly summary: string;
   /** The heading of the findings that have the same kind and tables. */
   readonly cause: string;
-  /** The statement that was interrupted, or an empty string. */
-  readonly place: string;
+  /** The statement that was interrupted, if the heading should name it. */
+  readonly place: string | undefined;
   /** The entries of `accept` that would hide the wrong rows. */
   readonly entries: readonly string[];
   /** The lines under the summary. */
@@ -58,22 +58,19 @@ export function summaryOf({ name, kind, run, differences }: Suspect): string {
   return `${name}: ${texts[kind]}`;
 }
 
-/**
- * @param polls The shapes of the statements that idle servers send.
- * @param keep Saves the artifact, and returns the lines that say how to open it.
- */
+/** @param keep Saves the artifact, and returns the lines that say how to open it. */
 export async function describeFinding(
   suspect: Suspect,
   log: AccessLog | undefined,
-  polls: ReadonlySet<string>,
+  polls: Polls,
   keep: (cause: Cause | undefined) => Promise<readonly string[]>,
 ): Promise<Finding> {
   const { name, kind, run, differences } = suspect;
   // If no operation started, the log has only the statements of `setup`.
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
   const place = placeOf(run, accesses);
-  const wrongTables = new Set(differences.map(({ row }) => row.name));
-  const { shown, lines } = sideBySide(run, accesses, wrongTables, polls);
+  const tables = new Set(differences.map(({ row }) => row.name));
+  const { shown, lines } = sideBySide({ run, tables, polls }, accesses);
   const notes = notesOf(suspect);
   const hasCause = kind !== 'error' && shown.length > 0;
   const cause = hasCause ? causeOf(suspect, notes, { works: [], sessions: [], ...log, accesses }, shown) : undefined;
@@ -85,22 +82,22 @@ export async function describeFinding(
     summary: summaryOf(suspect),
     cause: headingOf(suspect, place),
     // The heading of a half-finished write has the place already. Findings about responses share a heading without one.
-    place: kind === 'half-finished' || kind === 'response' ? '' : place,
+    place: kind === 'half-finished' || kind === 'response' ? undefined : place,
     details: [...notes, ...lines, ...(await keep(cause))],
     entries: entriesFor(differences),
   };
 }
 
-/** The interrupted statement and its line, such as `UPDATE carts (src/cart.js:12)`. Empty if there was none. */
-function placeOf(run: TrialRun, accesses: readonly Access[]): string {
-  if (!run.interrupted) return '';
+/** The interrupted statement and its line, such as `UPDATE carts (src/cart.js:12)`. */
+function placeOf(run: TrialRun, accesses: readonly Access[]): string | undefined {
+  if (!run.interrupted) return undefined;
   // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
   const statement = run.trial.interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1');
   const line = lineOf(interruptedAccess(run, accesses));
   return `${statement?.replace(/^WITH /, 'a statement on ')}${line === undefined ? '' : ` (${line})`}`;
 }
 
-function headingOf({ kind, run, nearest, differences }: Suspect, place: string): string {
+function headingOf({ kind, run, nearest, differences }: Suspect, place: string | undefined): string {
   const lacksRefusal = nearest !== undefined && hasRefusal(nearest) && !hasRefusal(run);
   const headings = {
     data: `Race on ${tablesOf(differences)}`,
@@ -108,7 +105,7 @@ function headingOf({ kind, run, nearest, differences }: Suspect, place: string):
     response: lacksRefusal
       ? 'Both requests succeeded, where the serial order refuses one'
       : 'Responses that no serial order gives',
-    'half-finished': `Half-finished write${place && ` at ${place}`}`,
+    'half-finished': place === undefined ? 'Half-finished write' : `Half-finished write at ${place}`,
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
   };

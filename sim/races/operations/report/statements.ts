@@ -1,15 +1,17 @@
 // Chooses the statements that explain a finding, and prints them side by side, in one column for each operation.
 //
-// A *finding* is a trial that left wrong rows in some `tables`. `sideBySide`, at the end, is the entry point. It drops
-// the pollers that took no part, splits the statements between the operations (`run.spans` has one span of time for
-// each), selects at most about ten, and formats them. `order` is a statement's position among all moments of the run.
-import type { Access } from '../../access/access.js';
+// `sideBySide`, at the end, is the entry point. It drops the pollers that took no part, splits the statements between the
+// operations, selects about ten, and formats them.
+import { isBefore, startOf, type Access } from '../../access/access.js';
 import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
-import type { Trial, TrialRun } from '../trials/trial.js';
+import type { Polls, Trial, TrialRun } from '../trials/trial.js';
 import { required } from '../../../../runtime/assert.js';
+
+/** A trial, and the tables in which it left wrong rows. */
+type Case = { readonly run: TrialRun; readonly tables: ReadonlySet<string>; readonly polls: Polls };
 
 /** Consecutive lines in the column of a statement. */
 interface Entry {
@@ -57,24 +59,19 @@ function isBackground({ work }: Access, { startMs }: TrialRun): boolean {
 }
 
 /** Keeps a poller only if it was interrupted, or went on to write the wrong rows. */
-function withoutPollers(
-  run: TrialRun,
-  accesses: readonly Access[],
-  tables: ReadonlySet<string>,
-  polls: ReadonlySet<string>,
-): readonly Access[] {
+function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[]): readonly Access[] {
   const faultedAccess = interruptedAccess(run, accesses);
   // A poller that sees the operations' rows sends statements that are not in `polls`. If a request was interrupted, the
   // race was between requests, so drop such statements after the operations have ended.
-  const endMs =
-    faultedAccess && !isBackground(faultedAccess, run) ? Math.max(...run.spans.map((span) => span.endMs)) : Infinity;
+  const isBetweenRequests = faultedAccess !== undefined && !isBackground(faultedAccess, run);
+  const endUs = Math.max(...run.spans.map(({ endMs }) => endMs * 1000));
   const isInvolved = (access: Access): boolean =>
     access.shape === faultedAccess?.shape || (!polls.has(access.shape) && changesAny(access, tables));
   const involved = new Set(accesses.filter(isInvolved).map(({ work }) => work.id));
   return accesses.filter((access) => {
     if (access === faultedAccess || !isBackground(access, run)) return true;
     const { shape, work, sent, reply } = access;
-    if (!polls.has(shape)) return involved.has(work.id) || sent.atUs < endMs * 1000;
+    if (!polls.has(shape)) return involved.has(work.id) || !isBetweenRequests || sent.atUs < endUs;
     return involved.has(work.id) && (reply?.isEmpty !== true || endsTransaction(access));
   });
 }
@@ -84,12 +81,7 @@ function changesAny({ touches }: Access, tables: ReadonlySet<string>): boolean {
 }
 
 /** Picks the statements that explain the wrong rows, and the ends of their transactions. */
-function select(
-  run: TrialRun,
-  columns: readonly (readonly Access[])[],
-  faultedAccess: Access | undefined,
-  tables: ReadonlySet<string>,
-): readonly Access[] {
+function select({ run, tables }: Case, columns: readonly Access[][], faultedAccess: Access | undefined): Access[] {
   const isRace = run.trial.interruption?.kind === 'hold' || run.trial.startsTogether;
   const rankOf = (access: Access): number => {
     if (access === faultedAccess) return RANK.interrupted;
@@ -104,26 +96,19 @@ function select(
   });
   const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
   // If the candidates do not all fit, and enough essential ones exist to show a race, show only the essential ones.
-  const count =
-    candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS
-      ? Math.min(essential, STATEMENTS_MAX)
-      : STATEMENTS_MAX;
+  const onlyEssential = candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS;
+  const count = onlyEssential ? Math.min(essential, STATEMENTS_MAX) : STATEMENTS_MAX;
   const chosen = candidates.sort((a, b) => rankOf(a) - rankOf(b) || orderOf(a) - orderOf(b)).slice(0, count);
   const ids = new Set(chosen.flatMap(({ id, transaction }) => [id, transaction?.last]));
   return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
 }
 
-function orderOf({ started, sent }: Access): number {
-  return (started ?? sent).order;
+function orderOf(access: Access): number {
+  return startOf(access).order;
 }
 
 /** A statement's lines. Its result comes separately if it waited for a lock, or another statement started before it had finished. */
-function entriesOf(
-  access: Access,
-  shown: readonly Access[],
-  notes: readonly unknown[],
-  width: number,
-): readonly Entry[] {
+function entriesOf(access: Access, shown: readonly Access[], notes: readonly string[], width: number): Entry[] {
   const { wait, reply, transaction, session } = access;
   const comment = [lineOf(access), ...notes].filter(Boolean).join(', ');
   // Shorten an ORM's SQL: `"User"."id"` becomes `id` outside of strings, and a long list of columns becomes `…`.
@@ -134,49 +119,38 @@ function entriesOf(
   const linesMax = Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length));
   const cells = [...(comment ? [`-- ${comment}`] : []), ...wrapped(text, width - 1, linesMax)];
   const order = orderOf(access);
-  const end = reply?.sent.order ?? Infinity;
   const result = reply?.text ?? 'no reply';
-  const commits =
-    reply !== undefined && !reply.errorCode && !reply.isEmpty && isWrite(access) && transaction === undefined;
+  const hasChangedRows = reply !== undefined && !reply.errorCode && !reply.isEmpty && isWrite(access);
+  const commits = hasChangedRows && transaction === undefined;
   const isOverlapped = shown.some(
-    (other) => other.session !== session && orderOf(other) > order && orderOf(other) < end,
+    (other) => other.session !== session && orderOf(other) > order && isBefore(startOf(other), reply?.sent),
   );
   const commitsLate = isOverlapped && reply !== undefined && (commits || endsTransaction(access));
   if (!wait && !commitsLate) return [{ access, order, cells: [...cells, `→ ${result}`] }];
   const suffix = commits ? ', committed' : '';
   return [
     { access, order, cells: [...cells, wait ? '… waits for a lock' : '… not committed yet'] },
-    { access, order: end, cells: [cut(`→ ${result}`, width - 2 - suffix.length) + suffix] },
+    // A result that never came is shown last.
+    { access, order: reply?.sent.order ?? Infinity, cells: [cut(`→ ${result}`, width - 2 - suffix.length) + suffix] },
   ];
 }
 
-/**
- * Shows a trial's statements in one column for each operation.
- * @param tables The tables whose rows are wrong.
- * @param polls The shapes of the statements that idle servers send.
- */
-export function sideBySide(
-  run: TrialRun,
-  all: readonly Access[],
-  tables: ReadonlySet<string>,
-  polls: ReadonlySet<string>,
-): { readonly shown: readonly Access[]; readonly lines: readonly string[] } {
+/** Shows a trial's statements in one column for each operation. */
+export function sideBySide(wrong: Case, all: readonly Access[]): { shown: Access[]; lines: string[] } {
+  const { run } = wrong;
   const { spans, trial } = run;
-  const accesses = withoutPollers(
-    run,
-    all.filter(({ sent }) => sent.atUs >= run.startMs * 1000),
-    tables,
-    polls,
-  );
+  const ofTrial = all.filter(({ sent }) => sent.atUs >= run.startMs * 1000);
+  const accesses = withoutPollers(wrong, ofTrial);
   const firstWork = accesses.find((access) => !isBackground(access, run))?.work;
   const faultedAccess = interruptedAccess(run, accesses);
-  const secondStartUs = (spans[1]?.startMs ?? Infinity) * 1000;
+  const [, second] = spans;
   const columnOf = ({ work }: Access): number => {
-    const isSecond = trial.startsTogether ? work.id !== firstWork?.id : work.started.atUs >= secondStartUs;
+    if (trial.startsTogether) return work.id === firstWork?.id ? 0 : 1;
+    const isSecond = second !== undefined && work.started.atUs >= second.startMs * 1000;
     return isSecond ? 1 : 0;
   };
   const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
-  const shown = select(run, columns, faultedAccess, tables);
+  const shown = select(wrong, columns, faultedAccess);
   if (shown.length === 0) return { shown, lines: [] };
 
   const width = (COLUMN_WIDTH * 2) / spans.length;
@@ -194,8 +168,10 @@ export function sideBySide(
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
     .flatMap((access) => {
       const { kind, node } = access.work;
-      const owner = isBackground(access, run) && `${kind === 'job' ? 'a job' : 'background work'} on ${node}`;
-      return entriesOf(access, shown, [owner, access === faultedAccess && noteOf(trial, 'this')], width);
+      const notes: string[] = [];
+      if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
+      if (access === faultedAccess) notes.push(noteOf(trial, 'this'));
+      return entriesOf(access, shown, notes, width);
     })
     .sort((a, b) => a.order - b.order)
     .flatMap(({ access, cells }) =>

@@ -1,4 +1,4 @@
-// The simulated cluster on which trials run. Starting servers is slow, so one boot runs `setup` once, and then logs
+// One start of the servers, on which many trials can run. Starting is slow, so a boot runs `setup` once, and then logs
 // the databases' changes. After each trial, `readChanges` reports them and `restore` undoes them. Commands reach the
 // simulated processes as messages, and their replies come back as observations, which the `Collector` gathers.
 import { addressOf } from '../../../../runtime/actor/address.js';
@@ -26,10 +26,7 @@ const VARIED_SKIPPED_IDS = 7;
 const SETUP_MS_MAX = 3_600_000;
 const REPORT_MS_MAX = 60_000;
 
-/**
- * One start of the servers and their client, on which many trials can run. Its methods advance the simulation, so call them
- * inside `fromEventLoop`.
- */
+/** The methods advance the simulation, so call them inside `fromEventLoop`. */
 export class Boot {
   readonly run: SteeredRun;
   readonly setup: Setup;
@@ -52,6 +49,7 @@ export class Boot {
     // A property sees every observation, so the collector is registered as one. It never fails.
     const collects = () => ({ observe: (record: ObservedRecord) => void this.collector.observe(record) });
     const properties = { always: { ...(isRecorded && scenario.properties.always), collects } };
+    // This hook leaves each random source as it is, and only keeps it for `vary`.
     const machineRandom = (_name: string, own: Random): Random => {
       this.randoms.push(own);
       return own;
@@ -75,12 +73,14 @@ export class Boot {
     return this.failure();
   }
 
-  /** Lets the servers idle until this time, and undoes their changes. Returns false if it cannot undo them. */
-  idleUntil(atMs: number): boolean {
-    if (atMs <= this.run.nowMs) return true;
+  /** Lets the servers idle until this time, and undoes their changes. */
+  idleUntil(atMs: number): 'done' | 'cannot-undo' {
+    if (atMs <= this.run.nowMs) return 'done';
     this.run.runFor(atMs - this.run.nowMs);
     this.readChanges();
-    return this.restore() || this.run.hasStopped;
+    const isRestored = this.restore();
+    // A process that has failed is reported by the next trial.
+    return isRestored || this.run.hasStopped ? 'done' : 'cannot-undo';
   }
 
   /** Skips one value of each random source, so that the servers get other values from now on than on other boots. */

@@ -1,12 +1,12 @@
 // Derives the places at which to interrupt an operation from its serial runs. If `pay` sends a SELECT and an UPDATE that both
 // conflict with `refund`, one trial holds that UPDATE while `refund` runs.
 import type { Access } from '../../access/access.js';
-import { isWrite, readsWriteOf } from '../../access/conflicts.js';
+import { isWrite, leavesTransactionOpen, readsWriteOf, type DataUse } from '../../access/conflicts.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { timelineOf } from '../../search/timeline.js';
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
-import type { Interruption, Place, TrialRun } from './trial.js';
+import type { Interruption, Place, Polls, TrialRun } from './trial.js';
 
 /** A message of an operation, with the statements in it. A request to another server has none. */
 export interface Step {
@@ -22,16 +22,14 @@ const COLD_START_MS = 100;
 /** A longer hold would mostly test the drivers' timeouts. */
 const BACKGROUND_WAIT_MS_MAX = 4_000;
 
-/**
- * The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing.
- * @param polls The shapes of the statements that idle servers send.
- */
-export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: ReadonlySet<string>): readonly Step[] {
+/** The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing. */
+export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Polls): readonly Step[] {
   const { messages, endMs } = itemAt(spans, slot);
-  const endUs = (spans[slot + 1]?.startMs ?? Infinity) * 1000;
-  const own = accesses.filter(
-    ({ shape, reply, sent }) => sent.atUs < endUs && (!polls.has(shape) || reply?.isEmpty === false),
-  );
+  const next = spans[slot + 1];
+  const own = accesses
+    .filter(({ sent }) => next === undefined || sent.atUs < next.startMs * 1000)
+    .filter(({ shape, reply }) => !polls.has(shape) || reply?.isEmpty === false);
+  // The timeline serves only to find the message that carried each statement.
   const log = { accesses: own, works: [], sessions: [] };
   const { statements } = timelineOf({ log, activities: messages, routing: {}, hasFailed: false }, new Set());
   const carried = groupBy(statements, ({ message }) => message);
@@ -48,7 +46,7 @@ export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Read
 
 /** What is known about the operation that runs while another is held. */
 export interface Rival {
-  /** When it runs first, and when it runs second. */
+  /** Its steps when it runs first, and when it runs second. */
   readonly steps: readonly [readonly Step[], readonly Step[]];
   readonly durationMs: number;
   readonly settleMs: number;
@@ -95,18 +93,14 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
   return withoutMiddleRounds(writes).flatMap(({ place, accesses }): Interruption[] => {
     const lost = { kind: 'reset', place } as const;
     const last = accesses.at(-1);
-    const isInTransaction = last?.transaction !== undefined && last.transaction.last !== last.id;
-    if (isInTransaction) return [lost];
+    if (last && leavesTransactionOpen(last)) return [lost];
+    const replyLost = { ...lost, place: { ...place, isReply: true } };
     const isFromServer = last?.work.node !== CLIENT;
-    return [
-      lost,
-      { ...lost, place: { ...place, isReply: true } },
-      ...(crashes && isFromServer ? [{ kind: 'crash', place } as const] : []),
-    ];
+    return crashes && isFromServer ? [lost, replyLost, { kind: 'crash', place }] : [lost, replyLost];
   });
 }
 
-function footprintOf({ peer, accesses }: Step): Pick<Access, 'database' | 'touches'> {
+function footprintOf({ peer, accesses }: Step): DataUse {
   return { database: peer, touches: accesses.flatMap(({ touches }) => touches) };
 }
 
