@@ -19,8 +19,8 @@ interface ValueHistory {
  * dequeued at most as often as it was enqueued. A `drain` must remove every value that was in the queue when the drain
  * started.
  *
- * These rules are not sufficient if a dequeue found the queue empty or has an unknown result. If such a history breaks
- * none of the rules, the function returns undefined and the caller must run the general search.
+ * These rules are not sufficient if a dequeue found the queue empty, or a dequeue or drain completed with an unknown
+ * result. If such a history breaks none of the rules, the function returns undefined and the caller must search.
  */
 export function decideBag(operations: readonly Operation[], initial: readonly Plain[]): Decision {
   const entries = new Map<string | number, ValueHistory>();
@@ -34,7 +34,8 @@ export function decideBag(operations: readonly Operation[], initial: readonly Pl
     if (operation.f === 'enqueue') entryOf(operation.argument).enqueued.push(operation);
     else if (!isOpen(operation)) {
       for (const value of takenBy(operation)) entryOf(value).taken.push(operation);
-      needsSearch ||= operation.f === 'dequeue' && (operation.result === undefined || operation.result === null);
+      const foundEmpty = operation.f === 'dequeue' && operation.result === null;
+      needsSearch ||= foundEmpty || operation.result === undefined;
     }
   }
   for (const entry of entries.values()) {

@@ -119,6 +119,8 @@ describe('bank', () => {
 
 describe('unordered-queue', () => {
   const both = [call(0, 'enqueue', 1), call(0, 'enqueue', 2)];
+  const timedOutDrain = [invoke(2, 'drain'), info(2, 'drain')];
+  const foundEmpty = call(1, 'dequeue', undefined, null);
   it.each<[string, readonly string[]]>([
     [
       'legal',
@@ -144,6 +146,15 @@ describe('unordered-queue', () => {
     ],
     ['legal', [...both, call(1, 'drain', undefined, [2, 1])]],
     ['illegal', [...both, call(1, 'drain', undefined, [2])]],
+    // A drain that timed out may have removed all values, some or none.
+    ['legal', [...both, ...timedOutDrain, foundEmpty]],
+    ['legal', [...both, call(0, 'enqueue', 3), ...timedOutDrain, call(1, 'dequeue', undefined, 2), foundEmpty]],
+    ['legal', [...both, ...timedOutDrain, call(1, 'drain', undefined, [1, 2]), foundEmpty]],
+    ['illegal', [...both, ...timedOutDrain, foundEmpty, call(1, 'dequeue', undefined, 2)]],
+    // A drain that completed has emptied the queue, even if its result was not recorded.
+    ['legal', [...both, call(1, 'drain', undefined), foundEmpty]],
+    ['illegal', [...both, call(1, 'drain', undefined), call(1, 'dequeue', undefined, 2)]],
+    ['illegal', [...both, call(1, 'drain', undefined), call(0, 'enqueue', 3), foundEmpty]],
   ])('%s: %#', (expected, calls) => {
     expect(verdict('unordered-queue', ...calls)).toBe(expected);
   });

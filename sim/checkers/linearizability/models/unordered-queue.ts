@@ -16,6 +16,7 @@ interface Bag {
   readonly gone: number;
 }
 
+const EMPTY: Bag = { items: [], gone: 0 };
 const FUNCTIONS = ['enqueue', 'dequeue', 'drain'] as const;
 
 /**
@@ -43,8 +44,11 @@ export function unorderedQueue(initial: Plain = []): Model<Bag> {
 function stepBag(bag: Bag, operation: Operation): Bag | undefined {
   const { f, argument, result } = operation;
   if (f === 'enqueue') return { ...bag, items: withItem(bag.items, plainKey(argument)) };
+  // A drain that timed out may have removed only some values. That needs no case of its own, because a search can place
+  // the drain after the dequeues of the other values, or leave it out.
+  if (f === 'drain' && result === undefined) return EMPTY;
   const isEmpty = bag.items.length === bag.gone;
-  if (result === null) return isEmpty ? { items: [], gone: 0 } : undefined;
+  if (result === null) return isEmpty ? EMPTY : undefined;
   if (result === undefined) return isEmpty ? bag : { ...bag, gone: bag.gone + 1 };
   const items = [...bag.items];
   for (const value of takenBy(operation)) {
