@@ -88,7 +88,8 @@ export class RemoteClient {
       // Concurrent requests fail for the same reason, which must move the address only once.
       const backoffMs = address === failover.current ? failOver(failover, Math.random()) : 0;
       const delayMs = Math.max(backoffMs, skipBusyAddresses(failover, nowMs));
-      if (!tries.canRetryAfter(outcome) || !this.#isWorthRetrying(outcome, tries, nowMs + delayMs - sinceMs)) {
+      tries.count(outcome);
+      if (!tries.mayRetry || !this.#isWorthRetrying(outcome, tries, nowMs + delayMs - sinceMs)) {
         const { error, mayHaveHappened } = tries.outcomeOf(outcome);
         throw new ControlError(error, mayHaveHappened);
       }

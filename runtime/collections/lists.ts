@@ -20,7 +20,11 @@ export function lastOf<T>(items: readonly T[]): T {
 }
 
 /** Returns the value of a key. If the map has none, inserts the one that `create` returns. */
-export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {
+export function getOrInsert<K, V>(
+  map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
+  key: K,
+  create: () => NoInfer<V>,
+): V {
   let value = map.get(key);
   if (value === undefined) map.set(key, (value = create()));
   return value;

@@ -19,8 +19,8 @@ export function defaultConfigOf(settings: SchedulerSettings): NodeConfig | undef
     log: _,
     ...others
   } = settings as SchedulerSettings & { readonly folder?: string };
-  if (Object.keys(others).length > 0 || !folder || !Number.isInteger(slots) || slots < 1 || slots > MAX_SLOTS)
-    return undefined;
+  const areSlotsValid = Number.isInteger(slots) && slots >= 1 && slots <= MAX_SLOTS;
+  if (Object.keys(others).length > 0 || !folder || !areSlotsValid) return undefined;
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() === false) return undefined;
   const dataDirectory = isAbsolute(folder) ? folder : resolve(folder);
   const inherit = ['PATH', 'HOME', 'LANG', 'TZ', 'TMPDIR'];

@@ -71,7 +71,8 @@ export class EmbeddedBackend implements Backend {
 
   ended(runId: string): Promise<RunRecord | null> {
     const { host } = this;
-    const ended = inVirtualTime(host.time, () => host.pollRun?.(this.#client, runId) ?? this.#awaitEnd(runId));
+    const pollOrWatch = (): Promise<RunRecord | null> => host.pollRun?.(this.#client, runId) ?? this.#watchEnd(runId);
+    const ended = inVirtualTime(host.time, pollOrWatch);
     return host.awaitResult?.(runId, ended) ?? ended;
   }
 
@@ -106,7 +107,8 @@ export class EmbeddedBackend implements Backend {
       // The reply is not needed. The store reports the last results before it responds to this read, so the loop below,
       // which waits for the read, also waits for those results.
       if (this.#results.isAwaited) void this.ask({ type: 'workers' });
-      while ((this.#client.waitingCount > 0 || this.#results.isReading) && performance.now() < untilMs) await wait(5);
+      const hasPendingRequests = (): boolean => this.#client.waitingCount > 0 || this.#results.isReading;
+      while (hasPendingRequests() && performance.now() < untilMs) await wait(5);
       this.#client.close();
       await this.#node.stop();
     } finally {
@@ -119,6 +121,7 @@ export class EmbeddedBackend implements Backend {
     this.#node = await this.host.startNode(config, {
       log,
       functions: owner.functions,
+      // A node with a configuration file opens a control socket, for the command line.
       isControlled: 'config' in owner.settings,
       observed: (record) => this.#observed(record),
       halted(reason) {
@@ -140,9 +143,10 @@ export class EmbeddedBackend implements Backend {
     return reply.ok ? reply : this.#resend(request, reply, tries + 1);
   }
 
-  #awaitEnd(runId: string): Promise<RunRecord | null> {
+  #watchEnd(runId: string): Promise<RunRecord | null> {
     return new Promise((resolve, reject) =>
       this.#results.listen(runId, {
+        // Listeners get the run's event before `result()` resolves. A record that other callers get too is copied.
         ended: (run, isShared) => this.owner.events.afterEventOf(run, () => resolve(isShared ? copyPlain(run) : run)),
         failed: (_error, isFinal) => {
           if (isFinal) reject(closedBefore(runId));
@@ -181,8 +185,10 @@ function storedDetails({ runId, attempt, outcome }: AttemptEnd, run: RunRecord |
     executor?.kind === 'function'
       ? { task: executor.name, input: decodeValue(executor.input, executor.inputTypes) }
       : { task: run?.task.id ?? runId.replace(/[=~@].*/, ''), input: undefined };
-  if (outcome === 'succeeded')
-    return { ...work, result: run && whyNotKept(run.result) === undefined ? decodedResult(run) : undefined };
+  if (outcome === 'succeeded') {
+    const hasResult = run !== undefined && whyNotKept(run.result) === undefined;
+    return { ...work, result: hasResult ? decodedResult(run) : undefined };
+  }
   const ended = run?.history.findLast((one) => one.attempt === attempt);
   return { ...work, error: new Error(ended === undefined ? `the attempt ended as ${outcome}` : reasonOf(ended)) };
 }

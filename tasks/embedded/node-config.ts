@@ -64,6 +64,7 @@ function archiveOf({ archive }: SchedulerSettings, config: NodeConfig): Pick<Nod
 
 function httpOf({ http }: SchedulerSettings, config: NodeConfig): Pick<NodeConfig, 'http'> {
   if (http === undefined) return {};
+  // The schema reads a port, such as 7200, from a string.
   const data = parsed('http', configSchema.shape.http, typeof http === 'object' ? http : String(http));
   assert(data !== undefined, 'a valid http setting has a value');
   const served = withAbsolutePaths({ ...config, http: data }, process.cwd());
@@ -83,6 +84,7 @@ function routingOf(settings: SchedulerSettings, config: NodeConfig): Pick<NodeCo
 
 function folderOf(settings: SchedulerSettings): string {
   const { folder } = settings as { readonly folder: string };
-  if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== false) return folder;
+  const existing = statSync(folder, { throwIfNoEntry: false });
+  if (existing === undefined || existing.isDirectory()) return folder;
   throw new TypeError(`folder: ${folder} is a file; pass the path of a folder, which is created if it is missing`);
 }

@@ -57,8 +57,8 @@ export class CachingJournalLink extends JournalLink {
     }
     if (request.kind !== 'read' || request.ofRetriedRun === true) return super.call(work, request, replied);
     const cached = request.cursor === undefined ? this.#find(work) : undefined;
-    const from = cached?.appendedAt ?? cached?.records.findLastIndex(hasTimestamp) ?? 0;
-    if (cached !== undefined && from > 0) {
+    const from = cached && overlapStartOf(cached);
+    if (cached !== undefined && from !== undefined) {
       // Download only the records from the last timestamp on, and take the earlier ones from the cache.
       const tailRequest = { ...request, cursor: { from, size: FIRST_PAGE } };
       const known = [...cached.records];
@@ -99,7 +99,8 @@ export class CachingJournalLink extends JournalLink {
    */
   #addPage(work: WorkInput, from: number, page: readonly Plain[]): void {
     const known = this.#find(work)?.records ?? [];
-    if (from > 0 && from < known.length && !confirms(page, from, known)) this.evict(work.executionId);
+    const overlaps = from > 0 && from < known.length;
+    if (overlaps && !confirms(page, from, known)) this.evict(work.executionId);
     else this.#add(work, from, page);
   }
 
@@ -117,6 +118,7 @@ export class CachingJournalLink extends JournalLink {
     cached.bytes += bytes;
     this.#bytes += bytes;
     cached.timer.refresh();
+    // Inserting it again makes it the most recently used.
     this.#journals.delete(work.executionId);
     this.#journals.set(work.executionId, cached);
     this.#evictOldest();
@@ -137,6 +139,12 @@ export class CachingJournalLink extends JournalLink {
     const timer = setTimeout(() => this.evict(executionId), KEEP_MS).unref();
     return { scope: durable.scope, records: [], timer, bytes: BYTES_PER_JOURNAL };
   }
+}
+
+/** The index from which to download a cached journal, or undefined if the cache saves nothing. */
+function overlapStartOf({ appendedAt, records }: Cached): number | undefined {
+  const start = appendedAt ?? records.findLastIndex(hasTimestamp);
+  return start > 0 ? start : undefined;
 }
 
 /** Whether a page from index `from` on proves that the `known` records before it are still stored. */

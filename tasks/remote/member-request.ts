@@ -1,4 +1,5 @@
 import { assert } from '../../runtime/assert.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { isFromMember, UNREADY_HEADER, type HeaderReader } from '../../service/control/member-headers.js';
 import { decodeOpaqueLine, type Refusal } from '../../service/control/wire.js';
 import type { Cluster } from './settings.js';
@@ -38,7 +39,7 @@ export interface Target {
   readonly path: string;
   readonly contentType: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Set to resend the request also if a proxy could not reach its member. It must be safe to repeat. */
+  /** Set if the request is safe to repeat. It is then also resent if a proxy could not reach its member. */
   readonly isRepeatable?: boolean;
 }
 
@@ -70,11 +71,12 @@ const exhaustedAddresses = new WeakMap<Cluster, Set<number>>();
  * immediately, in the hope of reaching another member.
  */
 export class MemberRequest implements Receiver {
-  /** Set whenever bytes arrive. The owner resets it to detect silence. */
+  /** Set whenever bytes arrive. The owner clears it at intervals, and so notices when the response has gone silent. */
   hasProgressed = false;
   readonly #url: string;
   #sent: SentRequest;
   #resends = 0;
+  /** Set while a refusal is being read to its end, which keeps the connection usable for the resend. */
   #willResend = false;
   #status: number | undefined;
   #isFromMember = false;
@@ -122,7 +124,7 @@ export class MemberRequest implements Receiver {
   }
 
   /** Stops the request, and reports `problem` to the listener. */
-  fail(problem: string, isForeign = false): void {
+  fail(problem: string, { isForeign = false } = {}): void {
     const mayHaveHappened = this.mayHaveArrived;
     this.abort();
     this.listener.end({ error: `${this.#url} ${problem}`, mayHaveHappened, isForeign });
@@ -130,14 +132,15 @@ export class MemberRequest implements Receiver {
 
   /** Returns true if the listener takes the body as a download. */
   status(status: number, header: HeaderReader, bytes: AsyncIterable<Uint8Array> | null): boolean {
-    this.#willResend = this.#shouldResend(status, header);
+    this.#planResend(status, header);
     if (this.#willResend) return false;
     this.#status = status;
     this.#isFromMember = isFromMember(header);
     this.#isUnready = header(UNREADY_HEADER) !== undefined;
     this.#hasMessages = status === 200 || (this.#isFromMember && header('content-type') === 'application/json');
     this.#retryAfterMs = retryAfterMsIn(header);
-    if (status !== 200 || !this.#isFromMember || bytes === null || this.listener.download === undefined) return false;
+    const isSuccess = status === 200 && this.#isFromMember;
+    if (!isSuccess || bytes === null || this.listener.download === undefined) return false;
     this.listener.download(bytes, Number(header('content-length') ?? 0));
     return true;
   }
@@ -162,6 +165,7 @@ export class MemberRequest implements Receiver {
   end(error?: NetworkError): void {
     if (this.#willResend) {
       this.#willResend = false;
+      this.#resends++;
       this.#sent = this.#send();
       return;
     }
@@ -171,17 +175,16 @@ export class MemberRequest implements Receiver {
     if (!this.#isOver) this.listener.end();
   }
 
-  #shouldResend(status: number, header: HeaderReader): boolean {
+  /** Sets `#willResend` if another member behind the same address might accept the request. */
+  #planResend(status: number, header: HeaderReader): void {
     const { cluster, address, isRepeatable = false } = this.target;
-    const exhausted = exhaustedAddresses.get(cluster);
+    const exhausted = getOrInsert(exhaustedAddresses, cluster, () => new Set<number>());
+    const isUnready = header(UNREADY_HEADER) !== undefined;
     const isUnreachable = (status === 502 || status === 503) && header('retry-after') === undefined;
-    if (header(UNREADY_HEADER) === undefined && !(isRepeatable && isUnreachable)) {
-      if (status === 200) exhausted?.delete(address);
-      return false;
-    }
-    if (exhausted?.has(address) !== true && this.#resends++ < RESENDS_MAX) return true;
-    exhaustedAddresses.set(cluster, (exhausted ?? new Set<number>()).add(address));
-    return false;
+    if (isUnready || (isRepeatable && isUnreachable)) {
+      if (this.#resends === RESENDS_MAX) exhausted.add(address);
+      this.#willResend = !exhausted.has(address);
+    } else if (status === 200) exhausted.delete(address);
   }
 
   #parse(line: string): void {
@@ -196,7 +199,7 @@ export class MemberRequest implements Receiver {
     }
     if (typeof message === 'object' && message !== null && this.listener.message(message)) return;
     if (this.#isFromMember) this.fail('sent an incomplete response');
-    else this.fail('does not respond like an Orrery member; check the address', true);
+    else this.fail('does not respond like an Orrery member; check the address', { isForeign: true });
   }
 
   #statusFailure(): Failure {
@@ -206,9 +209,11 @@ export class MemberRequest implements Receiver {
     // A status below 500 will not change on a retry, except for a timeout (408) and a rate limit (429).
     const isLasting = status < 500 && status !== 408 && status !== 429;
     const prefix = `${this.#url} responded with ${status}`;
-    const isDeclined = status === 429 || (status === 503 && retryAfterMs !== undefined);
-    if (!this.#isFromMember)
-      return { ...this.#proxyFailure(prefix, isLasting && retryAfterMs === undefined), isDeclined, retryAfterMs };
+    if (!this.#isFromMember) {
+      const isDeclined = status === 429 || (status === 503 && retryAfterMs !== undefined);
+      const isForeign = isLasting && retryAfterMs === undefined;
+      return { ...this.#proxyFailure(prefix, isForeign), isDeclined, retryAfterMs };
+    }
     const refusal = REFUSALS[status];
     const isMisconfigured = isLasting && refusal === undefined;
     const { token, remedies } = this.target.cluster;
@@ -249,7 +254,7 @@ export class MemberRequest implements Receiver {
     };
   }
 
-  /** An error page may repeat the request's headers. */
+  /** Shortens another server's text to one line. It hides the token, because an error page may repeat the headers. */
   #quoted(text: string): string {
     const { token } = this.target.cluster;
     const safe = token === undefined ? text : text.replaceAll(token, '(the token)');
@@ -278,6 +283,7 @@ function retryAfterMsIn(header: HeaderReader): number | undefined {
   return Number.isNaN(delayMs) ? undefined : Math.min(Math.max(0, delayMs), RETRY_AFTER_MS_MAX);
 }
 
+/** Uses `Buffer`, which is faster, on the platforms that have it. */
 export function utf8Bytes(text: string): number {
   return (globalThis as Partial<typeof globalThis>).Buffer?.byteLength(text) ?? new TextEncoder().encode(text).length;
 }

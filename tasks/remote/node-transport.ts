@@ -2,6 +2,7 @@ import { Agent, request, type RequestOptions } from 'node:http';
 import { Agent as SecureAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import { urlToHttpOptions } from 'node:url';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { performance } from '../../runtime/node/real-time.js';
 import { inCleanContext } from '../../service/process/async-context.js';
 import type { NetworkError, Receiver, SentRequest, Transport } from './transport.js';
@@ -39,7 +40,7 @@ export class NodeTransport implements Transport {
     body: string | undefined,
     receiver: Receiver,
   ): SentRequest {
-    const target = this.#targetOf(url);
+    const target = getOrInsert(this.#targets, url, () => this.#targetOf(url));
     this.#closeExpired(target.agent as Agent);
     // A connection outlives the caller that opened it, so it must not keep that caller's async context.
     return inCleanContext(() =>
@@ -54,20 +55,16 @@ export class NodeTransport implements Transport {
 
   /** The agent's own timers may not have fired yet, if the event loop was blocked. */
   #closeExpired({ freeSockets }: Agent): void {
-    const expiredMs = performance.now() - this.#idleMs;
-    for (const sockets of Object.values(freeSockets))
-      for (const socket of sockets ?? []) if ((this.#idleSinceMs.get(socket) ?? Infinity) < expiredMs) socket.destroy();
+    const nowMs = performance.now();
+    for (const socket of Object.values(freeSockets).flatMap((sockets) => sockets ?? [])) {
+      const idleSinceMs = this.#idleSinceMs.get(socket) ?? nowMs;
+      if (nowMs - idleSinceMs > this.#idleMs) socket.destroy();
+    }
   }
 
   #targetOf(url: string): RequestOptions {
-    let target = this.#targets.get(url);
-    if (target === undefined) {
-      const { protocol, hostname, port, path } = urlToHttpOptions(new URL(url));
-      const agent = protocol === 'https:' ? this.#secure : this.#plain;
-      target = { protocol, hostname, port, path, agent };
-      this.#targets.set(url, target);
-    }
-    return target;
+    const { protocol, hostname, port, path } = urlToHttpOptions(new URL(url));
+    return { protocol, hostname, port, path, agent: protocol === 'https:' ? this.#secure : this.#plain };
   }
 }
 
@@ -79,14 +76,18 @@ function send(options: RequestOptions, body: string | undefined, receiver: Recei
     receiver.end(error);
   };
   const outgoing = request(options, (response) => {
-    isOver ||= receiver.status(response.statusCode ?? 0, (name) => response.headers[name]?.toString(), response);
     if (isOver) return;
+    const header = (name: string): string | undefined => response.headers[name]?.toString();
+    const hasTakenBody = receiver.status(response.statusCode ?? 0, header, response);
+    isOver = hasTakenBody;
+    if (hasTakenBody) return;
     response.setEncoding('utf8');
     response.on('data', (text: string) => {
       if (!isOver) receiver.data(text);
     });
     response.on('end', end).on('error', end);
   });
+  // The request may have arrived as soon as its connection is open.
   const sent = {
     mayHaveArrived: outgoing.reusedSocket,
     abort(): void {

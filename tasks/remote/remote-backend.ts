@@ -35,11 +35,12 @@ const WARN_EVERY_MS = 30_000;
 
 /** Connects a `Scheduler` to a cluster over HTTP. It opens a worker session once the scheduler has a handler. */
 export class RemoteBackend extends RemoteConnection implements Backend {
+  /** `start` sets it from the cluster's response, before it returns the backend. */
   coordinator = '';
   readonly #failures: FailureLog;
   readonly #journal = new CachingJournalLink((call, work) => this.#session?.callJournal(call, work));
   #session: WorkerSession | undefined;
-  #isAnnouncing = false;
+  #isAnnounceScheduled = false;
   #isClosing = false;
 
   private constructor(
@@ -84,8 +85,8 @@ export class RemoteBackend extends RemoteConnection implements Backend {
 
   /** Handlers that are added in one event loop turn are announced together. */
   functionsAdded(): void {
-    if (this.#isAnnouncing) return;
-    this.#isAnnouncing = true;
+    if (this.#isAnnounceScheduled) return;
+    this.#isAnnounceScheduled = true;
     setImmediate(() => this.#announce());
   }
 
@@ -107,12 +108,14 @@ export class RemoteBackend extends RemoteConnection implements Backend {
   /** Tells the cluster which handlers this process has. The first handler opens the worker session. */
   #announce(): void {
     const { cluster, transports, settings, log, owner } = this;
-    this.#isAnnouncing = false;
+    this.#isAnnounceScheduled = false;
     if (this.#isClosing || owner.functions.size === 0 || settings.slots === 0) return;
     if (this.#session !== undefined) return this.#session.typesAdded();
     const failures = this.#failures;
     const journal = this.#journal;
-    const executor = new FunctionExecutor(owner.functions, '', () => 0, {
+    // The effect sink and the Lamport clock belong to a node, and a remote worker has neither.
+    const [sinkUrl, lamport] = ['', (): number => 0];
+    const executor = new FunctionExecutor(owner.functions, sinkUrl, lamport, {
       resultForm: () => 'opaque',
       resultNotKept: (work, reason) => failures.warn('result-not-kept', work, reason),
       durable: { journal, abortGraceMs: settings.abortGraceMs, warn: failures.warn.bind(failures) },
@@ -155,10 +158,10 @@ function authorityOf({ ca }: RemoteSettings): string | undefined {
 }
 
 function failoverWarning(log: Log): (reason: string) => void {
-  let warnedMs = -Infinity;
+  let quietUntilMs = performance.now();
   return (reason) => {
-    if (performance.now() - warnedMs < WARN_EVERY_MS) return;
-    warnedMs = performance.now();
+    if (performance.now() < quietUntilMs) return;
+    quietUntilMs = performance.now() + WARN_EVERY_MS;
     log('warn', 'request-retried', { reason });
   };
 }

@@ -23,8 +23,8 @@ interface Call {
   readonly sinceTick: number;
   readonly resolve: (outcome: Outcome) => void;
   readonly tries: Tries;
-  /** The call fails after this many periods of `requestTimeoutMs`. It starts at 1, and `#extend` can raise it. */
-  timeouts: number;
+  /** From this tick on, the call fails instead of being sent again. A watch ignores it. */
+  deadlineTick: number;
 }
 
 /** The calls that share one POST, and have not been answered yet. */
@@ -37,17 +37,17 @@ interface Batch {
   /** Set if the member ends the response early, and its open watches are then sent again. */
   readonly isLongPoll: boolean;
   readonly sentTick: number;
-  /** The number of failovers before the batch was sent. */
+  /** The queue's `#failovers` when the batch was sent. If that has grown since, the queue has left this address. */
   readonly failovers: number;
-  /** When bytes last arrived. */
-  heardTick: number;
+  /** The last tick at which bytes had arrived. Undefined until the first do. */
+  heardTick: number | undefined;
 }
 
-/** The calls of one class that wait to be sent, and their POSTs in flight. */
+/** The calls that wait to be sent, and the POSTs in flight. Ordinary calls have one lane, and watches have another. */
 interface Lane {
   queued: Call[];
   readonly batches: Set<Batch>;
-  isFlushing: boolean;
+  isFlushScheduled: boolean;
 }
 
 /** Timeouts are counted in ticks, so they do not include time in which the event loop was blocked. */
@@ -69,6 +69,8 @@ const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}, ${OPAQU
 const STREAMED = Object.freeze({ prefer: OPAQUE_VALUES });
 /** Watches that have been open for this long are merged, so that slow runs do not need a connection each. */
 const MERGE_TICKS = 2_000 / TICK_MS;
+/** Two batches of watches are merged only if the larger is at most this many times the size of the smaller. */
+const MERGE_RATIO = 4;
 /** The longest that a new watch waits for others to share its POST. */
 const LINGER_MS_MAX = 100;
 
@@ -76,16 +78,15 @@ const LINGER_MS_MAX = 100;
  * Sends calls to the cluster. The calls of one event loop turn share a POST, and the member answers each with a line.
  * If a POST fails, the queue moves to the next address and sends its calls again, as far as `Tries` allows.
  *
- * An ordinary call fails after `requestTimeoutMs`. A watch, such as `run.result()`, waits for as long as it takes.
+ * For example, 100 concurrent `submit()` calls are queued (`call`) and leave as one POST to member A (`#send`). A
+ * answers 60 of them (`#receive`) and dies. The other 40 are queued again (`#end`, `#retry`), and go to member B.
  *
- * Ordinary calls and watches have separate queues, called lanes. A ticker (`#onTick`) drives all timeouts. A watch's
- * response is normally streamed, but a proxy may buffer it until it ends. So watches start as long polls, which the
- * member ends after a while, and switch to streaming once a response has arrived in parts.
+ * An ordinary call fails after `requestTimeoutMs`. A *watch*, such as `run.result()`, waits for as long as it takes,
+ * and keeps its POST open. One timer (`#onTick`) drives all timeouts.
  */
 export class RequestQueue {
-  readonly #requests: Lane = { queued: [], batches: new Set(), isFlushing: false };
-  /** Watches have their own POSTs, because they keep a POST open. */
-  readonly #watches: Lane = { queued: [], batches: new Set(), isFlushing: false };
+  readonly #requests: Lane = { queued: [], batches: new Set(), isFlushScheduled: false };
+  readonly #watches: Lane = { queued: [], batches: new Set(), isFlushScheduled: false };
   /** Calls that wait for the next tick. Those that have failed at every address could otherwise cause a busy loop. */
   #postponed: Call[] = [];
   readonly #failover: Failover;
@@ -93,14 +94,20 @@ export class RequestQueue {
   #lastError: string | undefined;
   #lastId = 0;
   #tick = 0;
+  /** `requestTimeoutMs` in ticks. It has one extra tick, because a call starts between two ticks. */
+  readonly #timeoutTicks: number;
   /** The ticker runs only while there are calls, so an idle process can exit. */
   #stopTicker: (() => void) | undefined;
+  /** Set during the pause after every address has failed. Nothing is sent until it ends. */
   #stopBackoff: (() => void) | undefined;
   #openCount = 0;
   #watchCount = 0;
   #batchBytes = BATCH_BYTES;
   #hasReachedMember = false;
-  /** A proxy may hold a response back until it is complete. So watches are long polls until a response was streamed. */
+  /**
+   * Whether a response has arrived in parts. Until then a proxy may be buffering each response until it ends, so watches
+   * are sent as long polls, which the member ends after a while.
+   */
   #isStreamed = false;
   #isClosed = false;
 
@@ -112,6 +119,7 @@ export class RequestQueue {
     private readonly failedOver: (reason: string) => void = () => undefined,
   ) {
     this.#failover = newFailover(cluster.urls.length, Math.random());
+    this.#timeoutTicks = Math.ceil(cluster.requestTimeoutMs / TICK_MS) + 1;
   }
 
   /** The number of unanswered calls, without watches. */
@@ -134,7 +142,8 @@ export class RequestQueue {
       this.#openCount++;
       if (kind === 'watch') this.#watchCount++;
       this.#stopTicker ??= this.clock.after(TICK_MS, () => this.#onTick());
-      this.#enqueue({ id, line, bytes: utf8Bytes(line) + 1, kind, sinceTick: this.#tick, timeouts: 1, resolve, tries });
+      const ticks = { sinceTick: this.#tick, deadlineTick: this.#tick + this.#timeoutTicks };
+      this.#enqueue({ id, line, bytes: utf8Bytes(line) + 1, kind, resolve, tries, ...ticks });
     });
   }
 
@@ -160,12 +169,9 @@ export class RequestQueue {
 
   /** Waits for the event loop's turn to end, so that concurrent calls share a POST. */
   #flushSoon(lane: Lane): void {
-    if (lane.isFlushing || lane.queued.length === 0) return;
-    lane.isFlushing = true;
-    const flush = (): void => {
-      lane.isFlushing = false;
-      while (lane.queued.length > 0 && this.#canSend(lane)) this.#send(lane);
-    };
+    if (lane.isFlushScheduled || lane.queued.length === 0) return;
+    lane.isFlushScheduled = true;
+    const flush = (): void => this.#flush(lane);
     // Many open watches mean that results take a while, so waiting a little saves connections. The wait is 1 ms at
     // `BATCHES_MAX` open POSTs, and doubles with every two more.
     const excess = lane.batches.size - BATCHES_MAX;
@@ -173,14 +179,25 @@ export class RequestQueue {
     else void this.clock.nextTurn().then(flush);
   }
 
-  #canSend(lane: Lane): boolean {
-    if (this.#stopBackoff !== undefined || skipBusyAddresses(this.#failover, this.clock.monotonicMs()) > 0)
-      return false;
+  /** Sends what it can. The end of a POST, the end of the backoff and each tick try again for the rest. */
+  #flush(lane: Lane): void {
+    lane.isFlushScheduled = false;
+    while (lane.queued.length > 0 && this.#stopBackoff === undefined) {
+      const waitMs = skipBusyAddresses(this.#failover, this.clock.monotonicMs());
+      if (waitMs > 0 || !this.#mayOpenPost(lane)) return;
+      this.#send(lane);
+    }
+  }
+
+  #mayOpenPost(lane: Lane): boolean {
     if (lane === this.#requests) return lane.batches.size < BATCHES_MAX;
-    // An overloaded member accepts connections slowly. More of them would delay the workers' connections.
-    const isOverdue = ({ sentTick, request, failovers }: Batch): boolean =>
-      !request.hasStatus && this.#tick - sentTick >= GAP_TICKS && failovers === this.#failovers;
-    return !this.#isStreamed || ![...lane.batches].some(isOverdue);
+    // Watches have no such limit, but wait while a response is slow to start. The member is then overloaded, and more
+    // connections would delay those of the workers. Behind a buffering proxy, a slow start means nothing.
+    if (!this.#isStreamed) return true;
+    return !lane.batches
+      .values()
+      .filter(({ failovers }) => failovers === this.#failovers)
+      .some(({ request, sentTick }) => !request.hasStatus && this.#tick - sentTick >= GAP_TICKS);
   }
 
   #send(lane: Lane): void {
@@ -188,7 +205,9 @@ export class RequestQueue {
     let body = '';
     let bytes = 0;
     for (const call of lane.queued) {
-      if (calls.size === BATCH_CALLS || (calls.size > 0 && bytes + call.bytes > this.#batchBytes)) break;
+      // The first call goes out even if it is larger than the limit.
+      const isTooLarge = calls.size > 0 && bytes + call.bytes > this.#batchBytes;
+      if (isTooLarge || calls.size === BATCH_CALLS) break;
       calls.set(call.id, call);
       body += `${call.line}\n`;
       bytes += call.bytes;
@@ -203,18 +222,23 @@ export class RequestQueue {
       message: (message) => this.#receive(batch, message),
       end: (failure) => this.#end(batch, failure),
     });
-    const times = { sentTick: this.#tick, heardTick: this.#tick, failovers: this.#failovers };
+    const times = { sentTick: this.#tick, heardTick: undefined, failovers: this.#failovers };
     const batch: Batch = { calls, request, lane, address, bytes, isLongPoll, ...times };
     lane.batches.add(batch);
   }
 
+  /** Handles one line of a response. Returns false if a member would not send such a line. */
   #receive(batch: Batch, response: { readonly id?: number | null }): boolean {
     const { id } = response;
     if (id === undefined || !isOutcome(response)) return false;
     this.#hasReachedMember = true;
-    // The member is closing the stream, and may have executed some of its requests.
-    if (id === null && !response.ok) batch.request.fail(`closed the connection: ${response.error}`);
-    const call = id === null ? undefined : batch.calls.get(id);
+    if (id === null) {
+      // The line is about the whole POST: the member is closing it, and may have executed some of its calls.
+      if (!response.ok) batch.request.fail(`closed the connection: ${response.error}`);
+      return true;
+    }
+    const call = batch.calls.get(id);
+    // The call has timed out in this batch, and was moved on.
     if (call === undefined) return true;
     batch.calls.delete(call.id);
     if (response.ok) {
@@ -231,12 +255,13 @@ export class RequestQueue {
     lane.batches.delete(batch);
     if (failure?.retryAfterMs !== undefined)
       this.#failover.notBeforeMs[address] = this.clock.monotonicMs() + failure.retryAfterMs;
-    const hasHeard = request.hasProgressed || batch.heardTick > batch.sentTick;
+    const hasHeard = request.hasProgressed || batch.heardTick !== undefined;
     if (failure?.isTooLarge === true && calls.size > 1) {
+      // A proxy refused the POST for its size. Send the calls again in smaller POSTs, oldest first.
       this.#batchBytes = Math.min(this.#batchBytes, batch.bytes / 2);
       lane.queued = [...calls.values(), ...lane.queued].sort((left, right) => left.id - right.id);
     } else if (failure === undefined && batch.isLongPoll && hasHeard) {
-      // This is the normal end of a long poll.
+      // A long poll has ended normally, and its watches go on in the next one.
       this.#postponed.push(...calls.values());
     } else {
       const cause = failure ?? { error: 'the response ended early', mayHaveHappened: true };
@@ -256,32 +281,26 @@ export class RequestQueue {
     if (failure.refusal !== undefined) return this.#fail(call, failure);
     // All batches in flight fail for the same reason, which must move the address only once.
     if (batch.failovers === this.#failovers) this.#failOver(failure.error);
-    if (failure.mayHaveHappened) this.#extend(call);
-    const isWrongAddress =
-      failure.isForeign === true &&
-      !this.#hasReachedMember &&
-      call.kind !== 'watch' &&
-      this.#tick - call.sinceTick >= WRONG_ADDRESS_TICKS;
-    if (!call.tries.canRetryAfter(failure) || isWrongAddress) this.#fail(call, failure);
+    if (failure.mayHaveHappened && call.kind === 'idempotent') this.#extendDeadline(call);
+    call.tries.count(failure);
+    if (!call.tries.mayRetry || this.#isWrongAddress(call, failure)) this.#fail(call, failure);
     else if (call.tries.failures > this.cluster.urls.length) this.#postponed.push(call);
     else this.#enqueue(call);
   }
 
-  /**
-   * An idempotent write may have happened. It gets the rest of its current timeout and one more, so that a resend can
-   * find out.
-   */
-  #extend(call: Call): void {
-    if (call.kind === 'idempotent')
-      call.timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, Math.ceil(this.#timeoutsSince(call)) + 1);
+  #isWrongAddress({ kind, sinceTick }: Call, { isForeign }: Failure): boolean {
+    if (isForeign !== true || this.#hasReachedMember || kind === 'watch') return false;
+    return this.#tick - sinceTick >= WRONG_ADDRESS_TICKS;
   }
 
   /**
-   * The call's age in request timeouts. A timeout has one extra tick, because a call starts between two ticks. With
-   * `requestTimeoutMs` of 1,000, this returns 1 after 11 ticks and 2 after 22.
+   * Gives a write that may have happened the rest of its current timeout and one more, so that a resend can find out.
+   * With a timeout of 20 s, a write whose response is lost after 5 s fails after 40 s.
    */
-  #timeoutsSince({ sinceTick }: Call, tick = this.#tick): number {
-    return Math.max(1, tick - sinceTick) / Math.ceil(this.cluster.requestTimeoutMs / TICK_MS + 1);
+  #extendDeadline(call: Call): void {
+    const startedTimeouts = Math.max(1, Math.ceil((this.#tick - call.sinceTick) / this.#timeoutTicks));
+    const timeouts = Math.min(UNKNOWN_OUTCOME_TIMEOUTS, startedTimeouts + 1);
+    call.deadlineTick = call.sinceTick + timeouts * this.#timeoutTicks;
   }
 
   #failOver(reason: string): void {
@@ -292,20 +311,21 @@ export class RequestQueue {
     if (backoffMs === 0) return;
     this.#stopBackoff = this.clock.after(backoffMs, () => {
       this.#stopBackoff = undefined;
-      this.#holdExpiringCalls();
+      // A call that expires at the next tick is not sent. It could be aborted in flight, and its outcome would then be
+      // unknown instead of a certain failure.
+      this.#postponed = this.#postponed.concat(this.#takeExpiredBy(this.#tick + 1));
       this.#flushSoon(this.#requests);
       this.#flushSoon(this.#watches);
     });
   }
 
-  /**
-   * Keeps the calls that will expire at the next tick from being sent. Such a call could be aborted in flight, and its
-   * outcome would then be unknown instead of a certain failure.
-   */
-  #holdExpiringCalls(): void {
-    const isExpiring = (call: Call): boolean => this.#timeoutsSince(call, this.#tick + 1) >= call.timeouts;
-    this.#postponed = this.#postponed.concat(this.#requests.queued.filter(isExpiring));
-    this.#requests.queued = this.#requests.queued.filter((call) => !isExpiring(call));
+  /** Removes and returns the queued calls whose deadline is at or before `tick`. */
+  #takeExpiredBy(tick: number): Call[] {
+    const { expired = [], waiting = [] } = Object.groupBy(this.#requests.queued, ({ deadlineTick }) =>
+      deadlineTick <= tick ? 'expired' : 'waiting',
+    );
+    this.#requests.queued = waiting;
+    return expired;
   }
 
   #fail(call: Call, failure: Failure): void {
@@ -327,62 +347,66 @@ export class RequestQueue {
     this.#stopTicker = this.clock.after(TICK_MS, () => this.#onTick());
     for (const batch of [...this.#requests.batches, ...this.#watches.batches]) this.#check(batch);
     for (const call of this.#postponed.splice(0)) this.#enqueue(call);
-    this.#requests.queued = this.#requests.queued.filter((call) => !this.#expire(call));
+    for (const call of this.#takeExpiredBy(this.#tick)) this.#expire(call);
     if (this.#tick % SMALL_BATCH_TICKS === 0) this.#batchBytes = BATCH_BYTES;
     if (this.#isStreamed) this.#mergeWatches();
     this.#flushSoon(this.#requests);
     this.#flushSoon(this.#watches);
   }
 
-  /** Fails a POST that has been silent for too long, and retries its calls that have timed out. */
+  /** Fails a POST that has been silent for too long. */
   #check(batch: Batch): void {
-    const { request, calls, lane } = batch;
+    const { request, lane } = batch;
     if (request.hasProgressed) batch.heardTick = this.#tick;
     request.hasProgressed = false;
-    const silentTicks = this.#tick - batch.heardTick;
+    const silentTicks = this.#tick - (batch.heardTick ?? batch.sentTick);
     // A response that pauses after its first bytes shows that no proxy buffers it.
-    if (batch.heardTick > batch.sentTick && silentTicks === GAP_TICKS) this.#isStreamed = true;
+    if (batch.heardTick !== undefined && silentTicks === GAP_TICKS) this.#isStreamed = true;
     if (silentTicks > (request.mayHaveArrived ? SILENT_TICKS : CONNECT_TICKS)) {
+      // A buffering proxy could be the cause, so go back to long polls.
       if (lane === this.#watches) this.#isStreamed = false;
-      return request.fail(`did not respond for ${silentTicks * TICK_MS} ms`);
-    }
-    if (lane === this.#watches) return;
-    // A call moves to another member, or expires, whenever its age is a whole number of timeouts. With a short
-    // `requestTimeoutMs`, that happens before the POST has been silent for long enough to fail.
-    const sizeBefore = calls.size;
-    for (const call of calls.values()) {
-      if (!Number.isInteger(this.#timeoutsSince(call))) continue;
+      request.fail(`did not respond for ${silentTicks * TICK_MS} ms`);
+    } else if (lane === this.#requests) this.#retryTimedOut(batch);
+  }
+
+  /**
+   * Takes a call out of its POST each time that another `requestTimeoutMs` has passed. It then moves to the next member,
+   * or expires. With a short timeout, that happens before the POST has been silent for long enough to fail.
+   */
+  #retryTimedOut(batch: Batch): void {
+    const { request, calls } = batch;
+    const timedOut = [...calls.values()].filter(({ sinceTick }) => (this.#tick - sinceTick) % this.#timeoutTicks === 0);
+    if (timedOut.length === 0) return;
+    for (const call of timedOut) {
       calls.delete(call.id);
       const error = this.#lastError ?? 'a request timed out';
       this.#retry(batch, call, { error, mayHaveHappened: request.mayHaveArrived });
     }
     // A request that is still connecting would later send the calls that were just reported as not sent.
-    if (calls.size < sizeBefore && (calls.size === 0 || !request.mayHaveArrived))
-      for (const call of this.#abandon(batch)) this.#enqueue(call);
+    if (calls.size === 0 || !request.mayHaveArrived) for (const call of this.#abandon(batch)) this.#enqueue(call);
   }
 
-  #expire(call: Call): boolean {
-    if (this.#timeoutsSince(call) < call.timeouts) return false;
+  #expire(call: Call): void {
     const reason = this.#lastError === undefined ? '' : `: ${this.#lastError}`;
-    this.#fail(call, {
-      error: `no response within ${this.cluster.requestTimeoutMs} ms${reason}`,
-      mayHaveHappened: false,
-    });
-    return true;
+    const error = `no response within ${this.cluster.requestTimeoutMs} ms${reason}`;
+    this.#fail(call, { error, mayHaveHappened: false });
   }
 
   /**
-   * Aborts old POSTs of watches and queues their calls again, so that they share one POST. It finds the smallest batch
-   * whose next larger one is at most 4 times its size, and merges all batches up to that limit. Of batches with 1, 10,
-   * 30 and 500 calls, it merges the first three. A large batch is thus not resent for each small one.
+   * Aborts old POSTs of watches and queues their calls again, so that they share one POST. It starts at the smallest
+   * batch that has a partner within `MERGE_RATIO`. Of batches with 1, 10, 30 and 500 calls, that is the one with 10, so
+   * all batches of up to 40 calls are merged. A large batch is thus not resent for each small one.
    */
   #mergeWatches(): void {
     const old = [...this.#watches.batches]
       .filter(({ sentTick, calls }) => this.#tick - sentTick >= MERGE_TICKS && calls.size < BATCH_CALLS / 2)
       .sort((left, right) => left.calls.size - right.calls.size);
-    const smallest = old.find(({ calls }, index) => (old[index + 1]?.calls.size ?? Infinity) <= 4 * calls.size);
+    const smallest = old.find(({ calls }, index) => {
+      const partner = old[index + 1];
+      return partner !== undefined && partner.calls.size <= MERGE_RATIO * calls.size;
+    });
     if (smallest === undefined) return;
-    const limit = 4 * smallest.calls.size;
+    const limit = MERGE_RATIO * smallest.calls.size;
     for (const batch of old.filter(({ calls }) => calls.size <= limit)) {
       for (const call of this.#abandon(batch)) this.#enqueue(call);
     }

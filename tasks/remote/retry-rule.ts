@@ -11,6 +11,8 @@ import type { Failure } from './member-request.js';
  */
 export class Tries {
   failures = 0;
+  /** Whether it is safe, and could help, to send the request again after the last failure. */
+  mayRetry = true;
   #mayHaveHappened = false;
   // These two count consecutive failures.
   #misconfigurations = 0;
@@ -21,12 +23,16 @@ export class Tries {
     private readonly addresses: number,
   ) {}
 
-  /** Counts a failure. Returns whether it is safe, and could help, to send the request again. */
-  canRetryAfter({ refusal, mayHaveHappened, isMisconfigured, isTooLarge, isDeclined }: Failure): boolean {
+  count(failure: Failure): void {
+    const { mayHaveHappened, isMisconfigured, isTooLarge } = failure;
     this.failures++;
     this.#mayHaveHappened ||= mayHaveHappened;
     this.#misconfigurations = isMisconfigured === true ? this.#misconfigurations + 1 : 0;
     this.#tooLargeCount = isTooLarge === true ? this.#tooLargeCount + 1 : 0;
+    this.mayRetry = this.#allowsRetry(failure);
+  }
+
+  #allowsRetry({ refusal, mayHaveHappened, isDeclined }: Failure): boolean {
     if (refusal !== undefined || this.#tooLargeCount >= TOO_LARGE_TRIES) return false;
     if (this.kind === 'once' && mayHaveHappened && isDeclined !== true) return false;
     return this.kind === 'watch' || this.#misconfigurations < this.addresses;

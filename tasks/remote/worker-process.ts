@@ -54,6 +54,7 @@ export async function runWorker({
   );
   const session = new WorkerSession({ cluster, transport, settings, executors, types: () => types, log, failures });
   try {
+    // Runs until a signal, which may also come while the session is still being opened.
     await Promise.race([session.opened().then(() => stopped), stopped]);
   } finally {
     await session.close(drainMs);

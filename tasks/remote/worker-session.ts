@@ -95,10 +95,12 @@ export class WorkerSession implements RemoteWorkerPort {
   readonly #logs = new LogBuffer((chunks) => this.#sendLogs(chunks));
   /** The address of the latest request. Log lines are sent there too. */
   #address = 0;
+  /** After a response with `Retry-After`, no log lines are sent before this time. */
   #logsNotBeforeMs = 0;
   #timeout: NodeJS.Timeout | undefined;
   #immediate: NodeJS.Immediate | undefined;
   #offeredTypes: readonly string[];
+  /** The session's id, once it has been opened. */
   #session: string | undefined;
   #isStopping = false;
   /** Set while the worker is disconnected. */
@@ -143,18 +145,19 @@ export class WorkerSession implements RemoteWorkerPort {
     const types = this.options.types();
     if (this.#isStopping || types.length === this.#offeredTypes.length) return;
     this.#offeredTypes = types;
-    this.#configure(this.options.settings.slots);
+    this.#offer({ slots: this.options.settings.slots });
   }
 
   /** Takes no more work, and waits up to `graceMs` for running attempts. Aborts the rest, and ends the session. */
   async close(graceMs: number): Promise<void> {
     const worker = this.#worker;
     const sinceMs = performance.now();
-    const isDrained = (): boolean =>
-      worker.phase === 'drained' || (worker.attempts.size === 0 && performance.now() - sinceMs > UNRESPONSIVE_MS);
+    const isIdleWithoutResponse = (): boolean =>
+      worker.attempts.size === 0 && performance.now() - sinceMs > UNRESPONSIVE_MS;
+    const isDrained = (): boolean => worker.phase === 'drained' || isIdleWithoutResponse();
     this.#isStopping = true;
     if (this.#session !== undefined) {
-      this.#configure(0);
+      this.#offer({ slots: 0 });
       await waitUntil(isDrained, graceMs);
       await this.#router.handOver();
       await waitUntil(isDrained, REPORT_MS);
@@ -188,16 +191,10 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#address = address;
     // A request within a session can be resent if a proxy could not reach a member. A poll is not: its failure is the
     // first sign that the session's member has died, and the machine must see it to resume the session elsewhere.
-    const isRepeatable = 'member' in request && request.type !== 'poll';
-    const target = {
-      transport,
-      cluster,
-      address,
-      path: WORKER_PATH,
-      contentType: 'application/json',
-      headers: HEADERS,
-      isRepeatable,
-    };
+    const isInSession = 'member' in request;
+    const isRepeatable = isInSession && request.type !== 'poll';
+    const endpoint = { path: WORKER_PATH, contentType: 'application/json', headers: HEADERS };
+    const target = { transport, cluster, address, isRepeatable, ...endpoint };
     let response: WorkerResponse | undefined;
     const sent = new MemberRequest(target, encodeOpaqueLine(request), {
       message(message) {
@@ -208,6 +205,7 @@ export class WorkerSession implements RemoteWorkerPort {
         this.#requests.delete(requestId);
         this.#isTokenRefused = failure?.refusal === 'unauthorized' || failure?.refusal === 'forbidden';
         receiveResponse(this, this.#worker, requestId, response ?? refusalOf(failure));
+        // The machine drops an attempt when its report is acknowledged, or when the session is lost.
         if (request.type === 'report' || this.#problem !== undefined) this.#forgetAcknowledged();
       },
     });
@@ -282,7 +280,7 @@ export class WorkerSession implements RemoteWorkerPort {
     this.#requests.delete(requestId);
   }
 
-  #configure(slots: number): void {
+  #offer({ slots }: { readonly slots: number }): void {
     const { labels, queues } = this.options.settings;
     configureWorker(this, this.#worker, { slots, offer: { labels, queues, types: this.#offeredTypes } });
   }
@@ -355,12 +353,8 @@ function responseTo(request: WorkerRequest, message: object): WorkerResponse | u
 }
 
 function refusalOf(failure: Failure | undefined): WorkerResponse | Undelivered {
-  const {
-    refusal,
-    isTooLarge,
-    retryAfterMs,
-    error: message = 'the response is empty; check the address',
-  } = failure ?? {};
+  const { refusal, isTooLarge, retryAfterMs } = failure ?? {};
+  const message = failure?.error ?? 'the response is empty; check the address';
   if (refusal === undefined) return { type: 'undelivered', message, isTooLarge, retryAfterMs };
   // The cluster ends the sessions of a revoked token, so their attempts must stop.
   return { type: 'refused', code: refusal === 'invalid' ? 'invalid' : 'ended', message };

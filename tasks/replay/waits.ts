@@ -1,4 +1,5 @@
-import { assert } from '../../runtime/assert.js';
+import { required } from '../../runtime/assert.js';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
 import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
@@ -16,14 +17,20 @@ export interface ReadyWait {
 /**
  * The operations that are waiting: sleeps, `waitFor` calls, children, and steps between two attempts. A wait ends at
  * its deadline, or with a message from the run's inbox, which is a signal or the outcome of a child.
+ *
+ * Waits end in the order in which their deadlines and messages happened, not in the order in which a worker notices
+ * them. For example, a `waitFor` times out at 10:00, and a worker resumes the run only at 11:00. A signal from 9:59
+ * still ends the wait. A signal from 10:01 does not, and stays in the inbox for the next `waitFor`.
  */
 export class Waits {
   /** Set once cancellation has been requested. */
   cancelReason: string | undefined;
-  /** The highest sequence of the messages received. */
+  /** How far the inbox has been read: the highest `sequence` of the messages received. */
   seen = 0;
+  /** Whether the last `takeReady` stopped at a signal that it was not allowed to take. */
+  holdsSignal = false;
   readonly #due = newDueTimes();
-  /** Every waiting operation, and its id in `#due`. */
+  /** Every waiting operation, and its timer id. The id is in `#due` if the operation has a deadline. */
   readonly #timerIds = new Map<Operation, string>();
   readonly #byTimerId = new Map<string, Operation>();
   readonly #bySignalName = new Map<string, Set<Operation>>();
@@ -33,9 +40,7 @@ export class Waits {
   readonly #messages = new Set<SignalMessage | ChildMessage>();
   /** The `waitFor` calls that have lost a race. They neither take a signal nor time out until they are awaited again. */
   readonly #abandoned = new Set<Operation>();
-  #added = 0;
-  /** Whether the last `takeReady` held back a signal that was next, because `takesSignals` was false. */
-  holdsSignal = false;
+  #nextTimerNumber = 0;
 
   get operations(): Iterable<Operation> {
     return this.#timerIds.keys();
@@ -82,23 +87,15 @@ export class Waits {
   }
 
   add(operation: Operation, untilMs: number | undefined): void {
-    if (operation.kind === 'signal') {
-      // When the `waitFor` loses a race or is awaited again, move it into or out of `#abandoned`.
-      operation.readers.changed = () => {
-        this.remove(operation);
-        this.add(operation, untilMs);
-      };
-      if (operation.readers.isAbandoned) return void this.#abandoned.add(operation);
-    }
-    // Waits with the same deadline end in the string order of their ids. Padding makes that the order of addition.
-    const id = (this.#added++).toString(36).padStart(6, '0');
-    this.#timerIds.set(operation, id);
-    this.#byTimerId.set(id, operation);
-    if (untilMs !== undefined) setDue(this.#due, id, untilMs);
-    const { request, started } = operation;
-    if (started?.runId !== undefined) this.#byChildRunId.set(started.runId, operation);
-    if (request.kind !== 'signal') return;
-    this.#bySignalName.set(request.name, (this.#bySignalName.get(request.name) ?? new Set()).add(operation));
+    const { kind, readers } = operation;
+    if (kind !== 'signal') return this.#startWaiting(operation, untilMs);
+    // A `waitFor` moves into `#abandoned` when it loses a `Promise.race`, and out again if the function awaits it later.
+    readers.changed = () => {
+      this.remove(operation);
+      this.add(operation, untilMs);
+    };
+    if (readers.isAbandoned) this.#abandoned.add(operation);
+    else this.#startWaiting(operation, untilMs);
   }
 
   remove(operation: Operation): void {
@@ -112,25 +109,22 @@ export class Waits {
     const { request, started } = operation;
     if (started?.runId !== undefined) this.#byChildRunId.delete(started.runId);
     if (request.kind !== 'signal') return;
-    const waiters = this.#bySignalName.get(request.name);
-    assert(waiters !== undefined, 'a waitFor is listed under its name');
+    const waiters = required(this.#bySignalName.get(request.name), 'the list of waiters for a signal');
     waiters.delete(operation);
     if (waiters.size === 0) this.#bySignalName.delete(request.name);
   }
 
   /**
-   * Removes and returns the wait that became ready first. A worker may resume a run long after both a deadline and a
-   * signal, so the order depends on when they happened, and not on when they are noticed. A signal wins a tie.
+   * Removes and returns the wait that became ready first.
+   * @param takesSignals If false and a signal is next, the signal stays in the inbox, and no later wait overtakes it.
    */
   takeReady(nowMs: number, takesSignals: boolean): ReadyWait | undefined {
-    // With `takesSignals` false, a signal whose turn has come stays buffered, and nothing may overtake it.
-    const first = this.#firstAwaitedMessage();
-    // A deadline comes first only if it is at least 1 ms before the message.
-    const timerId = takeDue(this.#due, Math.min(nowMs, (first?.message.atMs ?? Infinity) - 1));
-    this.holdsSignal = timerId === undefined && first?.message.body.kind === 'signal' && !takesSignals;
-    if (this.holdsSignal) return undefined;
-    const ready = timerId === undefined ? first : this.#dueWait(timerId);
-    if (ready === undefined) return undefined;
+    const byMessage = this.#firstAwaitedMessage();
+    // A message wins a tie, so a deadline comes first only if it is at least 1 ms earlier.
+    const dueByMs = byMessage === undefined ? nowMs : Math.min(nowMs, byMessage.message.atMs - 1);
+    const ready = this.#takeDue(dueByMs) ?? byMessage;
+    this.holdsSignal = !takesSignals && ready?.message?.body.kind === 'signal';
+    if (ready === undefined || this.holdsSignal) return undefined;
     if (ready.message !== undefined) this.#messages.delete(ready.message);
     this.remove(ready.operation);
     return ready;
@@ -146,10 +140,20 @@ export class Waits {
     return obsolete.map(({ id }) => id);
   }
 
-  #dueWait(timerId: string): ReadyWait {
-    const operation = this.#byTimerId.get(timerId);
-    assert(operation !== undefined, 'each timer has an operation');
-    return { operation };
+  #startWaiting(operation: Operation, untilMs: number | undefined): void {
+    // Waits with the same deadline end in the string order of their ids. Padding makes that the order of addition.
+    const id = (this.#nextTimerNumber++).toString(36).padStart(6, '0');
+    this.#timerIds.set(operation, id);
+    this.#byTimerId.set(id, operation);
+    if (untilMs !== undefined) setDue(this.#due, id, untilMs);
+    const { request, started } = operation;
+    if (started?.runId !== undefined) this.#byChildRunId.set(started.runId, operation);
+    if (request.kind === 'signal') getOrInsert(this.#bySignalName, request.name, () => new Set()).add(operation);
+  }
+
+  #takeDue(byMs: number): ReadyWait | undefined {
+    const id = takeDue(this.#due, byMs);
+    return id === undefined ? undefined : { operation: required(this.#byTimerId.get(id), 'the operation of a timer') };
   }
 
   #firstAwaitedMessage(): Required<ReadyWait> | undefined {
