@@ -39,8 +39,8 @@ export class Claim {
   readonly waiting: RequestOptions;
   /** Set once the right is lost. */
   loss: CoordinationError | undefined;
-  /** When the right must be given up, by `performance.now()`, unless a renewal is acknowledged first. */
-  deadlineMs = Infinity;
+  /** When the claim is lost, by `performance.now()`, unless its lease is renewed first. Undefined without a lease. */
+  deadlineMs: number | undefined;
   readonly #wanted: LinkedController;
   readonly #ended: LinkedController;
   readonly #releases: (() => Promise<unknown>)[] = [];
@@ -60,6 +60,10 @@ export class Claim {
     this.waiting = { signal: this.signal, timeoutMs: Infinity };
   }
 
+  get isOverdue(): boolean {
+    return this.deadlineMs !== undefined && performance.now() >= this.deadlineMs;
+  }
+
   lose(reason: string): void {
     if (this.#released !== undefined) return;
     this.loss ??= new CoordinationError('lost', `${this.what} was lost: ${reason}`, true);
@@ -67,8 +71,8 @@ export class Claim {
   }
 
   /** Call this before relying on the right, because a blocked event loop delays the deadline's timer. */
-  checkDeadline(): void {
-    if (performance.now() < this.deadlineMs) return;
+  loseIfOverdue(): void {
+    if (!this.isOverdue) return;
     this.lose(
       `its lease was not renewed in time (ttlMs is ${this.ttlMs}); the store was unreachable or the event loop was blocked`,
     );

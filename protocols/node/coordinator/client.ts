@@ -5,6 +5,7 @@ import {
   type Operation,
   type WatchEvent,
 } from '../../coordinator/index.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { toPlain, type Plain, type PlainInput } from '../../../runtime/schema/data.js';
@@ -69,9 +70,7 @@ const clients = new WeakMap<RunningNode, CoordinatorClient>();
  * RequestError if the node has no coordinator.
  */
 export function coordinatorClient(node: RunningNode): CoordinatorClient {
-  const client = clients.get(node) ?? new Client(node);
-  clients.set(node, client);
-  return client;
+  return getOrInsert(clients, node, () => new Client(node));
 }
 
 class Client implements CoordinatorClient {
@@ -83,7 +82,8 @@ class Client implements CoordinatorClient {
   #hasOneOrder: boolean | undefined;
 
   constructor(node: RunningNode) {
-    if (!node.signal.aborted && node.stateOf(COORDINATOR_ACTOR, () => true) === undefined) {
+    const hasCoordinator = node.stateOf(COORDINATOR_ACTOR, () => true) ?? false;
+    if (!hasCoordinator && !node.signal.aborted) {
       const message = `node ${node.node} has no actor named ${COORDINATOR_ACTOR}; start it with a coordinator's memberActors()`;
       throw new RequestError('invalid', message, false);
     }
@@ -154,11 +154,12 @@ class Client implements CoordinatorClient {
     checkOptions(what, options, ['guard', ...REQUEST_OPTIONS]);
     const { guard: compare = [] } = options;
     const txn = { type: 'txn', requestId: newRequestId(), compare, then: [operation], else: [] } as const;
-    const earlierWatches = [...this.#watchStarts];
+    const earlierWatches = new Set(this.#watchStarts);
     let isInDoubt = false;
     const { succeeded, revision } = await retry(what, options, (attempt) => {
       // A write could overtake the read that starts a watch, and the watch would miss it.
-      if (attempt.signal?.aborted !== true && earlierWatches.some((start) => this.#watchStarts.has(start))) {
+      const isWatchStarting = !earlierWatches.isDisjointFrom(this.#watchStarts);
+      if (isWatchStarting && attempt.signal?.aborted !== true) {
         throw new RequestError('unavailable', 'the store has not responded to an earlier watch()', false);
       }
       return askOnce(this.#node, txn, attempt).catch((error: unknown) => {
@@ -184,6 +185,7 @@ class Client implements CoordinatorClient {
     return this.#hasOneOrder;
   }
 
+  /** The revision after the store's current one. The read is only for the revision, so any key will do. */
   #nextRevision(signal: AbortSignal | undefined): Promise<number> {
     const start = readKey(this.#node, OWN_PREFIX, { signal, timeoutMs: Infinity }).then(({ revision }) => revision + 1);
     const forget = (): boolean => this.#watchStarts.delete(start);

@@ -1,4 +1,5 @@
 import { COORDINATOR_ACTOR, type CoordinatorAnswer, type CoordinatorRequest } from '../../coordinator/index.js';
+import { required } from '../../../runtime/assert.js';
 import type { DeadLetterAnswer, LocalClient } from '../../../runtime/node/local-clients.js';
 import { RequestError } from '../../../runtime/node/request-error.js';
 import type { Claim, Right } from './claim.js';
@@ -67,6 +68,7 @@ class Candidate {
     if (message.type === 'elected') {
       // Only the new token can end a leadership that was won while the resignation was on its way.
       if (this.#campaigning.signal.aborted) return this.#resign(message.token);
+      // Each repeated campaign is answered too, with the same token for as long as the leadership lasts.
       if (this.#token === undefined) this.elected({ token: message.token, guard: [message.guard] });
       else if (this.#token !== message.token) this.claim.lose('the coordinator has held a new election');
       this.#token = message.token;
@@ -85,7 +87,7 @@ class Candidate {
 
   /** A resignation is dropped if the coordinator actor is restarting or overloaded. It is then sent again. */
   #resignationEnded(questionId: number, wasDropped: boolean): void {
-    const token = this.#resignations.get(questionId) ?? NOT_ELECTED;
+    const token = required(this.#resignations.get(questionId), 'the token of a resignation');
     const forget = (): void => {
       this.#resignations.delete(questionId);
       if (this.#resignations.size === 0) this.#resigned();

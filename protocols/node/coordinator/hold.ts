@@ -44,10 +44,12 @@ export class Holders {
       try {
         await unlessAborted(turn.started, wanted.signal);
         // A claim that is lost before the work starts has done no harm, so the call goes on waiting with a new one.
-        while (right === undefined || claim === undefined || !isUsable(claim)) {
-          if (claim !== undefined) await unlessAborted(claim.release(), wanted.signal);
+        for (;;) {
           claim = new Claim(this.node, what, ttlMs, wanted.signal);
           right = await acquireUnlessLost(holdable, claim);
+          claim.loseIfOverdue();
+          if (right !== undefined && !claim.signal.aborted) break;
+          await unlessAborted(claim.release(), wanted.signal);
         }
       } catch (error) {
         // For the caller, `mayHaveHappened` is about the work, which has not started.
@@ -61,26 +63,24 @@ export class Holders {
   }
 
   #join(what: string): Turn {
-    const turn = new Turn(this.#lastTurns.get(what));
-    const { finished } = turn;
+    const started = this.#lastTurns.get(what) ?? Promise.resolve();
+    const ended = Promise.withResolvers<Claim | undefined>();
+    // A caller that aborts while it waits ends before its turn has started, so the next one waits for both.
+    const finished = Promise.all([started, ended.promise.then((claim) => claim?.release())]).then(() => undefined);
     this.#lastTurns.set(what, finished);
     void finished.then(() => {
       if (this.#lastTurns.get(what) === finished) this.#lastTurns.delete(what);
     });
-    return turn;
+    return { started, end: ended.resolve };
   }
 }
 
 /** A caller's place among the callers on its node. */
-class Turn {
-  /** Resolves when this caller and all earlier ones have ended, and have released their claims. */
-  readonly finished: Promise<unknown>;
-  end: (claim: Claim | undefined) => void = () => undefined;
-
-  constructor(readonly started: Promise<unknown> = Promise.resolve()) {
-    const ended = new Promise<Claim | undefined>((resolve) => (this.end = resolve));
-    this.finished = Promise.all([started, ended.then((claim) => claim?.release())]).then(() => undefined);
-  }
+interface Turn {
+  /** Resolves when all earlier callers have ended, and have released their claims. */
+  readonly started: Promise<unknown>;
+  /** Releases the caller's claim, if it has one, and then lets the next caller start. */
+  end(claim: Claim | undefined): void;
 }
 
 function checkArguments(what: string, work: unknown, ttlMs: number): void {
@@ -99,11 +99,6 @@ async function acquireUnlessLost(holdable: Holdable, claim: Claim): Promise<Righ
   }
 }
 
-function isUsable(claim: Claim): boolean {
-  claim.checkDeadline();
-  return !claim.signal.aborted;
-}
-
 /**
  * Runs the work, and then releases the claim. If the right was lost meanwhile, that error replaces the work's outcome.
  */
@@ -116,7 +111,7 @@ async function runWhileHeld<T>(
   claim.keepChecking(guard);
   const start = async (): Promise<T> => work({ token, signal, guard: structuredClone(guard) });
   const [outcome] = await Promise.allSettled([start()]);
-  claim.checkDeadline();
+  claim.loseIfOverdue();
   const cause = outcome.status === 'rejected' ? { cause: outcome.reason as unknown } : {};
   if (node.signal.aborted) {
     throw new RequestError('stopped', `${what} was lost: ${(node.signal.reason as Error).message}`, true, cause);

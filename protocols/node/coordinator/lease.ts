@@ -27,7 +27,7 @@ export async function keepLease(claim: Claim): Promise<string> {
   });
   repeat(ttlMs * RENEW_AGAIN_AFTER, claim.ended, () => {
     const sentMs = performance.now();
-    if (sentMs >= claim.deadlineMs || sentMs - renewedMs < ttlMs * RENEW_AFTER) return;
+    if (claim.isOverdue || sentMs - renewedMs < ttlMs * RENEW_AFTER) return;
     askOnce(node, { type: 'lease-keep-alive', leaseId }, { timeoutMs: ttlMs }).then(
       () => {
         renewedMs = Math.max(renewedMs, sentMs);
@@ -44,18 +44,18 @@ export async function keepLease(claim: Claim): Promise<string> {
 /** Returns a function that moves the claim's deadline to one TTL, less the margin, after `sentMs`. */
 function deadlineKeeper(claim: Claim): (sentMs: number) => void {
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const arm = (): void => {
+  const arm = (deadlineMs: number): void => {
     clearTimeout(timer);
-    const leftMs = claim.deadlineMs - performance.now();
+    const leftMs = deadlineMs - performance.now();
     // A timer can fire early, so it measures again.
-    if (leftMs <= 0) claim.checkDeadline();
-    else if (!claim.ended.aborted) timer = setTimeout(arm, Math.ceil(leftMs));
+    if (leftMs <= 0) claim.loseIfOverdue();
+    else if (!claim.ended.aborted) timer = setTimeout(() => arm(deadlineMs), Math.ceil(leftMs));
   };
   claim.ended.addEventListener('abort', () => clearTimeout(timer), { once: true });
   return (sentMs) => {
     // An acknowledgement that comes after the deadline must not revive the lease of a holder that has given up.
-    if (performance.now() >= claim.deadlineMs) return;
+    if (claim.isOverdue) return;
     claim.deadlineMs = sentMs + claim.ttlMs * (1 - MARGIN);
-    arm();
+    arm(claim.deadlineMs);
   };
 }

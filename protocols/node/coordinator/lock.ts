@@ -1,3 +1,4 @@
+import { required } from '../../../runtime/assert.js';
 import type { KeyValue } from '../../coordinator/index.js';
 import type { Claim, Right } from './claim.js';
 import { keepLease, RENEW_AGAIN_AFTER } from './lease.js';
@@ -24,7 +25,8 @@ export async function acquireLock(claim: Claim, prefix: string): Promise<Right> 
   });
   const { createRevision: token } = await reachFront(claim, prefix, key);
   // After an outage the lease may be about to run out, and the work would be aborted as soon as it starts.
-  while (claim.deadlineMs - performance.now() < ttlMs / 4) await sleep(ttlMs * RENEW_AGAIN_AFTER, signal);
+  const leftMs = (): number => required(claim.deadlineMs, "the lease's deadline") - performance.now();
+  while (leftMs() < ttlMs / 4) await sleep(ttlMs * RENEW_AGAIN_AFTER, signal);
   return { token, guard: [{ key, target: 'create', operator: '=', operand: token }] };
 }
 

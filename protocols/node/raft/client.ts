@@ -135,7 +135,7 @@ class Member {
       if (!mayHaveHappened) after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
       return this.#ask({ type: 'propose', requestId, command: { after, ...call } }, attempt);
     });
-    return resultOf(outcome, true);
+    return resultOf(outcome, 'command');
   }
 
   async query(name: string, input: unknown, options: RequestOptions = {}): Promise<unknown> {
@@ -146,7 +146,7 @@ class Member {
       if (read.notReady !== undefined) throw new RequestError('unavailable', read.notReady, false);
       return read;
     });
-    return resultOf(outcome, false);
+    return resultOf(outcome, 'query');
   }
 
   /** Takes at least two attempts of `retry`: one adds a learner, and a later one promotes it when it has caught up. */
@@ -170,12 +170,14 @@ class Member {
       if (mayHaveHappened && removed === node.node && !this.#isMember()) return;
       const { voters, learners } = await this.#currentStatus(attempt);
       if (![...voters, ...learners].includes(removed)) {
+        // It was removed already, unless the name is a typo.
         if (mayHaveHappened || this.#isKnown(removed)) return;
         throw invalid(`${removed} is not a member; the members are ${[...voters, ...learners].join(', ')}`);
       }
       const remaining = voters.filter((voter) => voter !== removed);
       const down = remaining.filter((voter) => voter !== node.node && !node.isConnectedTo(voter));
-      if (down.length > 0 && 2 * down.length >= remaining.length)
+      const keepsQuorum = down.length === 0 || down.length < remaining.length / 2;
+      if (!keepsQuorum)
         throw new RequestError('unavailable', `the others would have no quorum, because of ${down.join(', ')}`, false);
       await this.#change('remove', removed, attempt);
     });
@@ -255,10 +257,10 @@ function callOf(name: string, input: unknown): Call {
 }
 
 /** Returns a call's result, or throws what its function threw. A command that threw may have changed the state. */
-function resultOf(outcome: Outcome, isCommand: boolean): unknown {
+function resultOf(outcome: Outcome, kind: 'command' | 'query'): unknown {
   if (outcome.isDropped === true)
     throw new RequestError('failed', 'the command has already run, but its large result is no longer stored', true);
   if (outcome.thrown === undefined) return decode(outcome);
   const { message, fields } = outcome.thrown;
-  throw new RequestError('failed', message, isCommand, { cause: Object.assign(new Error(message), fields) });
+  throw new RequestError('failed', message, kind === 'command', { cause: Object.assign(new Error(message), fields) });
 }

@@ -1,6 +1,7 @@
 import type { RaftAnswer } from '../../raft/messages.js';
 import { decode, type Encoded } from '../../raft/state-machine/requests.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { RequestError } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { copyPlain } from '../../../runtime/schema/data.js';
@@ -18,10 +19,8 @@ const subscriptions = new WeakMap<RunningNode, Map<string, Set<NoticeStream>>>()
  * starts immediately, not at the first `next`.
  */
 export function streamNotices(node: RunningNode, actor: string, signal: AbortSignal | undefined): NoticeStream {
-  const byActor = subscriptions.get(node) ?? new Map<string, Set<NoticeStream>>();
-  subscriptions.set(node, byActor);
-  const streams = byActor.get(actor) ?? subscribe(node, actor);
-  byActor.set(actor, streams);
+  const byActor = getOrInsert(subscriptions, node, () => new Map());
+  const streams = getOrInsert(byActor, actor, () => subscribe(node, actor));
   const stop = (): void => stream.end();
   const abort = (): void =>
     stream.end(new RequestError('aborted', 'notices() was aborted', false, { cause: signal?.reason }));
@@ -66,10 +65,11 @@ function missed(why: string): RequestError {
 
 /** Buffers notices for one `for await` loop. */
 class NoticeStream implements AsyncIterableIterator<unknown> {
-  /** New notices go into `#incoming`. `#outgoing` holds the older ones in reverse order. */
+  /** A queue made of two stacks: new notices go into `#incoming`, and `#outgoing` holds the older ones in reverse. */
   #incoming: Encoded[] = [];
   #outgoing: Encoded[] = [];
   #bytes = 0;
+  /** Set once no more notices will be added. `error` is cleared when it has been thrown. */
   #ended: { error: Error | undefined } | undefined;
   #waiting: (() => void)[] = [];
 
