@@ -1,3 +1,4 @@
+import { getOrInsert, itemAt } from '../../../runtime/collections/lists.js';
 import { isOpen, type Operation, type ProcessName } from '../histories/index.js';
 import { describeOperation, type CheckOptions, type Model, type Verdict } from '../linearizability/index.js';
 
@@ -78,8 +79,7 @@ class SequentialSearch<State> {
     const open: { readonly operation: Operation; readonly process: ProcessName; readonly after: number }[] = [];
     for (const operation of inOrder) {
       this.numbers.set(operation, this.numbers.size);
-      const ownOrder = own.get(operation.process) ?? [];
-      own.set(operation.process, ownOrder);
+      const ownOrder = getOrInsert(own, operation.process, () => []);
       if (isOpen(operation)) open.push({ operation, process: operation.process, after: ownOrder.length });
       else ownOrder.push(operation);
     }
@@ -87,12 +87,8 @@ class SequentialSearch<State> {
     this.processes = [...own.values()];
     this.open = open.map((one) => ({ ...one, process: names.indexOf(one.process) }));
     this.completedCount = inOrder.length - open.length;
-    this.bestFrame = this.frame(
-      this.processes.map(() => 0),
-      new Map(),
-      new Set(),
-      undefined,
-    );
+    const start = names.map(() => 0);
+    this.bestFrame = this.frame(start, new Map(), new Set(), undefined);
     this.stack.push(this.bestFrame);
     if (this.completedCount === 0) this.verdict = 'legal';
   }
@@ -144,13 +140,13 @@ class SequentialSearch<State> {
     const positions = [...frame.positions];
     const openTaken = isOpen(operation) ? new Set([...frame.openTaken, operation]) : frame.openTaken;
     if (!isOpen(operation)) {
-      const process = this.processes.findIndex((ownOrder, index) => ownOrder[positions[index] ?? 0] === operation);
-      positions[process] = (positions[process] ?? 0) + 1;
+      const process = this.processes.findIndex((ownOrder, index) => ownOrder[itemAt(positions, index)] === operation);
+      positions[process] = itemAt(positions, process) + 1;
     }
     const entered = this.frame(positions, new Map([...frame.states, [key, after]]), openTaken, operation);
-    const name = this.keyOfFrame(entered);
-    if (this.seen.has(name)) return;
-    this.seen.add(name);
+    const frameKey = this.keyOfFrame(entered);
+    if (this.seen.has(frameKey)) return;
+    this.seen.add(frameKey);
     this.stack.push(entered);
     if (positions.reduce((sum, position) => sum + position, 0) === this.completedCount) this.verdict = 'legal';
     // The first frame stands for the empty order.
@@ -166,11 +162,11 @@ class SequentialSearch<State> {
     openTaken: ReadonlySet<Operation>,
     by: Operation | undefined,
   ): Frame {
-    const next = this.processes.flatMap((ownOrder, process) => ownOrder[positions[process] ?? 0] ?? []);
+    const next = this.processes.flatMap((ownOrder, process) => ownOrder[itemAt(positions, process)] ?? []);
     const reads = next.filter((operation) => this.model.isRead?.(operation) === true);
     const others = next.filter((operation) => this.model.isRead?.(operation) !== true);
     const open = this.open
-      .filter(({ operation, process, after }) => !openTaken.has(operation) && (positions[process] ?? 0) >= after)
+      .filter(({ operation, process, after }) => !openTaken.has(operation) && itemAt(positions, process) >= after)
       .map(({ operation }) => operation);
     // Reads come first, so that a valid one saves trying the others.
     return { positions, states, openTaken, candidates: [...reads, ...others, ...open], next: 0, by };

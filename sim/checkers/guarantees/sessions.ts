@@ -4,7 +4,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { HistoryError, type Operation, type ProcessName } from '../histories/index.js';
 import { describeOperation, plainKey } from '../linearizability/index.js';
-import { getOrInsert, append } from '../../../runtime/collections/lists.js';
+import { firstOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import {
   Constraints,
   isMark,
@@ -48,12 +48,9 @@ export function findSessionViolation(
   initial: Plain,
   file = 'the history',
 ): SessionViolation | undefined {
-  const keys = new Map<string | null, Operation[]>();
-  for (const operation of [...operations].sort((left, right) => left.calledAt - right.calledAt)) {
-    requireReadOrWrite(operation, file);
-    append(keys, operation.key, operation);
-  }
-  for (const [key, own] of keys) {
+  const inOrder = operations.toSorted((left, right) => left.calledAt - right.calledAt);
+  for (const operation of inOrder) requireReadOrWrite(operation, file);
+  for (const [key, own] of Map.groupBy(inOrder, ({ key }) => key)) {
     const found = checkKey(key, own, new Set(guarantees), initial, file);
     if (found !== undefined) return found;
   }
@@ -129,10 +126,7 @@ function nameOfRead(value: Plain, initial: Plain): string {
 
 /** Looks for a cycle of constraints, and blames the latest operation that contributed to it. */
 function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
-  const from = new Map<string, Constraint[]>();
-  for (const constraint of ordering) {
-    append(from, constraint.before, constraint);
-  }
+  const from = Map.groupBy(ordering, ({ before }) => before);
   const done = new Set<string>();
   for (const start of from.keys()) {
     const cycle = findCycle(start, from, done);
@@ -158,9 +152,10 @@ function findContradiction(key: string | null, ordering: readonly Constraint[]):
  */
 function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   const start = cycle.findIndex(({ before }) => !isMark(before));
+  const fromAWrite = [...cycle.slice(start), ...cycle.slice(0, start)];
   const constraints: Constraint[] = [];
-  let before = '';
-  for (const constraint of [...cycle.slice(start), ...cycle.slice(0, start)]) {
+  let { before } = firstOf(fromAWrite);
+  for (const constraint of fromAWrite) {
     if (!isMark(constraint.before)) before = constraint.before;
     if (!isMark(constraint.after)) constraints.push({ ...constraint, before });
   }

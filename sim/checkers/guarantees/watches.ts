@@ -58,8 +58,12 @@ class WatchChecker {
   private latestRevision = 0;
   /** The highest revision that a progress notification has covered. */
   private bookmark = 0;
-  /** The index in `wanted` of the next expected event. Undefined until the first event is delivered. */
+  /**
+   * The index in `wanted` of the next expected event. A watch without a start revision may start at any event, so it
+   * expects none until the first is delivered.
+   */
   private due: number | undefined;
+  private hasStarted = false;
   private isInFragment = false;
 
   constructor(
@@ -67,6 +71,7 @@ class WatchChecker {
     history: readonly StoreEvent[],
   ) {
     this.wanted = history.filter(({ key, revision }) => key.startsWith(asked.prefix) && revision >= asked.fromRevision);
+    if (asked.fromRevision > 0) this.due = 0;
   }
 
   violations(): readonly WatchViolation[] {
@@ -105,24 +110,18 @@ class WatchChecker {
   private follow(event: StoreEvent, name: string, response: number): void {
     const at = this.wanted.findIndex((candidate) => nameOf(candidate) === name);
     if (at < 0) return this.note('reliable', response, `${name} is not an event that the watch requested`);
-    const isFirst = this.due === undefined;
-    // A watch without a start revision may start at any event.
-    const due = this.due ?? (this.asked.fromRevision > 0 ? 0 : at);
+    const guarantee = this.hasStarted ? 'reliable' : 'resumable';
+    this.hasStarted = true;
+    const due = this.due ?? at;
     const missed = this.wanted[due];
     if (at > due && missed !== undefined) {
-      this.note(
-        isFirst ? 'resumable' : 'reliable',
-        response,
-        `${name} was delivered, but the earlier ${nameOf(missed)} was skipped`,
-      );
+      this.note(guarantee, response, `${name} was delivered, but the earlier ${nameOf(missed)} was skipped`);
     }
     this.due = Math.max(due, at + 1);
   }
 
   private takeProgress(revision: number, response: number): void {
-    // A watch without a start revision is owed nothing until its first event shows where it started.
-    const start = this.due ?? (this.asked.fromRevision > 0 ? 0 : this.wanted.length);
-    const missing = this.wanted[start];
+    const missing = this.due === undefined ? undefined : this.wanted[this.due];
     if (missing !== undefined && missing.revision <= revision) {
       this.note(
         'bookmarkable',

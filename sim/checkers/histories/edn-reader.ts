@@ -23,6 +23,8 @@ const CHARACTERS: Readonly<Record<string, string>> = {
 /** Parses EDN into plain data, one form at a time. `meaning` decides how each kind of form is represented. */
 export class EdnReader {
   private position = 0;
+  /** How many newlines precede `position`, as of the last call of `currentLine`. */
+  private counted = { position: 0, newlines: 0 };
 
   constructor(
     private readonly text: string,
@@ -31,21 +33,16 @@ export class EdnReader {
     private readonly meaning: EdnMeaning = NEAREST_PLAIN,
   ) {}
 
-  /** The line number of the next form. */
-  get line(): number {
-    // Newlines are counted incrementally, up to `countedTo`. `readAt` can move `position` back before that point, and
-    // then the count has to restart.
-    if (this.position < this.countedTo) this.countedLine = this.countedTo = 0;
-    let line = this.countedLine;
-    for (let i = this.countedTo; i < this.position; i++) if (this.text[i] === '\n') line++;
-    this.countedTo = this.position;
-    this.countedLine = line;
-    return line + this.firstLine;
+  /** Continues the count of the last call, so that numbering every event of a file takes one pass. */
+  currentLine(): number {
+    // `readAt` can move the position back, and the count then starts again.
+    let { position, newlines } = this.counted.position <= this.position ? this.counted : { position: 0, newlines: 0 };
+    for (; position < this.position; position++) if (this.text[position] === '\n') newlines++;
+    this.counted = { position, newlines };
+    return this.firstLine + newlines;
   }
-  private countedTo = 0;
-  private countedLine = 0;
 
-  /** Advances to the next form. Returns false if `closer` or the end of the input comes first. */
+  /** Skips to the start of the next form. Returns false if `closer` or the end of the input comes first. */
   hasNext(closer?: string, depth = 0): boolean {
     this.skipSpace(depth);
     const next = this.text[this.position];
@@ -81,9 +78,11 @@ export class EdnReader {
     this.skipSpace(0);
     const start = this.position;
     const end = endOfForm(this.text, start);
-    // The form is malformed. Parse it, so that the parser throws an error that says what is wrong.
-    if (end === undefined) this.read();
-    if (end === undefined) throw this.syntaxError('expected a value');
+    if (end === undefined) {
+      // The form is malformed. Parse it, so that the parser throws an error that says what is wrong.
+      this.read();
+      throw this.syntaxError('expected a value');
+    }
     this.position = end;
     return start;
   }
@@ -250,7 +249,7 @@ export class EdnReader {
   }
 
   private syntaxError(message: string): HistoryError {
-    return new HistoryError(this.file, this.line, message);
+    return new HistoryError(this.file, this.currentLine(), message);
   }
 }
 

@@ -61,8 +61,7 @@ export class EdnValues implements EdnMeaning {
   }
 
   taggedText(tag: string, written: string): string {
-    const text =
-      tag === 'inst' ? instantText(written) : tag === 'uuid' ? written.toLowerCase() : written.toWellFormed();
+    const text = normalised(tag, written);
     return this.texts.stringFor(text, `#${tag} ${JSON.stringify(text)}`);
   }
 
@@ -75,6 +74,13 @@ export class EdnValues implements EdnMeaning {
   }
 }
 
+/** Gives equal instants, and equal UUIDs, the same string. */
+function normalised(tag: string, written: string): string {
+  if (tag === 'inst') return instantText(written);
+  return tag === 'uuid' ? written.toLowerCase() : written.toWellFormed();
+}
+
+/** Removes the tags that `EdnValues.tagged` has put around a value: `{ '#set': [1] }` becomes `[1]`. */
 export function untagged(value: Plain): Plain {
   if (typeof value !== 'object' || value === null || Array.isArray(value) || value instanceof Uint8Array) return value;
   const [name, ...others] = Object.keys(value);

@@ -1,10 +1,10 @@
 // Reads the JSON of history files: `jsonParts` splits a file into events, and `parseExactJson` parses one of them.
+import { required } from '../../../runtime/assert.js';
 import type { DistinctStrings } from './distinct-strings.js';
 import { exactNumber } from './exact-number.js';
 
 /** Matches a number of 16 or more characters, an exponent or -0. It can also match inside strings, which is harmless. */
 const MAY_BE_INEXACT = /\d[\d.]{15}|\d[eE][-+]?\d|-0/;
-const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** Matches a JSON string that could be mistaken for the digits of a long number. To match a little more is harmless. */
 const LOOKS_LIKE_NUMBER = /^-?\d[\d.]{14,}(?:e-?\d+)?$/;
 
@@ -14,24 +14,14 @@ const LOOKS_LIKE_NUMBER = /^-?\d[\d.]{14,}(?:e-?\d+)?$/;
  * @throws SyntaxError
  */
 export function parseExactJson(text: string, texts: DistinctStrings): unknown {
-  const rounded: unknown = JSON.parse(text);
-  if (!MAY_BE_INEXACT.test(text)) return rounded;
-  // `JSON.parse` rounds a number before a reviver sees it. So turn `12` into `"number:12"`, and parse again.
-  const prefix = prefixAbsentFrom(JSON.stringify(rounded));
-  const quoted = text.replace(STRING_OR_NUMBER, (token) => (token.startsWith('"') ? token : `"${prefix}${token}"`));
-  return JSON.parse(quoted, (_, field: unknown) => {
-    if (typeof field !== 'string') return field;
-    const wasNumber = field.startsWith(prefix);
-    if (!wasNumber) return LOOKS_LIKE_NUMBER.test(field) ? texts.stringFor(field, `"${field}"`) : field;
-    const value = exactNumber(field.slice(prefix.length));
+  if (!MAY_BE_INEXACT.test(text)) return JSON.parse(text);
+  // A reviver gets the `source` text of each number, from before it was rounded.
+  return JSON.parse(text, (_name, field: unknown, context?: { readonly source?: string }) => {
+    if (typeof field === 'string' && LOOKS_LIKE_NUMBER.test(field)) return texts.stringFor(field, `"${field}"`);
+    if (typeof field !== 'number') return field;
+    const value = exactNumber(required(context?.source, 'the source text of a number'));
     return typeof value === 'number' ? value : texts.stringFor(value, value);
   });
-}
-
-function prefixAbsentFrom(document: string): string {
-  let prefix = 'number:';
-  while (document.includes(prefix)) prefix = `${prefix.length}${prefix}`;
-  return prefix;
 }
 
 /** The source text of one value in a document with several values. */

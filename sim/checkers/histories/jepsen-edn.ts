@@ -1,4 +1,5 @@
 import type { Plain } from '../../../runtime/schema/data.js';
+import { CLOSERS } from './edn-extent.js';
 import { EdnReader } from './edn-reader.js';
 import { EdnValues } from './edn-values.js';
 import { HistoryError } from './history-error.js';
@@ -36,18 +37,19 @@ function* eventsOf(text: string, options: ReadOptions): Generator<HistoryEvent> 
   const start = fields.peek();
   if (start === '#' || start === '^') fields.skipTags();
   const opener = fields.peek();
-  const closer = opener === '[' ? ']' : opener === '(' ? ')' : undefined;
+  // A vector or list may wrap the events. A `{` starts the first event itself.
+  const closer = opener === '{' ? undefined : CLOSERS[opener];
   if (closer !== undefined) fields.take(opener);
   while (fields.hasNext(closer)) {
     fields.skipTags();
-    const { line } = fields;
+    const line = fields.currentLine();
     const event = eventOf(placesOf(fields, line, options), { fields, values, line }, options);
     if (event !== undefined) yield event;
   }
   if (closer === undefined) return;
   fields.take(closer);
   if (fields.hasNext())
-    throw new HistoryError(options.file, fields.line, `unexpected input after the closing ${closer}`);
+    throw new HistoryError(options.file, fields.currentLine(), `unexpected input after the closing ${closer}`);
 }
 
 /** Consumes one event's map, and notes where the values of `FIELDS` are. It skips the values without parsing them. */
@@ -94,13 +96,19 @@ function eventOf(places: Places, readers: Readers, options: ReadOptions): Histor
     throw invalid(`:process is ${JSON.stringify(process)}; expected a number or a keyword`);
   if (typeof f !== 'string') throw invalid(`:f is missing; ${EXPECTED}`);
   const event = { process: typeof process === 'number' ? process : bareWord(process), f: bareWord(f), line };
-  const timeMs = typeof time === 'number' || typeof time === 'string' ? Number(time) / 1_000_000 : NaN;
+  const timeMs = timeMsOf(time);
   return {
     ...event,
     type: type.slice(1) as HistoryEvent['type'],
     ...keyAndValue(places, readers, type, event.f, options),
-    ...(Number.isNaN(timeMs) ? {} : { timeMs }),
+    ...(timeMs !== undefined && { timeMs }),
   };
+}
+
+/** `:time` is in nanoseconds, and was read as a string if it is above 2^53. */
+function timeMsOf(time: Plain | undefined): number | undefined {
+  const isNumeric = typeof time === 'number' || (typeof time === 'string' && !Number.isNaN(Number(time)));
+  return isNumeric ? Number(time) / 1_000_000 : undefined;
 }
 
 function keyAndValue(

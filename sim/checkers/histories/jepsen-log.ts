@@ -16,8 +16,10 @@ const OLD_JEPSEN_PREFIX = /\bjepsen\.util\s+-\s/;
 /** Matches the start of Knossos's final report, which repeats operations. */
 const REPORT = /^\s*(?:not linearizable|linearizable prefix|world with|final paths)/i;
 
+/** The logger of a line without a prefix, as in a history.txt file, which contains only events. */
+const NO_LOGGER = '(none)';
+
 interface Row {
-  /** The logger name. Empty in a history.txt file, which contains only events. */
   readonly logger: string;
   readonly process: string;
   readonly type: HistoryEvent['type'];
@@ -58,7 +60,7 @@ function* eventsOf(text: string, options: ReadOptions): Generator<HistoryEvent> 
           'expected PROCESS :invoke|:ok|:fail|:info :F VALUE after "jepsen.util -"',
         );
       }
-      if (logger === '' && REPORT.test(written)) return;
+      if (logger === NO_LOGGER && REPORT.test(written)) return;
       continue;
     }
     logger ??= row.logger;
@@ -84,7 +86,7 @@ function rowOf(line: string): Row | undefined {
   const match = EVENT.exec(line.trimEnd());
   if (match === null) return undefined;
   const before = line.slice(0, match.index).trimEnd();
-  const logger = before === '' ? '' : LOGGER.exec(before)?.[1];
+  const logger = before === '' ? NO_LOGGER : LOGGER.exec(before)?.[1];
   const [, process = '', type = '', f = '', rest = ''] = match;
   const isEvent = process === ':nemesis' || f.startsWith(':');
   if (logger === undefined || !isEvent) return undefined;

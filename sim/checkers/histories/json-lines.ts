@@ -13,6 +13,7 @@ const FIELDS: ReadonlySet<string> = new Set(['process', 'type', 'f', 'key', 'val
 const JEPSEN_FIELDS: ReadonlySet<string> = new Set([...FIELDS, 'index', 'time', 'error', 'exception', 'clj-ex']);
 const HEADER_FIELDS: ReadonlySet<string> = new Set(['history', 'model', 'initial', 'note']);
 const VERSION = 1;
+/** A double preserves this many significant digits. */
 const DOUBLE_DIGITS = 15;
 const EXPECTED = 'expected an event such as {"process":0,"type":"invoke","f":"write","key":"x","value":3}';
 
@@ -65,8 +66,8 @@ function readParts(
   function* events(): Generator<HistoryEvent> {
     let isFirst = true;
     for (const part of parts) {
-      // Jepsen's `nemesis` process injects faults and is no client, so its events are skipped.
       const fields = parsePart(part, file, texts);
+      // Jepsen's `nemesis` process injects faults and is no client, so its events are skipped.
       if (isFirst && 'history' in fields) header = headerOf(fields, part.line, file);
       else if (fields['process'] !== 'nemesis') {
         if (unknownFields === 'reject') requireKnown(fields, FIELDS, part.line, file, JEPSEN_FIELDS);

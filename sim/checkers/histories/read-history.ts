@@ -28,20 +28,17 @@ export function readHistory(text: string, options: ReadOptions): History {
  */
 export function recogniseFormat(text: string, file: string): HistoryFormat {
   if (JSON_DOCUMENT.test(text)) return 'json-array';
-  let first = '';
-  for (const line of linesOf(text)) {
-    const row = line.trim();
-    if (first === '' && !row.startsWith(';')) first = row;
-    if (first !== '') break;
-  }
-  if (first === '') throw new HistoryError(file, 0, 'the file is empty; expected a history');
+  const first = linesOf(text)
+    .map((line) => line.trim())
+    .find((line) => line !== '' && !line.startsWith(';'));
+  if (first === undefined) throw new HistoryError(file, 0, 'the file is empty; expected a history');
   const looksLikeJson = /^\{\s*("|$)/.test(first);
   if (looksLikeJson) return 'json-lines';
   const looksLikeEdn = /^([[(^]|\{\s*:|#)/.test(first);
   // A log can have many unrelated lines before its first operation. One such as `[main] INFO` starts like EDN.
   const mayBeLogLine = /^\[\w/.test(first);
   if (looksLikeEdn && !mayBeLogLine) return 'jepsen-edn';
-  for (const line of linesOf(text)) if (isJepsenLogLine(line)) return 'jepsen-log';
+  if (linesOf(text).some(isJepsenLogLine)) return 'jepsen-log';
   if (looksLikeEdn) return 'jepsen-edn';
   throw new HistoryError(
     file,

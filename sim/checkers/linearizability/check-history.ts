@@ -1,5 +1,4 @@
 import { isOpen, type Operation } from '../histories/index.js';
-import { append } from '../../../runtime/collections/lists.js';
 import type { Counterexample } from './counterexample.js';
 import type { Model } from './model.js';
 import { PartitionCheck } from './partition-check.js';
@@ -80,16 +79,16 @@ export function checkLinearizable<State>(
   const parts = [...partition(model, operations)].map(([key, own]) => new PartitionCheck(model, key, own, algorithm));
   const { steps, unknownBecause } = checkRoundRobin(parts, options);
   const illegal = parts.find(({ status }) => status === 'illegal');
-  const isDecided = parts.every(({ status }) => status === 'legal');
-  return {
-    verdict: illegal !== undefined ? 'illegal' : isDecided ? 'legal' : 'unknown',
+  const totals = {
     operations: operations.length,
     openOperations: operations.filter(isOpen).length,
     steps,
     parts: parts.map(partResult),
-    ...(illegal === undefined ? {} : { counterexample: illegal.counterexample() }),
-    ...(illegal !== undefined || isDecided ? {} : { unknownBecause: unknownBecause ?? 'memory' }),
   };
+  if (illegal !== undefined) return { verdict: 'illegal', ...totals, counterexample: illegal.counterexample() };
+  if (parts.every(({ status }) => status === 'legal')) return { verdict: 'legal', ...totals };
+  // If no limit of the caller stopped the check, a search has run out of memory.
+  return { verdict: 'unknown', ...totals, unknownBecause: unknownBecause ?? 'memory' };
 }
 
 /** Groups operations by the model's partition key. Partitions are in order of first appearance. */
@@ -97,12 +96,7 @@ export function partition<State>(
   model: Model<State>,
   operations: readonly Operation[],
 ): ReadonlyMap<string | null, readonly Operation[]> {
-  const parts = new Map<string | null, Operation[]>();
-  for (const operation of operations) {
-    const key = model.partition?.(operation) ?? null;
-    append(parts, key, operation);
-  }
-  return parts;
+  return Map.groupBy(operations, (operation) => model.partition?.(operation) ?? null);
 }
 
 /** Checks the partitions until all have a verdict, one is illegal, or the limit `unknownBecause` is reached. */

@@ -1,4 +1,5 @@
 import { assert, required } from '../../../runtime/assert.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { isOpen, type Operation } from '../histories/index.js';
 import { ImpureModel, type Model } from './model.js';
 
@@ -7,7 +8,9 @@ export const IMPOSSIBLE = -1;
 /** Used in place of an operation number when there is no operation. */
 export const NONE = -1;
 
+/** Marks a transition in `rows` that has not been computed. */
 const UNKNOWN_YET = -2;
+/** With more classes than this, a row for each state would waste memory, so a map holds the transitions. */
 const ROW_CLASSES_MAX = 256;
 const REMEMBERED_MAX = 2_000_000;
 
@@ -58,9 +61,7 @@ export class CompiledHistory<State> {
     const numbers = new Map<string, number>();
     this.classes = Int32Array.from(this.operations, (operation, index) => {
       const name = model.classOf?.(operation) ?? `${index}`;
-      const number = numbers.get(name) ?? numbers.size;
-      numbers.set(name, number);
-      return number;
+      return getOrInsert(numbers, name, () => numbers.size);
     });
     this.classCount = numbers.size;
     this.twinBefore = this.findTwins();
@@ -145,13 +146,13 @@ export class CompiledHistory<State> {
   }
 
   private orderEvents(): Int32Array {
-    const { operations, completedCount } = this;
+    const { completedCount } = this;
     const events = new Int32Array(this.count + completedCount);
     for (let operation = 0; operation < this.count; operation++) events[operation] = operation;
     for (let operation = 0; operation < completedCount; operation++) events[this.count + operation] = ~operation;
     const timeOf = (event: number): number =>
-      (event < 0 ? operations[~event]?.returnedAt : operations[event]?.calledAt) ?? Infinity;
+      event < 0 ? this.operationOf(~event).returnedAt : this.operationOf(event).calledAt;
     // An invocation sorts before a completion with the same time, so that the two operations count as concurrent.
-    return events.sort((left, right) => timeOf(left) - timeOf(right) || (left < 0 ? 1 : 0) - (right < 0 ? 1 : 0));
+    return events.sort((left, right) => timeOf(left) - timeOf(right) || Number(left < 0) - Number(right < 0));
   }
 }

@@ -20,6 +20,7 @@ export interface Configuration {
   high: number;
   /** A bitset with one bit per operation with an unknown outcome. A bit is set if the operation is linearized. */
   readonly openWords: Int32Array;
+  /** All elements of `openWords` from this index on are zero. */
   openHigh: number;
 }
 
@@ -97,6 +98,7 @@ export class ConfigurationCache {
   }
 }
 
+/** Combines two integers into a hash, with the multipliers of MurmurHash3. */
 export function mix(hash: number, state: number): number {
   let mixed = Math.imul(hash ^ Math.imul(state + 1, 0x9e3779b1), 0x85ebca6b);
   mixed ^= mixed >>> 15;

@@ -1,3 +1,4 @@
+import { itemAt } from '../../../runtime/collections/lists.js';
 import type { Operation } from '../histories/index.js';
 import { IMPOSSIBLE, type CompiledHistory } from './compiled-history.js';
 import type { Refutation } from './decisions/decision.js';
@@ -61,12 +62,10 @@ export function counterexampleOf<State>(
   const firstDescribed = prefix.length - STATES_DESCRIBED_MAX;
   const prefixStates = path.slice(1).map((at, index) => (index < firstDescribed ? '…' : stateText(at)));
   const index = conflictIndexOf(history, culprit, path);
-  const conflicting = prefix[index];
-  const stateAfter = path[index + 1];
   const conflict =
-    conflicting === undefined || stateAfter === undefined
+    index === undefined
       ? undefined
-      : { operation: history.operationOf(conflicting), state: stateText(stateAfter) };
+      : { operation: history.operationOf(itemAt(prefix, index)), state: stateText(itemAt(path, index + 1)) };
   const initialState = stateText(history.initialState);
   return {
     key,
@@ -110,13 +109,19 @@ export function counterexampleOfArgument<State>(
 /**
  * Finds the operation to blame for the impossible result of `culprit`, such as the write that overwrote the value of a
  * stale read. If the result was never possible, picks the last operation that changed the state. Returns an index into
- * the linearized operations, or -1 if there is none.
+ * the linearized operations, or undefined if none changed the state.
  * @param path The initial state, followed by the state after each linearized operation.
  */
-function conflictIndexOf<State>(history: CompiledHistory<State>, culprit: number, path: readonly number[]): number {
+function conflictIndexOf<State>(
+  history: CompiledHistory<State>,
+  culprit: number,
+  path: readonly number[],
+): number | undefined {
   const before = path.slice(0, -1);
   const lastPossible = before.findLastIndex((state) => history.next(state, culprit) !== IMPOSSIBLE);
-  return lastPossible >= 0 ? lastPossible : before.findLastIndex((state, index) => state !== path[index + 1]);
+  if (lastPossible >= 0) return lastPossible;
+  const lastChange = before.findLastIndex((state, index) => state !== path[index + 1]);
+  return lastChange >= 0 ? lastChange : undefined;
 }
 
 /**

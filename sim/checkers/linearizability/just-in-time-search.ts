@@ -9,7 +9,7 @@ interface Candidate {
   readonly state: number;
   /** The in-flight operations that are already linearized, in ascending order. */
   readonly early: readonly number[];
-  /** The last linearized operation. `last` and `before` form a linked list of the whole order. */
+  /** The last linearized operation, or NONE in the empty order. `last` and `before` form a linked list of the order. */
   readonly last: number;
   readonly before: Candidate | undefined;
 }
@@ -78,13 +78,23 @@ export class JustInTimeSearch<State> implements Search {
     const kept = new Map<string, Candidate>();
     const seen = new Set<string>();
     const waiting: Candidate[] = [];
-    for (const candidate of this.candidates)
-      this.keepOrQueue(this.withReads(candidate, inFlight), returning, kept, seen, waiting);
+    const keepOrQueue = (candidate: Candidate): void => {
+      const hasReturned = candidate.early.includes(returning);
+      const early = hasReturned ? candidate.early.filter((operation) => operation !== returning) : candidate.early;
+      const key = keyOf(candidate.state, early);
+      if (hasReturned) {
+        if (!kept.has(key)) kept.set(key, { ...candidate, early });
+      } else if (!seen.has(key)) {
+        seen.add(key);
+        waiting.push(candidate);
+      }
+    };
+    for (const candidate of this.candidates) keepOrQueue(this.withReads(candidate, inFlight));
     for (let candidate = waiting.pop(); candidate !== undefined; candidate = waiting.pop()) {
       for (const operation of inFlight) {
         if (++this.steps >= this.stepsUntil) yield;
         const further = this.extend(candidate, operation);
-        if (further !== undefined) this.keepOrQueue(this.withReads(further, inFlight), returning, kept, seen, waiting);
+        if (further !== undefined) keepOrQueue(this.withReads(further, inFlight));
       }
       if (seen.size + kept.size > CONFIGURATIONS_MAX || this.history.stateCount > STATES_MAX) {
         this.status = 'exhausted';
@@ -106,25 +116,6 @@ export class JustInTimeSearch<State> implements Search {
       candidate = { state: candidate.state, early, last: operation, before: candidate };
     }
     return candidate;
-  }
-
-  /** Keeps a candidate that includes the operation `returning`, and queues any other for further extension. */
-  private keepOrQueue(
-    candidate: Candidate,
-    returning: number,
-    kept: Map<string, Candidate>,
-    seen: Set<string>,
-    waiting: Candidate[],
-  ): void {
-    const hasReturned = candidate.early.includes(returning);
-    const early = hasReturned ? candidate.early.filter((operation) => operation !== returning) : candidate.early;
-    const key = keyOf(candidate.state, early);
-    if (hasReturned) {
-      if (!kept.has(key)) kept.set(key, { ...candidate, early });
-    } else if (!seen.has(key)) {
-      seen.add(key);
-      waiting.push(candidate);
-    }
   }
 
   /** Appends the operation to the order. Returns undefined if that is impossible, or another order does as well. */
@@ -177,7 +168,7 @@ function orderOf(candidate: Candidate): readonly number[] {
 
 function inserted(sorted: readonly number[], operation: number): readonly number[] {
   const index = sorted.findIndex((other) => other > operation);
-  return index < 0 ? [...sorted, operation] : [...sorted.slice(0, index), operation, ...sorted.slice(index)];
+  return sorted.toSpliced(index < 0 ? sorted.length : index, 0, operation);
 }
 
 function keyOf(state: number, early: readonly number[]): string {

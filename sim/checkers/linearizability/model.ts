@@ -1,5 +1,5 @@
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { Operation } from '../histories/index.js';
+import { isOpen, type Operation } from '../histories/index.js';
 import type { Decision } from './decisions/decision.js';
 
 /**
@@ -55,12 +55,18 @@ export class ImpureModel extends Error {
 }
 
 /** Formats an operation, for example `cas([1,2])` or `read() → 3`. An unknown outcome is shown as `write(4) → ?`. */
-export function describeOperation({ f, key, argument, result, returnedAt }: Operation): string {
-  const about = [...(key === null ? [] : [key]), ...(argument === null ? [] : [textOf(argument)])].join(', ');
-  const called = `${f}(${about})`;
-  if (returnedAt === Infinity) return `${called} → ?`;
+export function describeOperation(operation: Operation): string {
+  const { argument, result } = operation;
+  const called = describeCall(operation);
+  if (isOpen(operation)) return `${called} → ?`;
   if (result === false) return `${called} → refused`;
   return result === undefined || isEcho(argument, result) ? called : `${called} → ${textOf(result)}`;
+}
+
+/** Formats an operation without its result, for example `write(x, 4)`. */
+export function describeCall({ f, key, argument }: Operation): string {
+  const about = [...(key === null ? [] : [key]), ...(argument === null ? [] : [textOf(argument)])];
+  return `${f}(${about.join(', ')})`;
 }
 
 export function describeState<State>(model: Model<State>, state: State): string {

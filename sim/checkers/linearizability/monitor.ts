@@ -6,7 +6,7 @@ import type { CulpritWithOperations } from '../../properties/related-operations.
 import { isOpen, pairEvents, type HistoryEvent, type Operation } from '../histories/index.js';
 import { checkLinearizable } from './check-history.js';
 import { describeConflict, type Counterexample } from './counterexample.js';
-import { describeOperation, type Model } from './model.js';
+import { describeCall, describeOperation, type Model } from './model.js';
 import { relatedOperations } from './related-operations.js';
 
 /**
@@ -50,19 +50,14 @@ export function linearizableHistory<State>(
         return `Linearizability is undecided after ${steps} search steps. Give the run fewer concurrent operations.`;
       }
       // An operation's times are the 1-based positions of its events.
-      const placeAt = (time: number): Place => {
-        return required(places[time - 1], `event ${time}`);
-      };
+      const placeAt = (time: number): Place => required(places[time - 1], `event ${time}`);
       const stepAt = (time: number): StepAddress => `${placeAt(time).node}:${placeAt(time).step}`;
       const failing = counterexample.culprit;
       culprit = {
         ...placeAt(isOpen(failing) ? failing.calledAt : failing.returnedAt),
         operations: relatedOperations(model, counterexample).map(([operation, role]) => ({
           role,
-          // Only a witness shows its result. Any finite `returnedAt` hides the "→ ?" of an open operation too.
-          description: describeOperation(
-            role === 'witness' ? operation : { ...operation, result: undefined, returnedAt: 0 },
-          ),
+          description: role === 'witness' ? describeOperation(operation) : describeCall(operation),
           argument: operation.argument,
           invoked: stepAt(operation.calledAt),
           completed: isOpen(operation) ? undefined : stepAt(operation.returnedAt),

@@ -35,16 +35,14 @@ export class OrderVerifier<State> {
 
 function hasAllOnce(operations: readonly Operation[], order: readonly Operation[]): boolean {
   const inOrder = new Set(order);
-  const own = new Set(operations);
-  if (inOrder.size !== order.length || order.some((operation) => !own.has(operation))) return false;
+  if (inOrder.size !== order.length || !inOrder.isSubsetOf(new Set(operations))) return false;
   return operations.every((operation) => isOpen(operation) || inOrder.has(operation));
 }
 
 /** No operation may have completed before an earlier one of the order was invoked. */
 function respectsRealTime(order: readonly Operation[]): boolean {
   let firstReturn = Infinity;
-  for (let place = order.length - 1; place >= 0; place--) {
-    const { calledAt = 0, returnedAt = 0 } = order[place] ?? {};
+  for (const { calledAt, returnedAt } of order.toReversed()) {
     if (firstReturn < calledAt) return false;
     firstReturn = Math.min(firstReturn, returnedAt);
   }

@@ -5,7 +5,7 @@ import { counterexampleOf, counterexampleOfArgument, type Counterexample } from 
 import { decideFirst, type Refutation } from './decisions/decision.js';
 import { WithFrontier } from './frontier/with-frontier.js';
 import { JustInTimeSearch } from './just-in-time-search.js';
-import { ImpureModel, type Model } from './model.js';
+import { describeState, ImpureModel, type Model } from './model.js';
 import { OrderVerifier } from './order-verifier.js';
 import type { Algorithm, Search, SearchStatus } from './search.js';
 import { WglSearch } from './wgl-search.js';
@@ -125,6 +125,6 @@ function withoutHints<State>(model: Model<State>): Model<State> {
     initial: (key) => model.initial(key),
     step: (state, operation) => model.step(state, operation),
     stateKey: (state) => model.stateKey(state),
-    ...(model.describeState === undefined ? {} : { describeState: (state) => model.describeState?.(state) ?? '' }),
+    describeState: (state) => describeState(model, state),
   };
 }

@@ -67,8 +67,8 @@ export class WglSearch<State> implements Search {
   private depth = 0;
 
   /** The highest `barrier` of any dead end, and the length of the longest order that reached it. */
-  private furthest = 0;
-  private furthestDepth = -1;
+  private furthest = HEAD;
+  private furthestDepth = 0;
   /** The partial linearization that got furthest through the history. It is reported in the counterexample. */
   private readonly furthestOrder: Int32Array;
   /** The length of the common prefix of `lifted` and `furthestOrder`. */
@@ -138,7 +138,7 @@ export class WglSearch<State> implements Search {
   deadEnd(): DeadEnd {
     return {
       culprit: ~(this.events[this.furthest] ?? 0),
-      prefix: Array.from(this.furthestOrder.subarray(0, Math.max(0, this.furthestDepth))),
+      prefix: Array.from(this.furthestOrder.subarray(0, this.furthestDepth)),
       state: this.furthestState,
       states: [...this.furthestStates],
     };
@@ -150,7 +150,8 @@ export class WglSearch<State> implements Search {
    */
   private tryEntry(): void {
     this.steps++;
-    if (this.isNew && this.takeRead()) return;
+    const read = this.isNew ? this.findValidRead() : NONE;
+    if (read !== NONE) return this.take(read, this.history.next(this.configuration.state, read));
     this.isNew = false;
     const operation = this.events[this.entry] ?? NONE;
     const isAtCompletion = this.entry !== this.openHead && operation < 0;
@@ -178,23 +179,22 @@ export class WglSearch<State> implements Search {
   /** Linearizes the operation, and undoes that if another order has already reached the same configuration. */
   private take(operation: number, after: number): void {
     this.lift(operation, after);
-    if (!this.cache.add(this.configuration)) return this.goBack();
+    const isUnvisited = this.cache.add(this.configuration);
+    if (!isUnvisited) return this.goBack();
     this.entry = this.next[HEAD] ?? HEAD;
     this.isNew = true;
     if (this.completedLeft === 0) this.status = 'legal';
     else if (this.history.stateCount > STATES_MAX) this.status = 'exhausted';
   }
 
-  /** Linearizes a read that is valid in the current state, if there is one. No alternatives need to be tried. */
-  private takeRead(): boolean {
+  /** Returns a read that can come next and matches the state, or NONE. Such a read needs no alternatives. */
+  private findValidRead(): number {
+    const { history, configuration } = this;
     for (let { entry } = this; ; entry = this.next[entry] ?? HEAD) {
-      const operation = this.events[entry] ?? NONE;
-      if (operation < 0) return false;
-      if (this.history.isRead[operation] !== 1) continue;
-      const after = this.history.next(this.configuration.state, operation);
-      if (after === IMPOSSIBLE) continue;
-      this.take(operation, after);
-      return true;
+      const event = this.events[entry] ?? NONE;
+      const isCompletion = event < 0;
+      if (isCompletion) return NONE;
+      if (history.isRead[event] === 1 && history.next(configuration.state, event) !== IMPOSSIBLE) return event;
     }
   }
 
@@ -319,13 +319,11 @@ export class WglSearch<State> implements Search {
   /** Saves the current order for the counterexample, if it got further through the history than any earlier one. */
   private noteDeadEnd(): void {
     if (this.barrier < this.furthest) return;
-    if (this.barrier > this.furthest) {
-      this.furthest = this.barrier;
-      this.furthestDepth = -1;
-      this.furthestStates.clear();
-    }
+    const isFurther = this.barrier > this.furthest;
+    if (isFurther) this.furthestStates.clear();
+    this.furthest = this.barrier;
     if (this.furthestStates.size < STATES_SHOWN_MAX) this.furthestStates.add(this.configuration.state);
-    if (this.depth <= this.furthestDepth) return;
+    if (!isFurther && this.depth <= this.furthestDepth) return;
     this.furthestDepth = this.depth;
     // The first `sameOrder` operations have not changed since the last copy, so copy only the rest.
     this.furthestOrder.set(this.lifted.subarray(this.sameOrder, this.depth), this.sameOrder);

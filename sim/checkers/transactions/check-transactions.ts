@@ -86,8 +86,9 @@ export function checkTransactions(
     isComplete = false;
   }
   const isIllegal = anomalies.some(({ isForbidden }) => isForbidden);
+  const otherwise = isComplete ? 'legal' : 'unknown';
   return {
-    verdict: isIllegal ? 'illegal' : isComplete ? 'legal' : 'unknown',
+    verdict: isIllegal ? 'illegal' : otherwise,
     consistency,
     operations: operations.length,
     openOperations: operations.filter(isOpen).length,

@@ -11,7 +11,7 @@ export interface AddTracker {
   isSeen(add: Operation): boolean;
   return(add: Operation): void;
   /** Linearizes a read of `sum`, together with the in-flight adds that it needs. Returns false if it finds none. */
-  see(sum: number): boolean;
+  placeRead(sum: number): boolean;
 }
 
 /**
@@ -32,7 +32,8 @@ export function findUnplaced(
     const due = [...waiting].filter(([, sum]) => sum <= upTo).sort(([, left], [, right]) => left - right);
     for (const [read, sum] of due) {
       waiting.delete(read);
-      if (!tracker.see(sum)) return read;
+      const isPlaced = tracker.placeRead(sum);
+      if (!isPlaced) return read;
     }
     return undefined;
   };

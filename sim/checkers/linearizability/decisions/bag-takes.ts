@@ -2,7 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 import { textOf } from '../model.js';
 import { plainKey } from '../models/values.js';
-import { getOrInsert } from '../../../../runtime/collections/lists.js';
+import { firstOf, getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Decision, Refutation } from './decision.js';
 
 /** The operations on one value in an unordered queue. */
@@ -24,10 +24,8 @@ interface ValueHistory {
  */
 export function decideBag(operations: readonly Operation[], initial: readonly Plain[]): Decision {
   const entries = new Map<string | number, ValueHistory>();
-  const entryOf = (value: Plain): ValueHistory => {
-    const key = plainKey(value);
-    return getOrInsert(entries, key, () => ({ value, enqueued: [], taken: [] }));
-  };
+  const entryOf = (value: Plain): ValueHistory =>
+    getOrInsert(entries, plainKey(value), () => ({ value, enqueued: [], taken: [] }));
   for (const value of initial) entryOf(value).enqueued.push(INITIAL_ENQUEUE);
   let needsSearch = false;
   for (const operation of operations) {
@@ -51,6 +49,7 @@ export function takenBy({ f, result }: Operation): readonly Plain[] {
   return f === 'drain' ? (result as readonly Plain[]) : [result];
 }
 
+/** Stands for the enqueue of a value that is in the queue from the start. It precedes every real operation. */
 const INITIAL_ENQUEUE: Operation = {
   process: 'initial state',
   f: 'enqueue',
@@ -65,7 +64,10 @@ const INITIAL_ENQUEUE: Operation = {
 /** Finds a dequeue that returned the value too early or too often. The nth dequeue needs the nth enqueue to have started. */
 function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | undefined {
   taken.sort((left, right) => left.returnedAt - right.returnedAt);
-  const at = taken.findIndex((take, index) => (enqueued[index]?.calledAt ?? Infinity) > take.returnedAt);
+  const at = taken.findIndex((take, index) => {
+    const enqueue = enqueued[index];
+    return enqueue === undefined || enqueue.calledAt > take.returnedAt;
+  });
   const take = taken[at];
   if (take === undefined) return undefined;
   const before = taken[at - 1];
@@ -81,9 +83,8 @@ function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | 
 /** Finds values that were enqueued before the last drain started, and that nothing invoked before its end returned. */
 function findLost(entries: readonly ValueHistory[], operations: readonly Operation[]): Refutation | undefined {
   const drains = operations.filter((operation) => operation.f === 'drain' && !isOpen(operation));
-  const [drain] = drains;
-  if (drain === undefined) return undefined;
-  const lastDrain = drains.reduce((latest, one) => (one.calledAt > latest.calledAt ? one : latest), drain);
+  if (drains.length === 0) return undefined;
+  const lastDrain = drains.reduce((latest, one) => (one.calledAt > latest.calledAt ? one : latest));
   const unknown = operations.filter(
     ({ f, result, calledAt }) => f !== 'enqueue' && result === undefined && calledAt < lastDrain.returnedAt,
   );
@@ -97,14 +98,9 @@ function findLost(entries: readonly ValueHistory[], operations: readonly Operati
   });
   // Each dequeue with an unknown result may have removed one of the missing values.
   if (lost.length <= unknown.length) return undefined;
-  const [first] = lost;
   const shown = lost.slice(0, SHOWN_MAX).map(({ value }) => textOf(value));
   const names = `${shown.join(', ')}${lost.length > SHOWN_MAX ? ` and ${lost.length - SHOWN_MAX} more` : ''}`;
-  return refuted(
-    lastDrain,
-    first === undefined ? [] : [first.enqueue],
-    `lost: ${names} had been enqueued but never dequeued`,
-  );
+  return refuted(lastDrain, [firstOf(lost).enqueue], `lost: ${names} had been enqueued but never dequeued`);
 }
 const SHOWN_MAX = 5;
 

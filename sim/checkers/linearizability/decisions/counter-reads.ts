@@ -1,3 +1,4 @@
+import { required } from '../../../../runtime/assert.js';
 import { wholeNumberOf, type Operation } from '../../histories/index.js';
 import type { Decision, Refutation } from './decision.js';
 import { UnequalAdds } from './unequal-adds.js';
@@ -54,7 +55,7 @@ function findOutOfBounds(
     } else if (isCall) {
       atCall.set(operation, { ...sums });
     } else {
-      const before = atCall.get(operation) ?? sums;
+      const before = required(atCall.get(operation), 'the invocation of a read');
       // The adds that completed before the read started are certain. Any other add invoked by now is concurrent.
       const known = initial + before.raisedByReturn + before.loweredByReturn;
       // The extremes are that only the concurrent negative adds took effect, or only the concurrent positive ones.
@@ -79,12 +80,12 @@ function placeReads(
   const [first] = adds;
   const unit = first === undefined ? 1n : amountOf(first);
   const areAlike = adds.every((add) => amountOf(add) === unit);
-  const isRising = unit > 0n;
-  const goesBothWays = !areAlike && adds.some((add) => amountOf(add) > 0n !== isRising);
+  const goesBothWays = adds.some((add) => amountOf(add) > 0n) && adds.some((add) => amountOf(add) < 0n);
   if (goesBothWays) return undefined;
   // Normalise the amounts so that the counter only increases. If every add is -5, for example, dividing by -5 turns
   // each add into +1.
-  const divisor = areAlike ? unit : isRising ? 1n : -1n;
+  const sign = unit > 0n ? 1n : -1n;
+  const divisor = areAlike ? unit : sign;
   const sums = new Map<Operation, number>();
   for (const read of reads) {
     const sum = (valueOf(read) - initial) / divisor;

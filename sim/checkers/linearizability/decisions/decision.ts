@@ -1,3 +1,4 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 
 /** A proof that a history is not linearizable, found by a model's `decide` instead of a search. */
@@ -28,22 +29,22 @@ export function decideFirst(decide: Decide, operations: readonly Operation[], go
   const decided = decide(operations);
   if (decided === undefined || decided === 'legal') return decided;
   let found = decided;
-  const ends = Float64Array.from(
-    operations.filter((operation) => !isOpen(operation)).map(({ returnedAt }) => returnedAt),
-  );
-  ends.sort();
-  // Indexes into `ends`: the history is accepted up to `legal`, and rejected up to `illegal`.
-  let legal = -1;
-  let illegal = ends.length - 1;
+  const ends = operations
+    .filter((operation) => !isOpen(operation))
+    .map(({ returnedAt }) => returnedAt)
+    .sort((left, right) => left - right);
+  // The history is accepted up to its `legal`th completion, and rejected up to its `illegal`th.
+  let legal = 0;
+  let illegal = ends.length;
   while (illegal - legal > 1 && goesOn()) {
     const middle = (legal + illegal) >> 1;
-    const sooner = decide(until(operations, ends[middle] ?? 0));
+    const sooner = decide(until(operations, itemAt(ends, middle - 1)));
     if (typeof sooner === 'object') {
       found = sooner;
       illegal = middle;
     } else legal = middle;
   }
-  return illegal - legal === 1 ? endingWith(found, operations, ends[illegal] ?? 0) : found;
+  return illegal - legal === 1 ? endingWith(found, operations, itemAt(ends, illegal - 1)) : found;
 }
 
 /** Blames the operation that made the history illegal by completing at `end`. Another culprit becomes a witness. */

@@ -1,3 +1,4 @@
+import { required } from '../../../../runtime/assert.js';
 import { popFromHeap, pushOnHeap } from '../../../../runtime/collections/binary-heap.js';
 import type { Operation } from '../../histories/index.js';
 import type { AddTracker } from './add-tracker.js';
@@ -16,7 +17,7 @@ export class EqualAdds implements AddTracker {
   private readonly rankOf = new Map<Operation, number>();
   /** Indexed by rank: whether the add is included in `certain`. */
   private readonly isCounted: boolean[];
-  /** A min-heap of the ranks of the invoked adds. Completed adds stay in it, and `see` pops them without effect. */
+  /** A min-heap of the ranks of the invoked adds. Completed adds stay in it, and `placeRead` pops them without effect. */
   private readonly invoked: number[] = [];
 
   constructor(adds: readonly Operation[]) {
@@ -42,7 +43,7 @@ export class EqualAdds implements AddTracker {
   }
 
   /** Counts in-flight adds until the counter reaches `sum`. Returns false if it is past `sum`, or there are too few. */
-  see(sum: number): boolean {
+  placeRead(sum: number): boolean {
     if (sum < this.certain) return false;
     while (this.certain < sum) {
       const next = popFromHeap(this.invoked, isLess);
@@ -53,7 +54,7 @@ export class EqualAdds implements AddTracker {
   }
 
   private rank(add: Operation): number {
-    return this.rankOf.get(add) ?? 0;
+    return required(this.rankOf.get(add), 'the rank of an add');
   }
 
   private countOnce(rank: number): void {

@@ -82,12 +82,13 @@ function placeInTime(
     if (lastInvoked === undefined || operation.calledAt > lastInvoked.calledAt) lastInvoked = operation;
     return lastInvoked.calledAt > operation.returnedAt ? contradiction(operation, lastInvoked) : undefined;
   };
+  const readsByLength = Map.groupBy(reads, (read) => listOf(read).length);
+  const tooShort = reads.find((read) => listOf(read).length < initialLength);
+  if (tooShort !== undefined) return refuted(tooShort, [], 'the initial elements are missing');
   // For each length, first the reads of that length, and then the append that makes the list longer.
-  let next = 0;
   for (let length = initialLength; length <= keys.length; length++) {
-    for (let read = reads[next]; read !== undefined && listOf(read).length <= length; read = reads[++next]) {
-      const refutation =
-        listOf(read).length < length ? refuted(read, [], 'the initial elements are missing') : placeNext(read);
+    for (const read of readsByLength.get(length) ?? []) {
+      const refutation = placeNext(read);
       if (refutation !== undefined) return refutation;
     }
     const key = keys[length];

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { untagged } from '../../histories/edn-values.js';
 import { isOpen, type Operation } from '../../histories/index.js';
@@ -11,6 +12,7 @@ import type { Decision, Refutation } from './decision.js';
  */
 interface Element {
   readonly value: Plain;
+  /** Undefined for an element that is in the set from the start. */
   readonly add: Operation | undefined;
   readonly calledAt: number;
   readonly returnedAt: number;
@@ -22,6 +24,7 @@ interface SetRead {
   readonly seen: Int32Array;
 }
 
+/** In an `Int32Array` of indexes, marks an element that was never added or never read. */
 const NEVER = -1;
 
 /**
@@ -70,12 +73,10 @@ class SetReads {
   /** Records an element. If a value is added more than once, keeps its earliest invocation and its earliest completion. */
   private note(element: Element): void {
     const key = plainKey(element.value);
-    const number = this.numbers.get(key);
-    const known = number === undefined ? undefined : this.elements[number];
-    if (number === undefined || known === undefined) {
-      this.numbers.set(key, this.elements.length);
-      this.elements.push(element);
-    } else if (element.returnedAt < known.returnedAt) {
+    const number = getOrInsert(this.numbers, key, () => this.elements.length);
+    const known = this.elements[number];
+    if (known === undefined) this.elements.push(element);
+    else if (element.returnedAt < known.returnedAt) {
       this.elements[number] = { ...known, add: element.add, returnedAt: element.returnedAt };
     }
   }
@@ -130,7 +131,7 @@ class SetReads {
     let boundOfSize: Operation | undefined;
     let boundOfLarger: Operation | undefined;
     for (const [place, { read, seen }] of this.reads.entries()) {
-      const isNewSize = place === 0 || seen.length > (this.reads[place - 1]?.seen.length ?? 0);
+      const isNewSize = seen.length !== this.reads[place - 1]?.seen.length;
       if (isNewSize) boundOfSize = later(boundOfLarger, latestCall[place]);
       // The read takes effect no earlier than the invocation of `since`.
       const since = later(boundOfSize, read) ?? read;

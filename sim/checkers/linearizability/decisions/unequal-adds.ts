@@ -1,8 +1,9 @@
 import { isOpen, type Operation } from '../../histories/index.js';
+import { required } from '../../../../runtime/assert.js';
 import { append } from '../../../../runtime/collections/lists.js';
 import type { AddTracker } from './add-tracker.js';
 
-/** `see` solves a subset-sum problem, whose cost grows with the target sum. It gives up on a larger target. */
+/** `placeRead` solves a subset-sum problem, whose cost grows with the target sum. It gives up on a larger target. */
 const SUMS_MAX = 20_000;
 
 /**
@@ -22,15 +23,12 @@ export class UnequalAdds implements AddTracker {
   constructor(private readonly amounts: ReadonlyMap<Operation, number>) {}
 
   amountOf(add: Operation): number {
-    return this.amounts.get(add) ?? 0;
+    return required(this.amounts.get(add), 'the amount of an add');
   }
 
   call(add: Operation): void {
-    if (!isOpen(add)) {
-      this.returning.add(add);
-      return;
-    }
-    append(this.open, this.amountOf(add), add);
+    if (isOpen(add)) append(this.open, this.amountOf(add), add);
+    else this.returning.add(add);
   }
 
   isSeen(add: Operation): boolean {
@@ -42,7 +40,7 @@ export class UnequalAdds implements AddTracker {
     this.isCertain.delete(add);
   }
 
-  see(sum: number): boolean {
+  placeRead(sum: number): boolean {
     const missing = sum - this.certain;
     if (missing <= 0) return missing === 0;
     if (missing > SUMS_MAX) return false;

@@ -1,5 +1,5 @@
 import { IMPOSSIBLE, type CompiledHistory } from '../compiled-history.js';
-import { getOrInsert } from '../../../../runtime/collections/lists.js';
+import { getOrInsert, itemAt } from '../../../../runtime/collections/lists.js';
 
 /** A `read` never changes the state. An `overwrite` leads to one state from every state. An `update` may do anything. */
 export type Effect = 'read' | 'overwrite' | 'update';
@@ -34,7 +34,7 @@ export class Effects<State> {
   }
 
   of(operation: number): Effect {
-    return this.assumed[operation]!.effect;
+    return itemAt(this.assumed, operation).effect;
   }
 
   /**
@@ -54,14 +54,14 @@ export class Effects<State> {
       const hasChangedState = after !== state && after !== IMPOSSIBLE;
       if (hasChangedState) this.weaken(operation, this.isAssumed(operation) ? 'overwrite' : 'update');
     } else {
-      const isAsBefore = after !== IMPOSSIBLE && after === (this.overwritten[operation] ??= after);
-      if (!isAsBefore) this.weaken(operation, 'update');
+      if (after !== IMPOSSIBLE) this.overwritten[operation] ??= after;
+      if (after !== this.overwritten[operation]) this.weaken(operation, 'update');
     }
     return after;
   }
 
   private weaken(operation: number, effect: Effect): void {
-    this.assumed[operation]!.effect = effect;
+    itemAt(this.assumed, operation).effect = effect;
     this.revision++;
   }
 }

@@ -30,7 +30,7 @@ export class FrontierSearch<State> implements Search {
   /** The value of `steps` when the guided search last reached a new level. */
   private progressedAt = 0;
   /** The value of `steps` when the relaxed search got stuck, which proves a violation. */
-  private provedAt = Infinity;
+  private provedAt: number | undefined;
 
   constructor(private readonly history: CompiledHistory<State>) {
     this.timeline = new Timeline(history);
@@ -77,7 +77,7 @@ export class FrontierSearch<State> implements Search {
     if (isTurnOfRelaxed && relaxed.status === 'searching') relaxed.step();
     else if (guided.status === 'searching') guided.step();
     if (guided.furthest.level > level) this.progressedAt = this.steps;
-    if (relaxed.status === 'stuck') this.provedAt = Math.min(this.provedAt, this.steps);
+    if (relaxed.status === 'stuck') this.provedAt ??= this.steps;
     const status = this.statusOfSearches();
     // A verdict counts only if replaying its order contradicts no guess about the effects.
     if (status === 'legal' || status === 'illegal') guided.replay();
@@ -88,12 +88,15 @@ export class FrontierSearch<State> implements Search {
   private statusOfSearches(): SearchStatus {
     const { guided, relaxed } = this;
     if (guided.status === 'legal') return 'legal';
-    const isOver = guided.status === 'exhausted' || this.history.stateCount > STATES_MAX;
     if (this.isExplained()) return 'illegal';
-    if (relaxed.status === 'stuck')
-      return isOver || this.steps > this.provedAt + EXPLAINING_STEPS ? 'illegal' : 'searching';
-    if (this.history.stateCount > STATES_MAX) return 'exhausted';
-    return isOver && relaxed.status === 'inconclusive' ? 'exhausted' : 'searching';
+    const hasTooManyStates = this.history.stateCount > STATES_MAX;
+    const isGuidedOver = guided.status === 'exhausted' || hasTooManyStates;
+    if (this.provedAt !== undefined) {
+      const isStillExplaining = !isGuidedOver && this.steps <= this.provedAt + EXPLAINING_STEPS;
+      return isStillExplaining ? 'searching' : 'illegal';
+    }
+    const isRelaxedOver = relaxed.status === 'inconclusive' || hasTooManyStates;
+    return isGuidedOver && isRelaxedOver ? 'exhausted' : 'searching';
   }
 
   /** Whether no order can get further than the one that the guided search has found. */
@@ -105,7 +108,7 @@ export class FrontierSearch<State> implements Search {
   private newSearches(): [GuidedSearch<State>, RelaxedSearch<State>] {
     this.effectsRevision = this.effects.revision;
     this.progressedAt = this.steps;
-    this.provedAt = Infinity;
+    this.provedAt = undefined;
     const moves = new Moves(this.history, this.timeline, this.pending, this.effects);
     return [new GuidedSearch(moves), new RelaxedSearch(moves)];
   }

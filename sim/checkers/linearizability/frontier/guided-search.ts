@@ -1,4 +1,6 @@
-import { IMPOSSIBLE, NONE } from '../compiled-history.js';
+import { required } from '../../../../runtime/assert.js';
+import { itemAt } from '../../../../runtime/collections/lists.js';
+import { IMPOSSIBLE } from '../compiled-history.js';
 import { STATES_SHOWN_MAX, type DeadEnd, type SearchStatus } from '../search.js';
 import type { Moves } from './moves.js';
 import { dominates, keyOf, orderOf, type Position } from './position.js';
@@ -8,7 +10,8 @@ interface Visit {
   readonly position: Position;
   /** How unlikely the order is. It grows with each unusual choice, and while the visit works through its own choices. */
   cost: number;
-  /** The next index into the pending choices. NONE until the completed operations have been tried. */
+  hasTriedCompleted: boolean;
+  /** The next index into the pending choices. */
   choice: number;
   /** How many pending choices to try next time. It doubles each time. */
   batch: number;
@@ -75,8 +78,10 @@ export class GuidedSearch<State> {
       this.level = Math.max(0, this.furthest.level + 1 - levelsBack);
     }
     const visit = this.takeCheapest(this.levels[this.level]);
-    const hasAdvanced = visit !== undefined && !visit.isDominated && this.continue(visit);
-    if (visit === undefined || hasAdvanced || ++this.tries >= TRIES_PER_LEVEL) {
+    let hasAdvanced = false;
+    if (visit !== undefined && !visit.isDominated) hasAdvanced = this.tryMoves(visit);
+    this.tries++;
+    if (visit === undefined || hasAdvanced || this.tries >= TRIES_PER_LEVEL) {
       this.level++;
       this.tries = 0;
     }
@@ -100,7 +105,7 @@ export class GuidedSearch<State> {
   }
 
   /** Tries the next few moves of a visit. Returns true if one of them reached a new position at a higher level. */
-  private continue(visit: Visit): boolean {
+  private tryMoves(visit: Visit): boolean {
     const { moves } = this;
     const { position } = visit;
     let hasAdvanced = false;
@@ -112,17 +117,18 @@ export class GuidedSearch<State> {
     // A visit has three stages: the completed operations, the pending ones in batches, and `checkPending`. That last
     // stage finds no position. It tests the guesses about what each operation does, on which an `illegal` verdict
     // relies.
-    if (visit.choice >= choices.length) {
+    if (visit.hasTriedCompleted && visit.choice >= choices.length) {
       moves.checkPending(position.state);
       return false;
     }
-    if (visit.choice === NONE) {
+    if (!visit.hasTriedCompleted) {
       moves.byCompleted(position, reach);
-      visit.choice = 0;
+      visit.hasTriedCompleted = true;
       visit.cost += COST.pending;
     } else {
       for (let left = visit.batch; left > 0 && visit.choice < choices.length; visit.choice++) {
-        if (moves.byPending(position, choices[visit.choice]!, reach)) left--;
+        const wasTried = moves.byPending(position, itemAt(choices, visit.choice), reach);
+        if (wasTried) left--;
       }
       visit.batch = Math.min(BATCH_MAX, 2 * visit.batch);
       visit.cost += COST.batch;
@@ -151,7 +157,7 @@ export class GuidedSearch<State> {
     // A position that differs from a known one only in its pending operations rarely gets further.
     const isSimilar = kept.length === similar.length && kept.length > 0;
     const cost = isSimilar ? pathCost + COST.similar : pathCost;
-    const visit: Visit = { position, cost, choice: NONE, batch: 1, isDominated: false };
+    const visit: Visit = { position, cost, hasTriedCompleted: false, choice: 0, batch: 1, isDominated: false };
     known.set(key, [...kept, visit]);
     this.visits++;
     this.enqueue(visit);
@@ -164,12 +170,12 @@ export class GuidedSearch<State> {
       this.furthestStates.clear();
     }
     if (position.level === this.moves.history.completedCount) this.status = 'legal';
-    const isShown = position.level === this.furthest.level && position.stateBeforeHiding === NONE;
+    const isShown = position.level === this.furthest.level && position.stateBeforeHiding === undefined;
     if (isShown && this.furthestStates.size < STATES_SHOWN_MAX) this.furthestStates.add(position.state);
   }
 
   private enqueue(visit: Visit): void {
-    const level = this.levels[visit.position.level]!;
+    const level = required(this.levels[visit.position.level], 'the level of a visit');
     const index = Math.max(0, visit.cost - level.base);
     (level.waiting[index] ??= []).push(visit);
     level.lowest = Math.min(level.lowest, index);

@@ -32,7 +32,7 @@ const COMPARISONS_PER_STEP = 8;
  */
 export class Moves<State> {
   /** Caches the results of `checkPending`, by state. */
-  private readonly firstUpdates = new Map<number, number>();
+  private readonly firstUpdates = new Map<number, number | undefined>();
   /** Caches the results of `isUseful`, by state and level. */
   private readonly useful = new Map<number, boolean>();
 
@@ -53,7 +53,7 @@ export class Moves<State> {
       usedCount: 0,
       horizon: NONE,
       mayOverwrite: true,
-      stateBeforeHiding: NONE,
+      stateBeforeHiding: undefined,
       isProbe: false,
       chosen: undefined,
     });
@@ -73,13 +73,13 @@ export class Moves<State> {
     const { timeline } = this;
     const { inFlight, returning } = timeline.at(from.level);
     const done = from.early | from.reads;
-    const isHiding = from.stateBeforeHiding !== NONE;
+    const isHiding = from.stateBeforeHiding !== undefined;
     if (this.includesReturning(from) && !from.isProbe) {
       // The order already has the operation that completes next. If that was hidden, return to the state at the end of
       // the order. Otherwise go on to the next level.
       const others = ~timeline.bitOf(returning);
       const next = isHiding
-        ? { state: from.stateBeforeHiding, stateBeforeHiding: NONE }
+        ? { state: from.stateBeforeHiding, stateBeforeHiding: undefined }
         : { level: from.level + 1, reads: from.reads & others, early: from.early & others };
       reach(this.settled({ ...from, ...next, mayOverwrite: true }), false);
     }
@@ -128,26 +128,27 @@ export class Moves<State> {
       const taken = { ...from, used: from.used | bit, usedCount: from.usedCount + 1, isProbe: this.startsProbe(from) };
       reach(this.extended(taken, operation, after, startsHiding), true);
     };
-    if (from.stateBeforeHiding !== NONE) take(hideable, false);
     // For an update, prefer a twin that was invoked after the horizon. That saves the earlier twins, which are the only
     // ones that can be hidden later. An overwrite moves the horizon past all of them, so any twin will do.
-    else take(isUpdate && invoked !== hideable ? invoked ^ hideable : invoked, false);
+    const afterHorizon = invoked ^ hideable;
+    const preferred = isUpdate && afterHorizon !== 0n ? afterHorizon : invoked;
+    take(from.stateBeforeHiding === undefined ? preferred : hideable, false);
     if (this.startsHiding(from, first)) take(hideable, true);
     return true;
   }
 
   /**
    * Tests the guessed effects of the pending operations in this state. Returns the first pending update that changes
-   * the state, or Infinity if none does.
+   * the state, if there is one.
    */
-  checkPending(state: number): number {
-    const known = this.firstUpdates.get(state);
-    if (known !== undefined) return known;
-    let firstUpdate = Infinity;
+  checkPending(state: number): number | undefined {
+    if (this.firstUpdates.has(state)) return this.firstUpdates.get(state);
+    let firstUpdate: number | undefined;
     for (const { first } of this.pending.all) {
       if (this.effects.isAssumed(first)) this.effects.apply(state, first);
-      else if (firstUpdate === Infinity && ![state, IMPOSSIBLE].includes(this.effects.apply(state, first))) {
-        firstUpdate = first;
+      else if (firstUpdate === undefined) {
+        const after = this.effects.apply(state, first);
+        if (after !== state && after !== IMPOSSIBLE) firstUpdate = first;
       }
     }
     this.firstUpdates.set(state, firstUpdate);
@@ -175,13 +176,15 @@ export class Moves<State> {
     const known = this.useful.get(key);
     if (known !== undefined) return known;
     const { inFlight, returning, pendingEnd } = this.timeline.at(level);
-    let isUseful = this.checkPending(state) < pendingEnd;
+    const pendingUpdate = this.checkPending(state);
+    let isUseful = pendingUpdate !== undefined && pendingUpdate < pendingEnd;
     for (const operation of inFlight) {
       const effect = this.effects.of(operation);
       const helps = effect === 'update' || (effect === 'read' && operation === returning);
       // An operation that cannot help is still applied if its effect is a guess, to test that guess.
       if (!helps && !this.effects.isAssumed(operation)) continue;
-      if (this.effects.apply(state, operation) !== IMPOSSIBLE && helps) isUseful = true;
+      const after = this.effects.apply(state, operation);
+      if (helps && after !== IMPOSSIBLE) isUseful = true;
     }
     if (this.useful.size >= REMEMBERED_MAX) this.useful.clear();
     this.useful.set(key, isUseful);
@@ -202,7 +205,7 @@ export class Moves<State> {
    * no completion needs the extension, so it only leads to another state in which to test the guesses.
    */
   private startsProbe(from: Position): boolean {
-    return from.stateBeforeHiding === NONE && this.includesReturning(from);
+    return from.stateBeforeHiding === undefined && this.includesReturning(from);
   }
 
   /**
@@ -234,7 +237,7 @@ export class Moves<State> {
     if (this.effects.of(operation) === 'overwrite') {
       return this.settled({ ...from, state, chosen: choice('overwrite'), mayOverwrite: false, horizon: from.level });
     }
-    return this.settled({ ...from, state, chosen: choice(from.stateBeforeHiding === NONE ? 'last' : 'hidden') });
+    return this.settled({ ...from, state, chosen: choice(from.stateBeforeHiding === undefined ? 'last' : 'hidden') });
   }
 
   /**
@@ -244,7 +247,7 @@ export class Moves<State> {
   private settled(position: Position): Position {
     const { timeline, effects } = this;
     const { state } = position;
-    const isHiding = position.stateBeforeHiding !== NONE;
+    const isHiding = position.stateBeforeHiding !== undefined;
     let { level, reads, early, chosen, mayOverwrite } = position;
     // The state is the same throughout, so the operations below `checkedEnd` need no second check at a later level.
     for (let checkedEnd = 0; level < this.history.completedCount; level++) {
@@ -252,8 +255,9 @@ export class Moves<State> {
       for (const operation of inFlight) {
         const isRead = effects.of(operation) === 'read';
         if (operation < checkedEnd || !(isRead || effects.isAssumed(operation))) continue;
-        // A guessed overwrite is applied only to test the guess.
-        if (effects.apply(state, operation) === IMPOSSIBLE || !isRead) continue;
+        const after = effects.apply(state, operation);
+        // A guessed overwrite was applied only to test the guess.
+        if (!isRead || after === IMPOSSIBLE) continue;
         const bit = timeline.bitOf(operation);
         if ((reads & bit) !== 0n || (isHiding && !this.isBeforeHorizon(position, operation))) continue;
         reads |= bit;

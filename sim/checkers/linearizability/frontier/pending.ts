@@ -1,4 +1,5 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
+import type { Operation } from '../../histories/index.js';
 import { NONE, type CompiledHistory } from '../compiled-history.js';
 import { needlessAmong } from '../models/needless.js';
 
@@ -19,23 +20,14 @@ export class Pending<State> {
   private readonly twinsOf: ({ first: number; members: bigint } | undefined)[] = [];
   /** The twins whose arguments appear in a completed operation, so they have probably taken effect. */
   private readonly seen = new Set<Twins>();
+  /** The results of `choicesBelow`, and their total length. */
   private readonly choices = new Map<number, readonly Twins[]>();
   private cached = 0;
 
   constructor(private readonly history: CompiledHistory<State>) {
     const { operations, completedCount, twinBefore, isRead, model } = history;
     const isNeedless = needlessAmong(model, operations);
-    // Collect the values that completed operations mention: in a result, or in a list argument such as that of `cas`.
-    const mentioned = new Set<Plain>();
-    for (const { result, argument } of operations.slice(0, completedCount)) {
-      if (result === undefined) continue;
-      for (const value of scalarsOf([result, Array.isArray(argument) ? argument : null])) mentioned.add(value);
-    }
-    const texts = [...mentioned].filter((value) => typeof value === 'string');
-    const isSeen = (value: Plain): boolean =>
-      value === null ||
-      mentioned.has(value) ||
-      (typeof value === 'string' && texts.some((text) => text.includes(value)));
+    const isMentioned = mentionedBy(operations.slice(0, completedCount));
     for (let operation = completedCount; operation < operations.length; operation++) {
       if (isRead[operation] === 1 || isNeedless(history.operationOf(operation))) continue;
       // An operation joins the group of its twin, or starts a new one.
@@ -44,7 +36,7 @@ export class Pending<State> {
       twins.members |= 1n << BigInt(operation - completedCount);
       this.twinsOf[operation] = twins;
       const values = scalarsOf(history.operationOf(operation).argument);
-      if (!this.seen.has(twins) && values.every(isSeen)) this.seen.add(twins);
+      if (!this.seen.has(twins) && values.every(isMentioned)) this.seen.add(twins);
     }
     this.all = [...new Set(this.twinsOf)].filter((twins) => twins !== undefined);
   }
@@ -64,6 +56,19 @@ export class Pending<State> {
     this.choices.set(pendingEnd, choices);
     return choices;
   }
+}
+
+/**
+ * Returns a test for the values that these operations mention: in a result, or in a list argument such as that of `cas`.
+ * Part of a string counts too, because an `append` may have put it there.
+ */
+function mentionedBy(completed: readonly Operation[]): (value: Plain) => boolean {
+  const values = completed.flatMap(({ result, argument }) =>
+    result === undefined ? [] : scalarsOf([result, Array.isArray(argument) ? argument : null]),
+  );
+  const mentioned = new Set([null, ...values]);
+  const texts = [...mentioned].filter((value) => typeof value === 'string');
+  return (value) => mentioned.has(value) || (typeof value === 'string' && texts.some((text) => text.includes(value)));
 }
 
 function scalarsOf(value: Plain): readonly Plain[] {

@@ -17,12 +17,15 @@ export interface Position {
   /** The pending operations that the order includes, and their number. */
   readonly used: bigint;
   readonly usedCount: number;
-  /** The level of the last overwrite, or NONE. Only operations invoked by then can be hidden (see `Moves`). */
+  /**
+   * The level of the last overwrite. Only operations invoked by then can be hidden (see `Moves`). Without an overwrite
+   * it is NONE, which is lower than every level.
+   */
   readonly horizon: number;
   /** False after an overwrite at this level, because a second one would only hide the first. */
   readonly mayOverwrite: boolean;
-  /** While operations are being hidden, the state at the end of the order. Otherwise NONE. */
-  readonly stateBeforeHiding: number;
+  /** While operations are being hidden, the state at the end of the order. */
+  readonly stateBeforeHiding: number | undefined;
   /** True if the position is explored only to test the assumptions of `Effects`. It never leaves its level. */
   readonly isProbe: boolean;
   readonly chosen: Choice | undefined;

@@ -1,11 +1,12 @@
-import { NONE } from '../compiled-history.js';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Moves } from './moves.js';
 import { dominates, keyOf, type Position } from './position.js';
 
 /** A position, and how far the search has got with its moves. */
 interface Visit {
   readonly position: Position;
-  /** The next index into the pending choices. NONE until the completed operations have been tried. */
+  hasTriedCompleted: boolean;
+  /** The next index into the pending choices. */
   choice: number;
   isDominated: boolean;
 }
@@ -42,13 +43,16 @@ export class RelaxedSearch<State> {
     const visit = this.levels.get(this.level)?.queue[this.next];
     if (visit === undefined) return this.leaveLevel();
     const { moves } = this;
-    const { position, choice, isDominated } = visit;
-    const twins = moves.choicesAt(position)[choice];
-    visit.choice++;
-    if (isDominated) this.next++;
-    else if (choice === NONE) moves.byCompleted(position, (next) => this.add(next));
-    else if (twins !== undefined) moves.byPending(position, twins, (next) => this.add(next));
-    else {
+    const { position } = visit;
+    const twins = moves.choicesAt(position)[visit.choice];
+    if (visit.isDominated) this.next++;
+    else if (!visit.hasTriedCompleted) {
+      visit.hasTriedCompleted = true;
+      moves.byCompleted(position, (next) => this.add(next));
+    } else if (twins !== undefined) {
+      visit.choice++;
+      moves.byPending(position, twins, (next) => this.add(next));
+    } else {
       moves.checkPending(position.state);
       this.next++;
     }
@@ -62,8 +66,7 @@ export class RelaxedSearch<State> {
   }
 
   private add(reached: Position): void {
-    const level = this.levels.get(reached.level) ?? { queue: [], known: new Map<string, readonly Visit[]>() };
-    this.levels.set(reached.level, level);
+    const level = getOrInsert(this.levels, reached.level, () => ({ queue: [], known: new Map() }));
     if (reached.level === this.moves.history.completedCount || level.queue.length > VISITS_MAX) {
       this.status = 'inconclusive';
       return;
@@ -83,7 +86,7 @@ export class RelaxedSearch<State> {
       chosen: undefined,
     };
     for (const other of similar) other.isDominated = dominates(position, other.position);
-    const visit: Visit = { position, choice: NONE, isDominated: false };
+    const visit: Visit = { position, hasTriedCompleted: false, choice: 0, isDominated: false };
     level.known.set(key, [...similar.filter(({ isDominated }) => !isDominated), visit]);
     level.queue.push(visit);
   }

@@ -1,4 +1,6 @@
-import type { CompiledHistory } from '../compiled-history.js';
+import { required } from '../../../../runtime/assert.js';
+import { itemAt } from '../../../../runtime/collections/lists.js';
+import { NONE, type CompiledHistory } from '../compiled-history.js';
 
 /** The moment just before one operation completes. Level n comes after n completions. */
 export interface Level {
@@ -18,9 +20,9 @@ export class Timeline<State> {
   /** A completed operation's bit is used again after its completion, which keeps sets of such operations short. */
   private readonly bits: bigint[] = [];
   private readonly freeBits: bigint[] = [];
-  private nextBit = 1n;
+  private highestBit = 1n;
   private inFlight: readonly number[] = [];
-  private event = 0;
+  private nextEvent = 0;
   private completedEnd = 0;
   private pendingEnd: number;
 
@@ -31,18 +33,20 @@ export class Timeline<State> {
   /** Levels are built on demand, because a search may never reach the later ones. */
   at(level: number): Level {
     const { events } = this.history;
-    while (this.levels.length <= level && this.event < events.length) this.pass(events[this.event++]!);
-    return this.levels[level]!;
+    while (this.levels.length <= level) this.pass(required(events[this.nextEvent++], 'the completion of a level'));
+    return itemAt(this.levels, level);
   }
 
   /** The bit of a completed operation that is in flight at a level which has been built. */
   bitOf(operation: number): bigint {
-    return this.bits[operation]!;
+    return itemAt(this.bits, operation);
   }
 
   /** The set of the pending operations that have been invoked at a level, with one bit each in invocation order. */
   pendingAt(level: number): bigint {
-    return level < 0 ? 0n : (1n << BigInt(this.at(level).pendingEnd - this.history.completedCount)) - 1n;
+    if (level === NONE) return 0n;
+    const invokedCount = this.at(level).pendingEnd - this.history.completedCount;
+    return (1n << BigInt(invokedCount)) - 1n;
   }
 
   /** Takes one of `CompiledHistory.events`: `n` is the invocation of operation n, and `~n` is its completion. */
@@ -54,7 +58,8 @@ export class Timeline<State> {
       this.freeBits.push(this.bitOf(~event));
     } else if (this.history.isOpen(event)) this.pendingEnd = event + 1;
     else {
-      this.bits[event] = this.freeBits.pop() ?? (this.nextBit <<= 1n);
+      if (this.freeBits.length === 0) this.highestBit <<= 1n;
+      this.bits[event] = this.freeBits.pop() ?? this.highestBit;
       this.inFlight = [...this.inFlight, event];
       this.completedEnd = event + 1;
     }

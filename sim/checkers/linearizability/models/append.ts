@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { decideList } from '../decisions/list-reads.js';
@@ -36,7 +37,8 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
   const initialList = initialValue.reduce<List>((list, value) => lists.append(list, value), lists.empty);
   const stepsOf = ({ f, argument, result }: Operation): readonly Step[] => {
     if (f === 'txn') return stepsWithResults(argument, result);
-    return [f === 'append' ? ['append', OWN, argument] : ['r', OWN, ...(result === undefined ? [] : [result])]];
+    if (f === 'append') return [['append', OWN, argument]];
+    return [result === undefined ? ['r', OWN] : ['r', OWN, result]];
   };
   return {
     name: 'append',
@@ -78,8 +80,7 @@ function unseenAppends(
 ): (pending: Operation) => boolean {
   const read = new Map<string, Set<string | number>>();
   for (const [kind, name, list] of operations.flatMap(stepsOf)) {
-    const items = read.get(String(name)) ?? new Set();
-    read.set(String(name), items);
+    const items = getOrInsert(read, String(name), () => new Set());
     if (READS.has(kind)) for (const item of (list ?? []) as readonly Plain[]) items.add(plainKey(item));
   }
   const isSeen = ([kind, name, value]: Step): boolean =>
@@ -93,18 +94,13 @@ class KnownLists {
   private count = 1;
 
   append(list: List, value: Plain): List {
-    const key = plainKey(value);
-    const known = list.longer.get(key);
-    if (known !== undefined) return known;
-    const longer: List = {
+    return getOrInsert(list.longer, plainKey(value), () => ({
       number: this.count++,
       length: list.length + 1,
       last: value,
       before: list,
       longer: new Map(),
-    };
-    list.longer.set(key, longer);
-    return longer;
+    }));
   }
 }
 

@@ -33,17 +33,17 @@ export function bank(initial: Plain = null): Model<bigint | null> {
 }
 
 function decideBank(operations: readonly Operation[], given: bigint | undefined): Decision {
-  const reads = operations.filter(
-    (operation) => operation.f === 'read' && !isOpen(operation) && operation.result !== undefined,
-  );
-  reads.sort((left, right) => left.returnedAt - right.returnedAt);
+  const reads = operations
+    .filter((operation) => operation.f === 'read' && !isOpen(operation) && operation.result !== undefined)
+    .sort((left, right) => left.returnedAt - right.returnedAt);
   const [first] = reads;
-  const total = given ?? (first === undefined ? 0n : totalOf(first.result ?? null));
+  if (first === undefined) return 'legal';
+  const total = given ?? totalOf(first.result ?? null);
+  const state = `a total of ${total}`;
   for (const read of reads) {
-    const state = `a total of ${total}`;
     const found = totalOf(read.result ?? null);
     if (found !== total) {
-      const witnesses = given === undefined && first !== undefined ? [first] : [];
+      const witnesses = given === undefined ? [first] : [];
       const reason = `the balances sum to ${found}, but the total must be ${total}`;
       return { culprit: read, witnesses, state, reason };
     }

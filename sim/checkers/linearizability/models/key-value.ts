@@ -42,12 +42,9 @@ function stepKey(initial: Plain, value: Plain, { f, argument, result }: Operatio
 /** A pending append that no `get` shows is needless: if it took effect, the value was replaced before anyone read it. */
 function unseenAppends(operations: readonly Operation[]): (pending: Operation) => boolean {
   const reads = operations.filter(({ f }) => f === 'get');
-  return ({ f, argument, calledAt }) =>
-    f === 'append' &&
-    !reads.some(
-      ({ result, returnedAt }) =>
-        returnedAt >= calledAt && typeof result === 'string' && result.includes(String(argument)),
-    );
+  const shows = ({ result, returnedAt }: Operation, append: Operation): boolean =>
+    returnedAt >= append.calledAt && typeof result === 'string' && result.includes(String(append.argument));
+  return (pending) => pending.f === 'append' && !reads.some((read) => shows(read, pending));
 }
 
 function validateKeyValueOperation({ f, key, argument }: Operation): string | undefined {

@@ -17,6 +17,8 @@ interface Lease {
   readonly endsMs: number;
 }
 
+/** Lower than every token, so that the first token may be 0. */
+const NO_TOKEN = -1;
 const FUNCTIONS = ['acquire', 'renew', 'release', 'holder'] as const;
 
 /**
@@ -31,7 +33,14 @@ const FUNCTIONS = ['acquire', 'renew', 'release', 'holder'] as const;
 export function lease(): Model<Lease> {
   return {
     name: 'lease',
-    initial: () => ({ isHeld: false, token: -1, isLowerBound: false, ttlMs: 0, nowMs: -Infinity, endsMs: -Infinity }),
+    initial: () => ({
+      isHeld: false,
+      token: NO_TOKEN,
+      isLowerBound: false,
+      ttlMs: 0,
+      nowMs: -Infinity,
+      endsMs: -Infinity,
+    }),
     step: stepLease,
     stateKey: ({ isHeld, token, isLowerBound, ttlMs, nowMs, endsMs }) =>
       `${isHeld} ${token} ${isLowerBound} ${ttlMs} ${nowMs} ${endsMs}`,
@@ -94,7 +103,7 @@ function validateLeaseOperation({ f, argument, result }: Operation): string | un
 }
 
 function describeLease({ isHeld, token, endsMs, nowMs }: Lease): string {
-  if (!isHeld) return token < 0 ? 'never granted' : `free, last token ${token}`;
+  if (!isHeld) return token === NO_TOKEN ? 'never granted' : `free, last token ${token}`;
   const expiry = Number.isFinite(endsMs) ? `, expiring no earlier than ${endsMs} ms` : '';
   const now = Number.isFinite(nowMs) ? ` (now at least ${nowMs} ms)` : '';
   return `held with token ${token}${expiry}${now}`;

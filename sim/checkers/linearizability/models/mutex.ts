@@ -6,10 +6,12 @@ interface Mutex {
   readonly holder: ProcessName | null;
   /** The highest token issued so far. */
   readonly token: number;
-  /** The highest token that the guarded resource has seen. Both tokens are -1 until there is one. */
+  /** The highest token that the guarded resource has seen. */
   readonly used: number;
 }
 
+/** Lower than every token, so that the first token may be 0. */
+const NO_TOKEN = -1;
 const FUNCTIONS = ['acquire', 'release', 'use'] as const;
 
 /**
@@ -22,7 +24,7 @@ const FUNCTIONS = ['acquire', 'release', 'use'] as const;
 export function mutex(): Model<Mutex> {
   return {
     name: 'mutex',
-    initial: () => ({ holder: null, token: -1, used: -1 }),
+    initial: () => ({ holder: null, token: NO_TOKEN, used: NO_TOKEN }),
     step: stepMutex,
     stateKey: ({ holder, token, used }) => `${token} ${used} ${typeof holder} ${holder}`,
     partition: ({ key }) => key,
@@ -68,6 +70,6 @@ function validateMutexOperation({ f, argument, result }: Operation): string | un
 
 function describeMutex({ holder, token, used }: Mutex): string {
   const held = holder === null ? 'free' : `held by process ${holder}`;
-  const tokens = token < 0 ? '' : `, token ${token} issued`;
-  return `${held}${tokens}${used < 0 ? '' : `, token ${used} used`}`;
+  const tokens = token === NO_TOKEN ? '' : `, token ${token} issued`;
+  return `${held}${tokens}${used === NO_TOKEN ? '' : `, token ${used} used`}`;
 }

@@ -40,8 +40,7 @@ function stepSet(
   }
   if (result === undefined) return elements;
   const read = untagged(result) as readonly Plain[];
-  const distinct = new Set(read.map(plainKey));
-  const isExact = read.length === elements.size && [...elements].every((element) => distinct.has(element));
+  const isExact = read.length === elements.size && elements.isSubsetOf(new Set(read.map(plainKey)));
   return isExact ? elements : undefined;
 }
 

@@ -16,7 +16,8 @@ export function samePlain(left: Plain, right: Plain): boolean {
 /** A `classOf` for models in which an operation's effect depends only on its name, argument and result. */
 export function classByResult(operation: Operation): string {
   const { f, argument, result } = operation;
-  const returned = result === undefined ? (isOpen(operation) ? '?' : 'unknown') : canonical(result);
+  const noResult = isOpen(operation) ? '?' : 'unknown';
+  const returned = result === undefined ? noResult : canonical(result);
   return `${f} ${canonical(argument)} ${returned}`;
 }
 

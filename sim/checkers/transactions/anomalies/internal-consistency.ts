@@ -1,9 +1,10 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Findings } from './findings.js';
 import type { Step, Transaction, TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import { NOT_IN_ORDER, type Write, type WritesByValue } from '../history/writes.js';
+import type { Write, WritesByValue } from '../history/writes.js';
 
 /** An invalid read that can be detected from its own transaction alone. */
 interface InvalidRead {
@@ -50,9 +51,9 @@ function checkLists({ steps }: Transaction, ownWriteOf: (step: Step) => Write | 
     const before = known.get(key);
     if (isWrite) {
       const { read, appended }: KnownList = before ?? { read: undefined, appended: [] };
-      const place = ownWriteOf(step)?.place ?? NOT_IN_ORDER;
+      const place = ownWriteOf(step)?.place;
       // If this append's index in the list is below the length of an earlier read, that read already contained it.
-      const wasAlreadyRead = read !== undefined && place !== NOT_IN_ORDER && place < asList(read.value).length;
+      const wasAlreadyRead = read !== undefined && place !== undefined && place < asList(read.value).length;
       if (wasAlreadyRead) return futureRead(read, step);
       appended.push(value ?? null);
       known.set(key, { read, appended });
@@ -93,7 +94,7 @@ function checkRegisters(
     if (value === undefined) continue;
     if (!isWrite) {
       const write = ownWriteOf(step);
-      if (write !== undefined && write.step > index) return futureRead(step, steps[write.step] as Step);
+      if (write !== undefined && write.step > index) return futureRead(step, itemAt(steps, write.step));
       const before = known.get(key);
       if (before !== undefined && !isSame(before.value, value)) {
         const did = before.isWrite ? 'written' : 'read';

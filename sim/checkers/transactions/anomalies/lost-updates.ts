@@ -1,3 +1,4 @@
+import { getOrInsert, itemAt } from '../../../../runtime/collections/lists.js';
 import type { Findings } from './findings.js';
 import type { Step, Transaction, TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
@@ -17,12 +18,10 @@ export function findLostUpdates(history: TransactionHistory, versionOf: VersionO
     if (transaction.outcome !== 'committed') return;
     for (const read of readsBeforeWrites(transaction)) {
       const version = versionOf(read);
-      const known = updaters[read.key];
-      if (version === undefined || known === undefined) continue;
-      const other = known.get(version);
-      known.set(version, other ?? number);
-      if (other === undefined) continue;
-      const name = keyNames[read.key] ?? '';
+      if (version === undefined) continue;
+      const other = getOrInsert(itemAt(updaters, read.key), version, () => number);
+      if (other === number) continue;
+      const name = itemAt(keyNames, read.key);
       findings.add(
         'lost-update',
         [other, number],

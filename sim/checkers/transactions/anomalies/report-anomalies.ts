@@ -7,7 +7,7 @@ import { KIND, type Kind } from '../graph/graph.js';
 import type { Cycle } from '../graph/smallest-cycle.js';
 import type { Step, Transaction, TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import { getOrInsert } from '../../../../runtime/collections/lists.js';
+import { getOrInsert, itemAt } from '../../../../runtime/collections/lists.js';
 
 /** One kind of anomaly found in a history. */
 export interface Anomaly {
@@ -90,7 +90,7 @@ function explainCycle(history: TransactionHistory, evidence: Evidence, cycle: Cy
     const place = places.get(transaction);
     return place !== undefined
       ? `T${place + 1}`
-      : `the transaction at line ${history.transactions[transaction]?.operation.line ?? 0}`;
+      : `the transaction at line ${itemAt(history.transactions, transaction).operation.line}`;
   };
   const dependencies = cycle.map(({ from, to, kind }, place) => ({
     from: nameOf(from),
@@ -114,7 +114,7 @@ function reasonOf(
 ): string {
   if (kind === KIND.realtime) return `${nameOf(from)} completed before ${nameOf(to)} started`;
   if (kind !== KIND.process) return evidence.explain(from, to, kind, nameOf);
-  const process = transactions[from]?.operation.process ?? '';
+  const { process } = itemAt(transactions, from).operation;
   return `process ${process} ran ${nameOf(from)} before ${nameOf(to)}`;
 }
 
@@ -134,11 +134,9 @@ function wordOf(kind: Kind): ExplainedDependency['kind'] {
 }
 
 function named(history: TransactionHistory, transactions: readonly number[]): readonly NamedTransaction[] {
-  return transactions.flatMap((number, index) => {
-    const transaction = history.transactions[number];
-    if (transaction === undefined) return [];
-    const text = formatTransaction(history, transaction);
-    return [{ name: `T${index + 1}`, operation: transaction.operation, text }];
+  return transactions.map((number, index) => {
+    const transaction = itemAt(history.transactions, number);
+    return { name: `T${index + 1}`, operation: transaction.operation, text: formatTransaction(history, transaction) };
   });
 }
 
@@ -148,7 +146,7 @@ export function formatTransaction(history: TransactionHistory, { steps }: Transa
 }
 
 function formatStep({ workload, keyNames }: TransactionHistory, { isWrite, key, value }: Step): string {
-  const name = keyNames[key] ?? '';
+  const name = itemAt(keyNames, key);
   if (!isWrite) return `r(${name}) = ${formatValue(value)}`;
   return `${workload === 'list-append' ? 'append' : 'w'}(${name}, ${formatValue(value)})`;
 }

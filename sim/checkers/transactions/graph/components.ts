@@ -43,7 +43,7 @@ export function follow({ kinds, isNonadjacent }: Walk, state: number, kind: Kind
 export function componentsOf(graph: Graph, walk: Walk, budget: Budget): Int32Array {
   const { vertexCount, first, targets, kinds } = graph;
   const components = new Int32Array(vertexCount * 2).fill(NOWHERE);
-  /** Tarjan's index (starting at 1) and lowlink for each state. */
+  /** Tarjan's index and lowlink for each state. Indexes start at 1, so a state with index 0 has not been visited. */
   const indexes = new Int32Array(vertexCount * 2);
   const low = new Int32Array(vertexCount * 2);
   const nextEdge = new Int32Array(vertexCount * 2);

@@ -9,6 +9,7 @@ export class Fan {
   /** Node n has the children 2n and 2n + 1. The leaves start at index `size` and are the targets themselves. */
   private readonly nodes: Int32Array;
   readonly size: number;
+  /** The index of each target. It is built on first use, because most fans need only `linkRange`. */
   private places: Map<number, number> | undefined;
 
   constructor(
@@ -28,7 +29,8 @@ export class Fan {
 
   /** Links `source` to the targets in the range [from, to), skipping `source` itself and `except`. */
   link(source: number, kind: Kind, from = 0, to = this.size, except = source): void {
-    const holes = [this.placeOf(source), this.placeOf(except)].sort((left, right) => left - right);
+    const places = (this.places ??= new Map(this.targets.map((target, place) => [target, place])));
+    const holes = [source, except].flatMap((skipped) => places.get(skipped) ?? []).sort((left, right) => left - right);
     let start = from;
     for (const hole of holes) {
       if (hole < start || hole >= to) continue;
@@ -49,10 +51,5 @@ export class Fan {
       left >>= 1;
       right >>= 1;
     }
-  }
-
-  private placeOf(transaction: number): number {
-    this.places ??= new Map(this.targets.map((target, place) => [target, place]));
-    return this.places.get(transaction) ?? -1;
   }
 }

@@ -9,6 +9,7 @@
 // A `Walk` says which edges a search may follow. To forbid two rw edges in a row, searches run on *states*: a vertex,
 // and whether an rw edge led to it. So arrays of components are indexed by `stateOf(vertex)`, and hold NOWHERE for a
 // state that is in no cycle. A `pass` edge is no dependency: it only continues one through a helper vertex.
+import { append } from '../../../../runtime/collections/lists.js';
 import { ORDERS, type CycleAnomaly, type Order } from '../anomalies/anomalies.js';
 import type { Budget } from '../budget.js';
 import { componentsOf, follow, NOWHERE, cyclicSubgraphOf, stateOf, type Walk } from './components.js';
@@ -111,10 +112,7 @@ class CycleFinder {
     for (let vertex = this.graph.transactionCount - 1; vertex >= 0; vertex--) {
       const component = at(components, stateOf(vertex));
       if (component === NOWHERE || covered.has(component)) continue;
-      const group = at(widest, stateOf(vertex));
-      const known = members.get(group);
-      if (known === undefined) members.set(group, [vertex]);
-      else known.push(vertex);
+      append(members, at(widest, stateOf(vertex)), vertex);
     }
     if (members.size === 0) return;
     const wanted = { ...SHAPES[anomaly], walk };
@@ -194,10 +192,13 @@ function fromItsFirst(cycle: Cycle): Cycle {
 function nameOf(cycle: Cycle): FoundCycle['name'] {
   const kinds = cycle.map(({ kind }) => kind);
   const has = (...wanted: readonly Kind[]): boolean => kinds.some((kind) => wanted.includes(kind));
-  const order = has(KIND.realtime, KIND.rwByTime) ? '-realtime' : has(KIND.process, KIND.rwByProcess) ? '-process' : '';
-  const missed = kinds.filter(isAntiDependency).length;
+  let order: Order = '';
+  if (has(KIND.realtime, KIND.rwByTime)) order = '-realtime';
+  else if (has(KIND.process, KIND.rwByProcess)) order = '-process';
+  const isMissed = kinds.map(isAntiDependency);
+  const missed = isMissed.filter(Boolean).length;
   if (missed === 0) return `${has(KIND.wr) ? 'G1c' : 'G0'}${order}`;
   if (missed === 1) return `G-single${order}`;
-  const isAdjacent = kinds.some((kind, place) => isAntiDependency(kind) && isAntiDependency(kinds.at(place - 1) ?? 0));
+  const isAdjacent = isMissed.some((isAnti, place) => isAnti && isMissed.at(place - 1));
   return `${isAdjacent ? 'G2-item' : 'G-nonadjacent'}${order}`;
 }

@@ -58,8 +58,7 @@ export class SmallestCycleSearch {
   private readonly edgeTo: Int32Array;
   private searches = 0;
   private steps = 0;
-  private best: Cycle = [];
-  private bestLength = Infinity;
+  private best: Cycle | undefined;
 
   constructor(
     private readonly graph: Graph,
@@ -74,22 +73,25 @@ export class SmallestCycleSearch {
 
   /** Returns the smallest cycle through any of the transactions, which must be in one component. */
   find(transactions: readonly number[], wanted: Wanted): Cycle | undefined {
-    this.best = [];
-    this.bestLength = Infinity;
+    this.best = undefined;
     this.steps = 0;
     for (const transaction of transactions) {
       // No cycle is shorter than two edges.
-      if (this.bestLength === 2 || this.steps > STEPS_MAX) break;
+      if (!this.wouldImprove(2) || this.steps > STEPS_MAX) break;
       this.searchFrom(transaction, wanted);
     }
-    return this.bestLength === Infinity ? undefined : this.best;
+    return this.best;
+  }
+
+  private wouldImprove(length: number): boolean {
+    return this.best === undefined || length < this.best.length;
   }
 
   private searchFrom(start: number, wanted: Wanted): void {
     this.searches++;
     const origin = placeOf(stateOf(start), wanted.needed === 0);
     let places = [origin];
-    for (let length = 1; places.length > 0 && length < this.bestLength; length++) {
+    for (let length = 1; places.length > 0 && this.wouldImprove(length); length++) {
       const next: number[] = [];
       // `expand` may append to `places` during this loop. `pass` edges have length 0, so their targets belong to the
       // current level of the breadth-first search.
@@ -144,16 +146,13 @@ export class SmallestCycleSearch {
     const vertex = vertexAt(reached);
     const start = vertexAt(origin);
     if (stateAt(reached) === stateAt(origin)) {
-      if (length >= this.bestLength) return;
-      this.best = this.pathTo(reached, origin);
-      this.bestLength = length;
+      if (this.wouldImprove(length)) this.best = this.pathTo(reached, origin);
       return;
     }
     if (!hasKind(walk.kinds, KIND.realtime) || vertex >= this.graph.transactionCount) return;
     const endedBeforeStart = (this.times.returned[vertex] ?? Infinity) < (this.times.called[start] ?? 0);
-    if (!endedBeforeStart || length + 1 >= this.bestLength) return;
+    if (!endedBeforeStart || !this.wouldImprove(length + 1)) return;
     this.best = [...this.pathTo(reached, origin), { from: vertex, to: start, kind: KIND.realtime }];
-    this.bestLength = length + 1;
   }
 
   /** Traces the path backwards. A dependency that runs through helper vertices ends at the next transaction. */

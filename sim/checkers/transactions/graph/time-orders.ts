@@ -1,11 +1,11 @@
 // Adds the edges that come from when transactions ran. A transaction is its index in `transactions`. To link it to many
 // others would take many edges, so a `Fan` links it to a whole range of a list through a few helper vertices.
 import { countLeading } from '../../../../runtime/collections/binary-search.js';
-import type { ProcessName } from '../../histories/index.js';
+import { isOpen } from '../../histories/index.js';
 import { Fan } from './fan.js';
 import { KIND, type GraphBuilder } from './graph.js';
 import type { Transaction } from '../history/transaction.js';
-import { getOrInsert, append } from '../../../../runtime/collections/lists.js';
+import { itemAt } from '../../../../runtime/collections/lists.js';
 
 /**
  * Adds an edge from each transaction to those that started after it completed. Edges that follow by transitivity are
@@ -22,7 +22,7 @@ export function addRealTimeOrder(
   const firstReturns = calls.map(() => Infinity);
   let firstReturn = Infinity;
   for (let place = byCall.length - 1; place >= 0; place--) {
-    firstReturn = Math.min(firstReturn, returnedAt(transactions, byCall[place] ?? 0));
+    firstReturn = Math.min(firstReturn, returnedAt(transactions, itemAt(byCall, place)));
     firstReturns[place] = firstReturn;
   }
   const fan = new Fan(graph, byCall);
@@ -45,19 +45,13 @@ export function addProcessOrder(
   transactions: readonly Transaction[],
   committed: readonly number[],
 ): void {
-  const byProcess = new Map<string | null, Map<ProcessName, number[]>>();
-  for (const transaction of committed) {
-    const { key, process } = (transactions[transaction] as Transaction).operation;
-    const processes = getOrInsert(byProcess, key, () => new Map());
-    append(processes, process, transaction);
-  }
-  for (const processes of byProcess.values()) {
-    for (const own of processes.values()) {
+  const operationOf = (transaction: number): Transaction['operation'] => itemAt(transactions, transaction).operation;
+  for (const ofKey of Map.groupBy(committed, (transaction) => operationOf(transaction).key).values()) {
+    for (const own of Map.groupBy(ofKey, (transaction) => operationOf(transaction).process).values()) {
       const fan = new Fan(graph, own);
       own.forEach((transaction, place) => {
         // A transaction with an unknown outcome may take effect after its process's later ones.
-        const hasEnded = returnedAt(transactions, transaction) !== Infinity;
-        if (hasEnded) fan.linkRange(transaction, KIND.process, place + 1, own.length);
+        if (!isOpen(operationOf(transaction))) fan.linkRange(transaction, KIND.process, place + 1, own.length);
       });
     }
   }
@@ -69,9 +63,9 @@ export function firstAfter(rising: readonly number[], limit: number): number {
 }
 
 function calledAt(transactions: readonly Transaction[], transaction: number): number {
-  return (transactions[transaction] as Transaction).operation.calledAt;
+  return itemAt(transactions, transaction).operation.calledAt;
 }
 
 function returnedAt(transactions: readonly Transaction[], transaction: number): number {
-  return (transactions[transaction] as Transaction).operation.returnedAt;
+  return itemAt(transactions, transaction).operation.returnedAt;
 }

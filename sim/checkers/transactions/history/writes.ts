@@ -1,3 +1,4 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import { HistoryError } from '../../histories/index.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Budget } from '../budget.js';
@@ -13,11 +14,9 @@ export interface Write {
   isLast: boolean;
   /** Whether a committed transaction read it. */
   isSeen: boolean;
-  /** For an append, its position in the longest read of the list, or NOT_IN_ORDER. */
-  place: number;
+  /** For an append, its position in the longest read of the list, if that read has it. */
+  place: number | undefined;
 }
-
-export const NOT_IN_ORDER = -1;
 
 /** The writes to one key, indexed by value. */
 export type WritesByValue = ReadonlyMap<string | number, Write>;
@@ -36,18 +35,18 @@ export function collectWrites(history: TransactionHistory, file: string, budget:
     budget.spend(steps.length);
     for (const [step, { isWrite, key, value = null }] of steps.entries()) {
       if (!isWrite) continue;
-      const writes = byKey[key] as Map<string | number, Write>;
+      const writes = itemAt(byKey, key);
       const identity = plainKey(value);
       const known = writes.get(identity);
       if (known !== undefined) {
         // Aborted transactions come last, so `known` is the retry if there was one.
         if (outcome === 'aborted') continue;
-        const what = `${formatValue(value)} to ${keyNames[key] ?? ''}`;
+        const what = `${formatValue(value)} to ${itemAt(keyNames, key)}`;
         throw writtenTwice(file, what, transactions, known.transaction, transaction);
       }
       const before = own.get(key);
       if (before !== undefined) before.isLast = false;
-      const write = { transaction, step, isLast: true, isSeen: false, place: NOT_IN_ORDER };
+      const write = { transaction, step, isLast: true, isSeen: false, place: undefined };
       own.set(key, write);
       writes.set(identity, write);
     }
@@ -62,7 +61,7 @@ function writtenTwice(
   first: number,
   second: number,
 ): HistoryError {
-  const lineOf = (transaction: number): number => transactions[transaction]?.operation.line ?? 0;
+  const lineOf = (transaction: number): number => itemAt(transactions, transaction).operation.line;
   return new HistoryError(
     file,
     lineOf(second),

@@ -1,13 +1,14 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Budget } from '../budget.js';
 import { keysOf, type Evidence, type Namer } from '../graph/evidence.js';
 import { Fan } from '../graph/fan.js';
-import { KIND, type GraphBuilder, type Kind } from '../graph/graph.js';
+import { at, KIND, type GraphBuilder, type Kind } from '../graph/graph.js';
 import type { Installed, ListOrder, ListRead } from './list-orders.js';
 import type { TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import { NOT_IN_ORDER, type WritesByValue } from '../history/writes.js';
+import type { WritesByValue } from '../history/writes.js';
 
 /**
  * Infers the dependencies between transactions in the list-append workload. Suppose that A, B and C appended 1, 2 and
@@ -40,7 +41,8 @@ export class ListDependencies implements Evidence {
       const nextOfOthers = findNextOfOthers(installed);
       for (const read of order.reads) {
         const { transaction } = read;
-        const { writer, next } = neighboursOf(order, read, nextOfOthers);
+        const writer = lastSeenBy(order, read)?.transaction;
+        const next = firstMissedBy(order, read, nextOfOthers);
         if (writer !== undefined && writer !== transaction) graph.add(writer, transaction, KIND.wr);
         // A read that missed nothing in `installed` precedes all unread appends, except those of its own `writer`.
         if (next === undefined) fan.link(transaction, KIND.rw, 0, unreadWriters.length, writer);
@@ -55,7 +57,7 @@ export class ListDependencies implements Evidence {
 
   explain(from: number, to: number, kind: Kind, nameOf: Namer): string {
     for (const key of keysOf(this.history.transactions[to])) {
-      const order = this.orders[key] as ListOrder;
+      const order = itemAt(this.orders, key);
       let reason: string | undefined;
       if (kind === KIND.ww) reason = this.explainWrite(order, from, to, nameOf);
       else if (kind === KIND.wr) reason = this.explainRead(order, from, to, nameOf);
@@ -83,14 +85,11 @@ export class ListDependencies implements Evidence {
   }
 
   private explainRead(order: ListOrder, from: number, to: number, nameOf: Namer): string | undefined {
-    const read = order.reads.find(
-      (one) => one.transaction === to && neighboursOf(order, one, undefined).writer === from,
-    );
+    const read = order.reads.find((one) => one.transaction === to && lastSeenBy(order, one)?.transaction === from);
     const stray = order.strays.find((one) => one.transaction === to && this.writerOfLast(order, one) === from);
     const found = read ?? stray;
     if (found === undefined) return undefined;
-    const installedCount = order.installedWithin[found.list.length] ?? 0;
-    const element = read === undefined ? found.list.at(-1) : order.installed[installedCount - 1]?.element;
+    const element = read === undefined ? found.list.at(-1) : lastSeenBy(order, read)?.element;
     return `${nameOf(to)} read ${this.listName(order)} = ${formatValue(found.list)}, which includes ${nameOf(from)}'s append of ${formatValue(element)}`;
   }
 
@@ -98,7 +97,7 @@ export class ListDependencies implements Evidence {
     const nextOfOthers = findNextOfOthers(order.installed);
     for (const read of order.reads) {
       if (read.transaction !== from) continue;
-      const { next } = neighboursOf(order, read, nextOfOthers);
+      const next = firstMissedBy(order, read, nextOfOthers);
       const missed = next ?? this.unreadOf(order).find(({ transaction }) => transaction === to);
       if (missed?.transaction !== to) continue;
       return `${nameOf(from)} read ${this.listName(order)} = ${formatValue(read.list)}, so it did not see ${nameOf(to)}'s append of ${formatValue(missed.element)}`;
@@ -110,7 +109,7 @@ export class ListDependencies implements Evidence {
   private unreadOf({ key }: ListOrder): readonly Installed[] {
     const unread: Installed[] = [];
     for (const { transaction, step, isSeen, place } of this.writes[key]?.values() ?? []) {
-      if (isSeen || place !== NOT_IN_ORDER || this.isCommitted[transaction] !== true) continue;
+      if (isSeen || place !== undefined || this.isCommitted[transaction] !== true) continue;
       const element = this.history.transactions[transaction]?.steps[step]?.value ?? null;
       unread.push({ transaction, element });
     }
@@ -125,24 +124,21 @@ export class ListDependencies implements Evidence {
   }
 
   private listName({ key }: ListOrder): string {
-    return this.history.keyNames[key] ?? '';
+    return itemAt(this.history.keyNames, key);
   }
 }
 
+function lastSeenBy({ installed, installedWithin }: ListOrder, { list }: ListRead): Installed | undefined {
+  return installed[at(installedWithin, list.length) - 1];
+}
+
 /**
- * Finds the transactions that come directly before and after a list read. Suppose that the final list is [1 2 3] and
- * the read returned [1 2]. Then `writer` is the transaction that appended 2, and `next` is the append of 3. If `writer`
- * also appended 3, `next` is the first later append by a different transaction.
+ * If the final list is [1 2 3] and the read returned [1 2], this is the append of 3. If one transaction appended both 2
+ * and 3, it is the first later append by a different transaction.
  */
-function neighboursOf(
-  { installed, installedWithin }: ListOrder,
-  { list }: ListRead,
-  nextOfOthers: Int32Array | undefined,
-): { readonly writer: number | undefined; readonly next: Installed | undefined } {
-  // The read saw `installed[0]` to `installed[seen - 1]`. Callers that need only `writer` omit `nextOfOthers`.
-  const seen = installedWithin[list.length] ?? 0;
-  const next = seen === 0 ? 0 : (nextOfOthers?.[seen - 1] ?? seen);
-  return { writer: installed[seen - 1]?.transaction, next: installed[next] };
+function firstMissedBy(order: ListOrder, { list }: ListRead, nextOfOthers: Int32Array): Installed | undefined {
+  const seenCount = at(order.installedWithin, list.length);
+  return order.installed[seenCount === 0 ? 0 : at(nextOfOthers, seenCount - 1)];
 }
 
 /** For each position in the list, finds the next position whose element was appended by a different transaction. */

@@ -1,10 +1,12 @@
+import { required } from '../../../../runtime/assert.js';
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Budget } from '../budget.js';
 import type { Findings } from '../anomalies/findings.js';
 import type { TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import { NOT_IN_ORDER, type Write, type WritesByValue } from '../history/writes.js';
+import type { Write, WritesByValue } from '../history/writes.js';
 
 export interface ListRead {
   readonly transaction: number;
@@ -53,7 +55,7 @@ export function findListOrders(
   });
   return reads.map((ofKey, key) => {
     budget.spend(ofKey.reduce((sum, { list }) => sum + list.length, 1));
-    return new ListReader(history, key, writes[key] ?? new Map<string, Write>(), findings).order(ofKey);
+    return new ListReader(history, key, itemAt(writes, key), findings).order(ofKey);
   });
 }
 
@@ -72,20 +74,20 @@ class ListReader {
     private readonly writes: WritesByValue,
     private readonly findings: Findings,
   ) {
-    this.name = history.keyNames[key] ?? '';
+    this.name = itemAt(history.keyNames, key);
   }
 
   order(all: readonly ListRead[]): ListOrder {
     const longest = all.reduce((best, read) => (read.list.length > best.list.length ? read : best), NOT_READ);
-    const reads: ListRead[] = [];
-    const strays: ListRead[] = [];
-    for (const read of all) (differsAt(read.list, longest.list) === read.list.length ? reads : strays).push(read);
+    const { reads = [], strays = [] } = Object.groupBy(all, ({ list }) =>
+      differsAt(list, longest.list) === list.length ? 'reads' : 'strays',
+    );
     const writers = this.writersIn(longest.list);
     const installed: Installed[] = [];
     const installedWithin = new Int32Array(longest.list.length + 1);
     writers.forEach((write, place) => {
       // A write that already has a place is a duplicate element. Only its first place counts.
-      if (write !== undefined && write.place === NOT_IN_ORDER) {
+      if (write !== undefined && write.place === undefined) {
         write.place = place;
         if (!this.isAborted(write)) {
           installed.push({ element: longest.list[place] ?? null, transaction: write.transaction });
@@ -122,11 +124,11 @@ class ListReader {
     const abortedAt = writers.findIndex((write) => write !== undefined && this.isAborted(write));
     const twiceAt = indexOfRepeated(writers);
     for (const read of reads) {
-      const { length } = read.list;
-      if (garbageAt >= 0 && garbageAt < length) this.reportGarbage(read, longest[garbageAt] ?? null);
-      if (abortedAt >= 0 && abortedAt < length) this.reportAborted(read, writers[abortedAt] as Write, abortedAt);
-      if (twiceAt >= 0 && twiceAt < length) this.reportDuplicate(read, longest[twiceAt] ?? null);
-      this.checkIntermediateRead(read, writers[length - 1]);
+      const reaches = (place: number): boolean => place >= 0 && place < read.list.length;
+      if (reaches(garbageAt)) this.reportGarbage(read, itemAt(longest, garbageAt));
+      if (reaches(abortedAt)) this.reportAborted(read, writeAt(writers, abortedAt), abortedAt);
+      if (reaches(twiceAt)) this.reportDuplicate(read, itemAt(longest, twiceAt));
+      this.checkIntermediateRead(read, writers[read.list.length - 1]);
     }
   }
 
@@ -165,7 +167,7 @@ class ListReader {
     if (after < 0) return;
     this.findings.add(
       'dirty-update',
-      [(writers[after] as Write).transaction, (writers[aborted] as Write).transaction],
+      [writeAt(writers, after).transaction, writeAt(writers, aborted).transaction],
       () =>
         `T1 appended ${formatValue(list[after])} to ${this.name} after T2's append of ${formatValue(list[aborted])}, but T2 aborted`,
     );
@@ -201,14 +203,19 @@ class ListReader {
   }
 }
 
+function writeAt(writers: readonly (Write | undefined)[], place: number): Write {
+  return required(writers[place], 'the append of an element');
+}
+
+/** Like `findIndex`, for the first append that occurs a second time. */
 function indexOfRepeated(writers: readonly (Write | undefined)[]): number {
   const met = new Set<Write>();
-  return writers.findIndex((write) => {
-    if (write === undefined) return false;
-    const isRepeated = met.has(write);
+  for (const [place, write] of writers.entries()) {
+    if (write === undefined) continue;
+    if (met.has(write)) return place;
     met.add(write);
-    return isRepeated;
-  });
+  }
+  return -1;
 }
 
 /** Returns the first index at which the lists differ, or the length of `list` if it is a prefix of `other`. */

@@ -1,3 +1,4 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Budget } from '../budget.js';
 import { keysOf, type Evidence, type Namer } from '../graph/evidence.js';
 import { Fan } from '../graph/fan.js';
@@ -76,8 +77,8 @@ export class RegisterDependencies implements Evidence {
 
   explain(from: number, to: number, kind: Kind, nameOf: Namer): string {
     for (const key of keysOf(this.history.transactions[to])) {
-      const versions = this.registers[key] as RegisterVersions;
-      const name = this.history.keyNames[key] ?? '';
+      const versions = itemAt(this.registers, key);
+      const name = itemAt(this.history.keyNames, key);
       const reason =
         kind === KIND.wr
           ? explainRead(versions, from, to, name, nameOf)
@@ -129,8 +130,8 @@ export class RegisterDependencies implements Evidence {
     const { spans } = new VersionTimes(transactions, versions, this.isCommitted);
     const [early, late] = [before, after].map((version) => spans.find((span) => span.version === version));
     if (early === undefined || late === undefined) return undefined;
-    const ended = transactions[early.firstToEnd]?.operation.returnedAt ?? Infinity;
-    const started = transactions[late.lastToStart]?.operation.calledAt ?? 0;
+    const ended = itemAt(transactions, early.firstToEnd).operation.returnedAt;
+    const started = itemAt(transactions, late.lastToStart).operation.calledAt;
     if (ended >= started) return undefined;
     const first = nameOf(early.firstToEnd);
     const last = nameOf(late.lastToStart);

@@ -1,3 +1,4 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { HistoryError } from '../../histories/index.js';
 import { plainKey } from '../../linearizability/index.js';
@@ -50,7 +51,7 @@ export function findVersions(
   });
   writes.forEach((ofKey, key) => {
     for (const { transaction, step, isLast } of ofKey.values()) {
-      const { steps, outcome } = transactions[transaction] ?? { steps: [], outcome: 'aborted' };
+      const { steps, outcome } = itemAt(transactions, transaction);
       if (!isLast || outcome === 'aborted') continue;
       const value = steps[step]?.value ?? null;
       registers[key]?.set(transaction, { writer: transaction, value, readers: new Set(), updaters: new Set() });
@@ -86,7 +87,7 @@ function checkRead(
   { key, value }: Step,
 ): number | undefined {
   if (value === undefined) return undefined;
-  const name = keyNames[key] ?? '';
+  const name = itemAt(keyNames, key);
   const read = `T1 read ${name} = ${formatValue(value)}`;
   const write = writes[key]?.get(plainKey(value));
   if (write === undefined) {
@@ -122,7 +123,7 @@ function refuseInitial(
   if (write === undefined) return;
   throw new HistoryError(
     file,
-    transactions[write.transaction]?.operation.line ?? 0,
+    itemAt(transactions, write.transaction).operation.line,
     `wrote ${formatValue(value)} to ${name}, which is its initial value. Write a different value, so that each read identifies its writer.`,
   );
 }

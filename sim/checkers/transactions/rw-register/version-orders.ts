@@ -1,3 +1,4 @@
+import { getOrInsert, itemAt } from '../../../../runtime/collections/lists.js';
 import type { ProcessName } from '../../histories/index.js';
 import { NO_WRITER, type RegisterVersions, type Version } from './register-versions.js';
 import { firstAfter } from '../graph/time-orders.js';
@@ -47,11 +48,11 @@ export class VersionTimes {
   }
 
   private startOf(transaction: number): number {
-    return this.transactions[transaction]?.operation.calledAt ?? 0;
+    return itemAt(this.transactions, transaction).operation.calledAt;
   }
 
   private endOf(transaction: number): number {
-    return this.transactions[transaction]?.operation.returnedAt ?? Infinity;
+    return itemAt(this.transactions, transaction).operation.returnedAt;
   }
 }
 
@@ -79,7 +80,7 @@ export function nextByProcess(
   const next = new Map<Version, Set<number>>();
   const last = new Map<ProcessName, Access>();
   for (const access of accesses) {
-    const { operation, outcome } = transactions[access.transaction] as Transaction;
+    const { operation, outcome } = itemAt(transactions, access.transaction);
     const before = last.get(operation.process);
     // A transaction with an unknown outcome may take effect after its process's later transactions.
     if (outcome === 'committed') last.set(operation.process, access);
@@ -87,8 +88,7 @@ export function nextByProcess(
     if (before === undefined || before.transaction === access.transaction || writer === NO_WRITER) continue;
     // The initial version needs no entry, because it precedes all others anyway.
     if (before.version === access.version || before.version.writer === NO_WRITER) continue;
-    const later = next.get(before.version) ?? new Set();
-    next.set(before.version, later.add(writer));
+    getOrInsert(next, before.version, () => new Set()).add(writer);
   }
   return next;
 }
