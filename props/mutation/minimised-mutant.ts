@@ -55,7 +55,7 @@ export async function minimiseMutant(
 /** True if the minimised run reproduces the failure and has few enough faults. */
 export function isSmallEnough({ leastFaults }: PlantedBug, minimised: MinimisedMutant | undefined): boolean {
   if (minimised === undefined || !minimised.isReplayed) return false;
-  return minimised.faults <= FAULTS_FACTOR * (leastFaults ?? minimised.faults);
+  return leastFaults === undefined || minimised.faults <= FAULTS_FACTOR * leastFaults;
 }
 
 async function runForDocument(cli: string, args: readonly string[]): Promise<unknown> {

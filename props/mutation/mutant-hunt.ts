@@ -114,15 +114,19 @@ export async function huntMutant(
   };
   const firstTried = bug.foundAt ?? 1;
   let hit = await hitAt(firstTried);
-  // `scout` advances `next` to a seed that fails as expected, crashes or hangs. If the hunt does not confirm that seed,
-  // a new scout starts after it.
-  for (let next = firstTried === 1 ? 2 : 1; hit === undefined && next <= budget.lastSeed && leftMs() > 0; next++) {
+  let next = firstTried === 1 ? 2 : 1;
+  const hasBudget = (): boolean => next <= budget.lastSeed && leftMs() > 0;
+  while (hit === undefined && hasBudget()) {
+    // The scout advances `next` to a seed that fails as expected, crashes or hangs.
     for await (const run of scout(cli, bug.scenario, next, budget.lastSeed)) {
       if (run.failed.includes(bug.expects)) break;
       count(run);
-      if (++next > budget.lastSeed || leftMs() <= 0) return outcome();
+      next++;
+      if (!hasBudget()) return outcome();
     }
+    // If the hunt does not confirm that seed, a new scout starts after it.
     hit = await hitAt(next);
+    next++;
   }
   return outcome(hit);
 }
@@ -142,18 +146,8 @@ async function huntSeed(
   budgetMs: number,
   outDirectory: string,
 ): Promise<HuntRun | undefined> {
-  const args = [
-    'hunt',
-    scenario,
-    '--seeds',
-    `${seed}..${seed}`,
-    '--workers',
-    '1',
-    '--json',
-    '-',
-    '--out',
-    outDirectory,
-  ];
+  const output = ['--json', '-', '--out', outDirectory];
+  const args = ['hunt', scenario, '--seeds', `${seed}..${seed}`, '--workers', '1', ...output];
   const { stdout, stderr, code } = await runCli(cli, args, Math.max(0, budgetMs) + GRACE_MS);
   if (code === 'killed') return undefined;
   try {

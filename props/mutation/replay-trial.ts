@@ -34,12 +34,14 @@ export function readReplayedBugs(projectRoot: string): readonly ReplayedBug[] {
 /** Checks that a saved run passes without its bug, and violates the recorded property with it. */
 export async function tryReplay(scratch: ScratchBuild, bug: ReplayedBug): Promise<TrialResult> {
   const clean = await replay(scratch, bug);
-  if (clean !== 'survived') return { verdict: clean === 'caught' ? 'fails without it' : clean, failed: [] };
+  if (clean === 'caught') return { verdict: 'fails without it', failed: [] };
+  if (clean !== 'survived') return { verdict: clean, failed: [] };
   const remove = await scratch.plant(bug);
   const verdict = await replay(scratch, bug).finally(remove);
   return { verdict, failed: verdict === 'caught' ? [bug.expects] : [] };
 }
 
+/** Replays the run on the scratch build as it is now. `caught` means that the run fails, and `survived` that it passes. */
 async function replay({ cli }: ScratchBuild, { name, artifact }: ReplayedBug): Promise<TrialResult['verdict']> {
   const args = ['regressions', dirname(artifact), '--only', name, '--json', '-'];
   const { code, stdout } = await runCli(cli, args, LIMIT_MS);

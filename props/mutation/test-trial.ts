@@ -39,7 +39,8 @@ export class TestTrials {
   }
 
   async try(bug: TestedBug): Promise<TrialResult> {
-    const clean = resultOf(bug, await (this.clean ??= this.runTests(this.bugs)));
+    this.clean ??= this.runTests(this.bugs);
+    const clean = resultOf(bug, await this.clean);
     if (clean.verdict === 'caught') return { ...clean, verdict: 'fails without it' };
     if (clean.verdict !== 'survived') return clean;
     const remove = await this.scratch.plant(bug);
@@ -52,9 +53,10 @@ export class TestTrials {
     const reportFile = join(root, 'report.json');
     rmSync(reportFile, { force: true });
     const files = new Set(bugs.map(({ test }) => test));
-    const names = bugs.map(({ expects }) => expects.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|');
+    const names = bugs.map(({ expects }) => RegExp.escape(expects)).join('|');
     const options = [`--testNamePattern=${names}`, '--maxWorkers=1', '--reporter=json', `--outputFile=${reportFile}`];
-    if (!(await runVitest(root, ['run', ...files, ...options], files.size * LIMIT_MS))) return undefined;
+    const hasFinished = await runVitest(root, ['run', ...files, ...options], files.size * LIMIT_MS);
+    if (!hasFinished) return undefined;
     return existsSync(reportFile) ? testReport.parse(JSON.parse(readFileSync(reportFile, 'utf8'))).testResults : [];
   }
 }

@@ -53,6 +53,7 @@ export class CleanSeeds {
     const seeds = `${from}..${lastSeed}`;
     const args = ['hunt', scenario, '--seeds', seeds, '--workers', '1', '--out', this.outDirectory];
     const { code } = await runCli(this.cli, args, TIMEOUT_MS + CLEAN_HUNT_FACTOR * huntedMs);
+    // A few seeds may never reach a `sometimes` property, which is no failure here.
     const isPassing = code === EXIT.fine || code === EXIT.vacuous;
     for (let seed = from; isPassing && seed <= lastSeed; seed++) this.#passed.add(`${scenario} ${seed}`);
     return isPassing;

@@ -137,7 +137,8 @@ function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
   if (theme === 'outbox') triggers.push('rows-read');
   if (['deploys', 'restore', 'membership', 'failover'].includes(theme)) triggers.push('procedure-in-flight');
   const victims = theme === 'failover' ? members : nodes.filter(({ role }) => role !== 'client').map(({ id }) => id);
-  return dice.list(theme === 'crashes' || theme === 'failover' ? 3 : 0, 4, (index): PlannedFault => {
+  const leastFaults = theme === 'crashes' || theme === 'failover' ? 3 : 0;
+  return dice.list(leastFaults, 4, (index): PlannedFault => {
     const node = dice.pick(victims);
     // A third of the faults come at a random time or file operation, and the others at a step of a feature.
     const timing = {

@@ -27,11 +27,12 @@ export class Dice {
     return this.some(choices.length, choices);
   }
 
-  /** Returns the fields once in `count` calls, for spreading into an object. */
+  /** Returns the fields once in `count` calls, and so always if `count` is 1. Spread the result into an object. */
   maybe<const T extends object>(count: number, fields: T): T | undefined {
     return this.oneIn(count) ? fields : undefined;
   }
 
+  /** Draws between `low` and `high` items. */
   list<T>(low: number, high: number, draw: (index: number) => T): T[] {
     return Array.from({ length: this.between(low, high) }, (_, index) => draw(index));
   }

@@ -15,14 +15,16 @@ import type { Feature } from './themes.js';
 /** Fault points that make the scheduler's leaders resign, in percent. */
 const RESIGNATIONS = { 'conductor.resign-early': 5, 'dispatcher.resign-early': 5, 'planner.resign-early': 5 };
 
+/** The options that let a submission's key start a second run. */
+const KEY_RULES = [{ dedupeWhileOpen: true }, { dedupeForMs: 1_000 }, { debounceMs: 500, debounceMaxWaitMs: 1_000 }];
+
 export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): Application {
   const { theme, settings, outlivesHistory } = hand;
   const features = [...hand.features];
   if (theme === 'deploys') features.push('patches');
   if (theme === 'shared-archive' || theme === 'restart') features.push('logs');
-  const hasSmallStore = theme === 'small-store' || (settings === 'config' && dice.oneIn(theme === 'outbox' ? 2 : 10));
-  const isReplicated =
-    isCluster && (theme === 'failover' || theme === 'membership' || dice.oneIn(theme === 'restart' ? 2 : 16));
+  const hasSmallStore = drawHasSmallStore(dice, hand);
+  const isReplicated = isCluster && drawIsReplicated(dice, theme);
   const kinds = [
     'handler',
     'durable',
@@ -37,7 +39,6 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
     ...(hand.hasTinyBatches && { batchSize: dice.between(2, 4) }),
     hasShortTimeouts: dice.oneIn(2),
     faultPoints: {
-      // `maybe(3, fields)` adds the fields in one seed of three.
       ...dice.maybe(3, { 'store.delay-request': 25 }),
       ...dice.maybe(3, { 'store.lose-response': 4, 'store.refuse-request': 4 }),
       ...dice.maybe(6, RESIGNATIONS),
@@ -54,6 +55,23 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
     outlivesHistory,
   };
   return isCluster ? { ...application, cluster: drawCluster(dice, application) } : application;
+}
+
+function drawHasSmallStore(dice: Dice, { theme, settings }: Hand): boolean {
+  if (theme === 'small-store') return true;
+  // Only a configuration file can set the capacity.
+  return settings === 'config' && dice.oneIn(theme === 'outbox' ? 2 : 10);
+}
+
+function drawIsReplicated(dice: Dice, theme: Application['theme']): boolean {
+  if (theme === 'failover' || theme === 'membership') return true;
+  return dice.oneIn(theme === 'restart' ? 2 : 16);
+}
+
+/** With a proxy, the first application always goes through it. */
+function drawDirectApps(dice: Dice, theme: Application['theme'], apps: readonly string[]): readonly string[] {
+  const hasProxy = theme === 'proxy' || dice.oneIn(theme === 'membership' ? 2 : 5);
+  return hasProxy ? dice.pick([[], apps.slice(1)]) : apps;
 }
 
 function drawRemoteApps(dice: Dice, theme: Application['theme']): string[] {
@@ -74,7 +92,7 @@ function drawCluster(dice: Dice, { theme, members, apps, capacityBytes }: Applic
     spares: theme === 'membership' ? ['n4'] : [],
     producers: dice.pick([[], [], ['app2']]),
     requestTimeoutMs: dice.pick([1_500, 20_000]),
-    direct: theme === 'proxy' || dice.oneIn(theme === 'membership' ? 2 : 5) ? dice.pick([[], apps.slice(1)]) : apps,
+    direct: drawDirectApps(dice, theme, apps),
     usesLightClient: dice.oneIn(3),
     driver,
     delaysRows: theme === 'outbox' && apps.length > 1 && hasSmallStore && driver !== 'pool',
@@ -96,6 +114,7 @@ function drawTask(
 ): TaskSpec {
   // Tasks 0 to 2 may be children of durable functions, so they are neither debounced nor short of attempts.
   const isTopLevel = index > 2;
+  const needsKeyRule = features.includes('keys') && kind === 'handler';
   const webhook = { http: { url: 'http://user/', body: '{"runId":"{{runId}}","reason":"{{reason}}"}' } };
   const options: TaskOptions = {
     ...dice.maybe(3, { priority: dice.between(1, 9) }),
@@ -103,11 +122,7 @@ function drawTask(
     ...dice.maybe(5, { fairnessKey: 'task', fairnessWeight: 2 }),
     ...dice.maybe(5, { route: { queue: 'default' } }),
     ...dice.maybe(2, { onFailure: allowsWebhooks && dice.oneIn(2) ? webhook : { task: 'alert' } }),
-    ...(isTopLevel &&
-      dice.maybe(
-        features.includes('keys') && kind === 'handler' ? 1 : 3,
-        dice.pick([{ dedupeWhileOpen: true }, { dedupeForMs: 1_000 }, { debounceMs: 500, debounceMaxWaitMs: 1_000 }]),
-      )),
+    ...(isTopLevel && dice.maybe(needsKeyRule ? 1 : 3, dice.pick(KEY_RULES))),
     ...(kind !== 'workflow' && {
       timeoutMs: 2_500,
       retry: {

@@ -28,6 +28,9 @@ const LONG_LOGS = [
   { lines: 1_100, lineLength: 0 },
   { lines: 150, lineLength: 8_000 },
 ];
+/** The indexes in `Application.tasks` of the tasks that generated functions call as children. */
+const HANDLER_TASK = 0;
+const DURABLE_TASK = 1;
 /** After this many draws, any job will do: the application's tasks may rule a feature out. */
 const DRAWS_MAX = 100;
 
@@ -48,23 +51,18 @@ function drawAnyJob(dice: Dice, application: Application, id: string): Job {
   const hasManyRuns = story.kind === 'burst' || story.kind === 'schedule';
   // Debouncing and duplicates need a key. Two thirds of the other single runs get one too.
   const hasKey = !hasManyRuns && (isDebounced || story.kind === 'duplicates' || !dice.oneIn(3));
-  const mayUseOutbox = application.hasDatabase && !reusesKeys(task) && !['duplicates', 'schedule'].includes(story.kind);
-  const via =
-    mayUseOutbox && (application.theme === 'outbox' || dice.oneIn(2))
-      ? dice.pick(['commit', 'commit', 'commit', 'commit', 'rollback'])
-      : dice.pick(['task', 'task', 'definition', 'date']);
+  const via = drawVia(dice, application, task, story);
   const isReachable = hasKey && story.kind !== 'repeat';
   const drawer = new ProgramDrawer(dice, application, story, isReachable, drawRepairs(dice, story));
   const program = drawer.program(task, 0);
+  const takesAttributes = task.kind !== 'workflow' && story.kind !== 'shards';
   const options: Job['options'] = {
     ...(hasKey && { key: dice.pick([id, id, `${id} ключ/+%`]) }),
     ...(!isDebounced && dice.pick([{}, { delayMs: dice.between(1, 3_000) }, { orderKey: 'account' }])),
     ...dice.maybe(4, { priority: dice.between(1, 9) }),
     ...dice.maybe(4, { fairnessKey: dice.pick(['a', 'b']) }),
     ...dice.maybe(5, { namespace: 'acme' }),
-    ...(task.kind !== 'workflow' &&
-      story.kind !== 'shards' &&
-      dice.maybe(2, { attributes: { plan: dice.pick(['beta', 'free']) } })),
+    ...(takesAttributes && dice.maybe(2, { attributes: { plan: dice.pick(['beta', 'free']) } })),
   };
   return {
     kind: 'job',
@@ -78,6 +76,13 @@ function drawAnyJob(dice: Dice, application: Application, id: string): Job {
   };
 }
 
+function drawVia(dice: Dice, { hasDatabase, theme }: Application, task: TaskSpec, story: Job['story']): Job['via'] {
+  const mayUseOutbox = hasDatabase && !reusesKeys(task) && !['duplicates', 'schedule'].includes(story.kind);
+  const usesOutbox = mayUseOutbox && (theme === 'outbox' || dice.oneIn(2));
+  if (usesOutbox) return dice.pick(['commit', 'commit', 'commit', 'commit', 'rollback']);
+  return dice.pick(['task', 'task', 'definition', 'date']);
+}
+
 function drawRepairs(dice: Dice, story: Job['story']): number {
   if (story.kind === 'repair') return dice.between(1, 2);
   return story.kind === 'repair-undo' ? 1 : 0;
@@ -86,7 +91,7 @@ function drawRepairs(dice: Dice, story: Job['story']): number {
 /** A job whose attempt can outlive the member that assigned it. */
 export function longJob({ tasks }: Application, id: string): Job {
   const work: Work = { ms: LONG_WORK_MS, lines: 1, lineLength: 0, result: NO_VALUE, behaviour: 'succeeds' };
-  const program = { task: itemAt(tasks, 0).name, input: NO_VALUE, work: [work], statements: [], repairs: 0 };
+  const program = { task: itemAt(tasks, HANDLER_TASK).name, input: NO_VALUE, work: [work], statements: [], repairs: 0 };
   return {
     kind: 'job',
     id,
@@ -218,10 +223,14 @@ class ProgramDrawer {
       ms: dice.pick(isBurst ? [0, 100] : [0, 0, 20, 200, 700]),
       ...log,
       result: this.#value(),
-      behaviour:
-        behaviour ??
-        (dice.oneIn(4) ? dice.pick(['flaky', 'flaky', 'postpones', isBurst ? 'flaky' : 'hangs']) : 'succeeds'),
+      behaviour: behaviour ?? this.#passingBehaviour(),
     };
+  }
+
+  /** A behaviour with which the work succeeds, in one case of four only when it is tried again. */
+  #passingBehaviour(): Work['behaviour'] {
+    if (!this.dice.oneIn(4)) return 'succeeds';
+    return this.dice.pick(['flaky', 'flaky', 'postpones', this.story.kind === 'burst' ? 'flaky' : 'hangs']);
   }
 
   /** Draws a few statements that succeed. With `failure`, a failing statement follows them. */
@@ -256,6 +265,7 @@ class ProgramDrawer {
     return this.#failing(depth, failure);
   }
 
+  /** Picks one of the functions below, and calls it. A child has no signals, so it sleeps where its parent would wait. */
   #statement(depth: number): Statement {
     const { dice } = this;
     const sleep = (): Statement => ({ kind: 'sleep', ms: dice.pick([-5, 100, 600, 2_000]), isAbsolute: dice.oneIn(3) });
@@ -270,7 +280,7 @@ class ProgramDrawer {
         kind: 'race',
         branches: [
           sleep(),
-          dice.oneIn(2) ? { kind: 'step', work: this.#work() } : { kind: 'call', child: this.#child(0) },
+          dice.oneIn(2) ? { kind: 'step', work: this.#work() } : { kind: 'call', child: this.#child(HANDLER_TASK) },
         ],
       }),
       () => (depth > 0 || this.story.kind === 'schedule' ? step() : this.#fanOut()),
@@ -278,7 +288,7 @@ class ProgramDrawer {
       () => ({ kind: 'values' }),
       () =>
         dice.pick<Statement>([
-          { kind: 'submit', child: this.#child(0) },
+          { kind: 'submit', child: this.#child(HANDLER_TASK) },
           { kind: 'misuse' },
           { kind: 'loop', count: dice.pick([3, 120]) },
         ]),
@@ -294,8 +304,7 @@ class ProgramDrawer {
     return this.dice.maybe(2, { undo: { ...this.#work(), result: NO_VALUE } });
   }
 
-  /** Task 0 is a handler, and task 1 a durable function. */
-  #child(taskIndex = this.dice.between(0, 1), failure?: 'broken' | 'rejects'): Program {
+  #child(taskIndex = this.dice.between(HANDLER_TASK, DURABLE_TASK), failure?: 'broken' | 'rejects'): Program {
     return this.program(itemAt(this.application.tasks, taskIndex), 1, failure);
   }
 
@@ -308,7 +317,7 @@ class ProgramDrawer {
       result: this.#value(SMALL_SIZES),
       behaviour: 'succeeds',
     };
-    const child = { ...this.#child(0), input: NO_VALUE, work: [work] };
+    const child = { ...this.#child(HANDLER_TASK), input: NO_VALUE, work: [work] };
     const isOrdered = this.dice.oneIn(2);
     return { kind: 'all', branches: this.dice.list(3, 9, () => ({ kind: 'call', child, isOrdered })) };
   }
@@ -326,7 +335,7 @@ class ProgramDrawer {
       this.#failing(depth, 'rejects'),
       this.#failing(depth, 'throws'),
       { kind: 'step', work },
-      { kind: 'call', child: { ...this.#child(0), work: [work] } },
+      { kind: 'call', child: { ...this.#child(HANDLER_TASK), work: [work] } },
       { kind: 'overdue' },
     ]);
   }

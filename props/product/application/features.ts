@@ -2,6 +2,7 @@
 import { reusesKeys, type Job, type Program, type Statement, type TaskSpec, type Work } from './application.js';
 import type { ProductObservation } from './observations.js';
 import type { Feature } from './themes.js';
+import type { ValueSpec } from './values.js';
 
 interface Focus {
   isUsedBy(job: Job, task: TaskSpec): boolean;
@@ -25,6 +26,15 @@ function workOf(program: Program): Work[] {
 
 function hasStatement({ program }: Job, ...kinds: readonly Statement['kind'][]): boolean {
   return statementsOf(program).some(({ kind }) => kinds.includes(kind));
+}
+
+function endsUnsuccessfully(job: Job): boolean {
+  if (job.story.kind === 'cancel' || hasStatement(job, 'throw')) return true;
+  return workOf(job.program).some(({ behaviour }) => ['rejects', 'lingers', 'broken'].includes(behaviour));
+}
+
+function valuesOf({ program, signals }: Job): ValueSpec[] {
+  return [program.input, ...workOf(program).map(({ result }) => result), ...signals.map(({ payload }) => payload)];
 }
 
 /** For each feature: how to recognise a job that uses it, and when to inject faults. */
@@ -67,19 +77,12 @@ export const FOCUS: Readonly<Record<Feature, Focus>> = {
   },
   patches: { isUsedBy: (job) => hasStatement(job, 'patch'), faultTriggers: ['effect'] },
   compensation: {
-    isUsedBy: (job) =>
-      statementsOf(job.program).some((one) => 'undo' in one) &&
-      (job.story.kind === 'cancel' ||
-        hasStatement(job, 'throw') ||
-        workOf(job.program).some(({ behaviour }) => ['rejects', 'lingers', 'broken'].includes(behaviour))),
+    isUsedBy: (job) => statementsOf(job.program).some((one) => 'undo' in one) && endsUnsuccessfully(job),
     faultTriggers: ['undo-started', 'effect'],
   },
   logs: { isUsedBy: ({ program }) => workOf(program).some(({ lines }) => lines > 0), faultTriggers: ['work-ended'] },
   'large-values': {
-    isUsedBy: ({ program, signals }) =>
-      [program.input, ...workOf(program).map(({ result }) => result), ...signals.map(({ payload }) => payload)].some(
-        ({ size }) => size > 1_000,
-      ),
+    isUsedBy: (job) => valuesOf(job).some(({ size }) => size > 1_000),
     faultTriggers: ['submission-in-flight', 'work-ended'],
   },
 };

@@ -37,8 +37,8 @@ export type ProductObservation =
   | { type: 'mismatch' | 'uncaught' | 'exercise-failed'; message: string }
   /** These only trigger faults. */
   | { type: 'submission-in-flight' | 'change-in-flight' | 'procedure-in-flight' | 'undo-started' }
-  /** A call of the library has ended. `failure` is empty if it succeeded. */
-  | { type: 'called'; call: string; path: string; tookMs: number; failure: '' | Failure; value: unknown }
+  /** A call of the library has ended. */
+  | { type: 'called'; call: string; path: string; tookMs: number; failure: typeof NO_FAILURE | Failure; value: unknown }
   /** A relay's query, which took `tookMs`, has returned the rows of these runs. */
   | { type: 'rows-read'; runIds: readonly string[]; tookMs: number }
   | {
@@ -50,6 +50,9 @@ export type ProductObservation =
 
 /** `rejected` and `unavailable` promise that nothing has happened. `unexpected` is an undocumented error. */
 export type Failure = 'rejected' | 'unavailable' | 'unknown' | 'unexpected';
+
+/** The `failure` of a call that succeeded. Replies and observations are JSON, which has no undefined. */
+export const NO_FAILURE = '';
 
 export const report: (observation: ProductObservation) => void = observe;
 

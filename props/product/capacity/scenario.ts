@@ -99,9 +99,8 @@ export const productCapacityScenario: Scenario = {
       'only-oversized-runs-fail': () =>
         each('run-ended', (seen) => {
           const { writer, outcome } = seen as unknown as { writer: string; outcome: string };
-          return (
-            !(EXPECTED_ERRORS[writer] ?? /^succeeded$/).test(outcome) && `a run of ${writer} ended with: ${outcome}`
-          );
+          const expected = EXPECTED_ERRORS[writer] ?? /^succeeded$/;
+          return !expected.test(outcome) && `a run of ${writer} ended with: ${outcome}`;
         }),
       'nothing-crashes': () => ({
         isTripwire: true,

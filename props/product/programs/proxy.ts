@@ -63,8 +63,12 @@ async function forward(
   try {
     return await new Promise((resolve, reject) => {
       const upstream = request({ host, port: API_PORT, method, path, headers }, resolve).on('error', reject).end(body);
-      upstream.on('response', ({ statusCode }) => statusCode === 503 && void avoidUntilReady(host));
-      response.on('close', () => response.writableFinished || upstream.destroy());
+      upstream.on('response', ({ statusCode }) => {
+        if (statusCode === 503) void avoidUntilReady(host);
+      });
+      response.on('close', () => {
+        if (!response.writableFinished) upstream.destroy();
+      });
     });
   } catch (error) {
     avoidedUntilMs.set(host, performance.now() + AVOID_MS);
@@ -83,7 +87,8 @@ async function serve(incoming: IncomingMessage, response: ServerResponse): Promi
   const upstream = await forward(incoming, body, response);
   // The proxy restarts after a member has accepted a submission, and before the client hears of it.
   const isSubmission = upstream.statusCode === 200 && body.includes('"submit"');
-  if (isSubmission && ++submissionCount === stopsAfter && performance.now() < FAULT_MS) return restart();
+  if (isSubmission) submissionCount++;
+  if (isSubmission && submissionCount === stopsAfter && performance.now() < FAULT_MS) return restart();
   if (failure === 'page-after' || failure === 'cut') {
     upstream.destroy();
     return failure === 'cut' ? void response.destroy() : sendPage(response);

@@ -22,20 +22,18 @@ function compensationsOf(effects: readonly Effect[], path: string): Effect[] {
 export function* effectsHappenOnce(history: History, excuses: Excuses): Iterable<string> {
   for (const [path, effects] of groupBy(history.effects, (effect) => effect.path)) {
     const isWorkflow = history.taskOf(path).kind === 'workflow';
-    const isRetried = history.isRetried(path);
+    const { story, program, via } = history.jobOf(path);
     // A retry repeats what was compensated. The retry of a workflow also repeats the steps that had not succeeded.
-    const isRepeated =
-      isRetried &&
-      (isWorkflow ||
-        (history.jobOf(path).story.kind === 'repair' && compensationsOf(history.effects, path).length > 0));
+    const isCompensated = story.kind === 'repair' && compensationsOf(history.effects, path).length > 0;
+    const isRepeated = history.isRetried(path) && (isWorkflow || isCompensated);
     // After a restore, a run may take the other branch of a patch. That step's name, and so its key, ends in ` new`.
     const count = excuses('effect before a restore', history.isRewound(path))
       ? new Set(effects.map(({ key }) => key.replace('%20new', ''))).size
       : effects.length;
-    const allowedRepeats = excuses('effect before a retry', isRepeated) ? history.jobOf(path).program.repairs : 0;
+    const allowedRepeats = excuses('effect before a retry', isRepeated) ? program.repairs : 0;
     if (count > 1 + allowedRepeats)
       yield `${path} had its effect under the keys ${effects.map(({ key }) => key).join(' and ')}`;
-    if (history.jobOf(path).via === 'rollback') yield `${path} ran, although its transaction was rolled back`;
+    if (via === 'rollback') yield `${path} ran, although its transaction was rolled back`;
   }
   for (const [key, [first, ...later]] of groupBy(history.attempts, (attempt) => attempt.key)) {
     const other = later.find(({ path }) => path !== first.path);
@@ -51,11 +49,12 @@ export function* successesHaveTheirEffects(history: History, excuses: Excuses): 
     // Fencing tokens give the order of an effect and a compensation.
     for (const path of expectedOf(history.application, job, run, true).effects) {
       const tokens = history.effects.filter((effect) => effect.path === path).map(({ token }) => token);
-      if (tokens.length === 0) yield `${run} succeeded without the effect of ${path}`;
-      else if (
-        !excuses('success after a restore', history.isRewound(run)) &&
-        compensationsOf(history.attempts, path).some((undo) => undo.token >= Math.max(...tokens))
-      )
+      if (tokens.length === 0) {
+        yield `${run} succeeded without the effect of ${path}`;
+        continue;
+      }
+      if (excuses('success after a restore', history.isRewound(run))) continue;
+      if (compensationsOf(history.attempts, path).some((undo) => undo.token >= Math.max(...tokens)))
         yield `${run} succeeded, although ${path} was compensated`;
     }
   }
@@ -68,24 +67,21 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
     const { story } = history.jobOf(run);
     const isForced = story.kind === 'cancel' && story.force;
     const isStillBroken = story.kind === 'repair-undo' && history.succeeded('retry', run).length === 0;
-    if (
-      !['FAILED', 'CANCELLED'].includes(firstResult.value.state) ||
-      excuses('forced, broken or restored', isForced || isStillBroken || history.isRewound(run))
-    )
-      continue;
+    if (!['FAILED', 'CANCELLED'].includes(firstResult.value.state)) continue;
+    if (excuses('forced, broken or restored', isForced || isStillBroken || history.isRewound(run))) continue;
     // Only the attempts before a retry belong to the run that failed.
-    const retryMs = story.kind === 'repair' ? firstResult.atMs : Infinity;
-    const own = history.attempts.filter((attempt) => attempt.run === run && attempt.atMs < retryMs);
+    const isBeforeRetry = (atMs: number): boolean => story.kind !== 'repair' || atMs < firstResult.atMs;
+    const own = history.attempts.filter((attempt) => attempt.run === run && isBeforeRetry(attempt.atMs));
     for (const { path, hasUndo, token } of own) {
       const hasEffect = history.effects.some((effect) => effect.path === path && effect.token === token);
       if (hasUndo && hasEffect && !done.has(undoOf(path)))
         yield `${run} did not succeed, but ${path} was not compensated`;
     }
-    // The statements of a durable function are numbered. A step that lost a race has no compensation.
+    // The statements of a durable function are numbered: `j3/2!` and `j3/2.1!` both compensate statement 2. The numbers
+    // must not increase. A workflow's steps have names instead, so their order is not checked.
     const compensations = own.filter(({ path }) => isUndo(path));
-    // Take the statement number from each path: `j3/2!` and `j3/2.1!` both give 2. The numbers must not increase. A
-    // workflow's steps have names, which give NaN, so their order is not checked.
-    const undone = [...new Set(compensations.map(({ path }) => parseInt(parsePath(path).steps.join('/'))))];
+    const statements = compensations.map(({ path }) => parseInt(parsePath(path).steps.join('/')));
+    const undone = [...new Set(statements)].filter(Number.isInteger);
     if (undone.some((statement, index) => index > 0 && statement > itemAt(undone, index - 1)))
       yield `${run} compensated its statements in the order ${undone.join(', ')}`;
   }
@@ -97,11 +93,8 @@ export function* workIsNotRepeated(history: History, excuses: Excuses): Iterable
     for (const [index, { path, run, task, attempt, token, atMs }] of attempts.entries()) {
       const previous = attempts[index - 1];
       const { options, kind } = taskOf(history.application, { task });
-      if (
-        previous === undefined ||
-        excuses('repeat after a retry or restore', history.isRewound(path) || history.isRetried(run))
-      )
-        continue;
+      if (previous === undefined) continue;
+      if (excuses('repeat after a retry or restore', history.isRewound(path) || history.isRetried(run))) continue;
       if (kind !== 'durable' && token === previous.token)
         yield `two attempts of ${path} have the fencing token ${token}`;
       if (options.retry?.maxAttempts === 1 && previous.outcome !== 'postponed')
@@ -112,7 +105,8 @@ export function* workIsNotRepeated(history: History, excuses: Excuses): Iterable
       // After an attempt that threw, the next has the next number. With prefetching it may skip numbers, because an
       // attempt that a worker hands back has used one.
       const maySkip = history.application.prefetch > 0 && kind !== 'durable';
-      if (previous.outcome === 'threw' && (maySkip ? attempt <= previous.attempt : attempt !== previous.attempt + 1))
+      const isInSequence = maySkip ? attempt > previous.attempt : attempt === previous.attempt + 1;
+      if (previous.outcome === 'threw' && !isInSequence)
         yield `attempt ${attempt} of ${path} followed attempt ${previous.attempt}`;
     }
   }

@@ -18,17 +18,21 @@ const REACTION_MS = 1_000;
  * period was calm, or if it was the last one of a successful run (the one with the highest fencing token).
  */
 function slotHolders(history: History, excuses: Excuses): Attempt[] {
-  return history.attempts.filter(({ path, token, outcome, atMs, endMs }) => {
+  const holders: Attempt[] = [];
+  for (const attempt of history.attempts) {
+    const { path, token, outcome, atMs, endMs } = attempt;
     const isInterrupted = outcome === undefined || outcome === 'aborted' || history.isRewound(path);
     const isLast = !history.attempts.some((other) => other.path === path && other.token > token);
     const isStored = isLast && history.succeeded('result', path)[0]?.value.state === 'SUCCEEDED';
-    return !excuses('slot may be lost', isInterrupted || !(isStored || history.isCalm(atMs, endMs)));
-  });
+    const keptLease = isStored || history.isCalm(atMs, endMs);
+    if (!excuses('slot may be lost', isInterrupted || !keptLease)) holders.push(attempt);
+  }
+  return holders;
 }
 
 /** A detached run, which a step has submitted, does not inherit the namespace of its job. */
-function namespaceOf(history: History, path: string): string {
-  return parsePath(path).isDetached ? '' : (history.jobOf(path).options.namespace ?? '');
+function namespaceOf(history: History, path: string): string | undefined {
+  return parsePath(path).isDetached ? undefined : history.jobOf(path).options.namespace;
 }
 
 /** No task exceeds its concurrency limit, no node its slots, and no burst its rate limit. */
@@ -163,22 +167,15 @@ export function* cancellationStopsStarts(history: History, excuses: Excuses): It
     const sparesChildren = story.kind === 'cancel' && story.force;
     const late = history
       .attemptsOf(path)
-      .filter(
-        (one) =>
-          one.atMs > atMs &&
-          !isUndo(one.path) &&
-          !parsePath(one.path).isDetached &&
-          (one.run === path || !sparesChildren),
-      );
+      .filter((one) => one.atMs > atMs && !isUndo(one.path) && !parsePath(one.path).isDetached)
+      .filter((one) => one.run === path || !sparesChildren);
     // A run that is cancelled before its delay has passed cannot have been assigned, so no fault excuses a start.
     const isBeforeDue = atMs < history.submittedMs(path) + (options.delayMs ?? 0);
     // One attempt may already have been assigned.
     if (late.filter((one) => one.path === path).length > 1) yield `${path} was retried after its cancellation`;
     // This only counts the exemption. The loop below applies it to each attempt.
-    excuses(
-      'cancellation during a fault',
-      !isBeforeDue && !history.isCalm(atMs, late.at(-1)?.atMs ?? atMs + REACTION_MS),
-    );
+    const lastStartMs = late.at(-1)?.atMs ?? atMs + REACTION_MS;
+    excuses('cancellation during a fault', !isBeforeDue && !history.isCalm(atMs, lastStartMs));
     for (const one of late)
       if (isBeforeDue || (one.atMs > atMs + REACTION_MS && history.isCalm(atMs, one.atMs)))
         yield `${one.path} started ${Math.round(one.atMs - atMs)} ms after ${path} was cancelled`;

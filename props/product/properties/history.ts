@@ -12,18 +12,18 @@ import {
   type Operation,
   type TaskSpec,
 } from '../application/application.js';
-import type { Effect, ProductObservation } from '../application/observations.js';
+import { NO_FAILURE, type Effect, type ProductObservation } from '../application/observations.js';
 import type { CallName, ValueOf } from '../programs/user/hosts.js';
 import { withExemptions, type Excuses } from '../../exemptions.js';
 import { itemAt, lastOf, required } from '../../required.js';
 import { isWithin, parsePath, rootOf } from '../application/path.js';
-import { append, groupBy } from '../../../runtime/collections/lists.js';
+import { append, uniqueBy } from '../../../runtime/collections/lists.js';
 
 type Seen = ProductObservation | { type: 'node-started' } | { type: 'process-exited'; code: number };
 type Stamped<Type> = Seen & { type: Type; node: string; atMs: number };
 /** A call of the user to a host. It started at `startMs`, and ended at `atMs`. */
 export type Call<Value = unknown> = Stamped<'called'> & { readonly startMs: number; readonly value: Value };
-/** One call of a handler, step or compensation. It has no outcome if its process died. */
+/** One call of a handler, step or compensation. If its process died, it has no outcome, and `endMs` is its start. */
 export type Attempt = Stamped<'work-started'> & {
   readonly endMs: number;
   readonly outcome: Stamped<'work-ended'>['outcome'] | undefined;
@@ -62,21 +62,19 @@ export class History {
       outcome: ends.get(started.id)?.outcome,
     }));
     this.#calls = this.all('called').map((call) => ({ ...call, startMs: call.atMs - call.tookMs }));
-    const firstOfEachKey = [...groupBy(this.all('effect'), ({ key }) => key).values()].map(([first]) => first);
-    this.effects = this.succeeded('effects')[0]?.value ?? firstOfEachKey;
+    this.effects = this.succeeded('effects')[0]?.value ?? uniqueBy(this.all('effect'), ({ key }) => key);
   }
 
   all<Type extends Seen['type']>(type: Type): readonly Stamped<Type>[] {
     return (this.seen.get(type) ?? []) as Stamped<Type>[];
   }
 
-  /** The user's calls with this name. `failure` is empty for those that succeeded. */
   calls(name: CallName, path?: string): Call[] {
     return this.#calls.filter((call) => call.call === name && (path === undefined || call.path === path));
   }
 
   succeeded<Name extends CallName>(name: Name, path?: string): Call<ValueOf<Name>>[] {
-    return this.calls(name, path).filter(({ failure }) => failure === '') as Call<ValueOf<Name>>[];
+    return this.calls(name, path).filter(({ failure }) => failure === NO_FAILURE) as Call<ValueOf<Name>>[];
   }
 
   jobOf(path: string): Job {
@@ -112,7 +110,7 @@ export class History {
   }
 
   hasPhase(phase: Stamped<'phase'>['phase']): boolean {
-    return this.phaseMs(phase) < Infinity;
+    return this.all('phase').some((one) => one.phase === phase);
   }
 
   /** When a phase started. A phase that never started is later than everything. */
@@ -150,13 +148,12 @@ export class History {
   }
 
   hasCrash(fromMs: number, toMs: number, nodes?: readonly string[]): boolean {
-    const starts = groupBy(this.all('node-started'), ({ node }) => node);
+    const starts = Map.groupBy(this.all('node-started'), ({ node }) => node);
+    const restarts = [...starts.values()].flatMap((ofNode) => ofNode.slice(1));
     // A crash is only seen when the node starts again, and can have come at any time after its last report.
-    return [...starts].some(
-      ([node, [, ...restarts]]) =>
-        (nodes?.includes(node) ?? true) &&
-        restarts.some(({ atMs }) => atMs >= fromMs && this.#lastReportMs(node, atMs) <= toMs),
-    );
+    return restarts
+      .filter(({ node }) => nodes === undefined || nodes.includes(node))
+      .some(({ node, atMs }) => atMs >= fromMs && this.#lastReportMs(node, atMs) <= toMs);
   }
 
   /** Whether a fault can have delayed or interrupted work in this period. */
@@ -174,7 +171,6 @@ export class History {
       const hasFaults = faultKinds.length > 0 || cluster.proxy.failurePercent > 0;
       return hasFaults && fromMs < this.phaseMs('hosts-up') + recoveryMs;
     }
-    // In an embedded application, a delay counts for the whole fault phase, and a crash only around its time.
     const hasDelays = faultKinds.some((kind) => ['pause', 'slow-disk', 'stalled-disk'].includes(kind));
     // In an embedded application, a delay counts for the whole fault phase and 1 s more, because a late one can outlast
     // the phase. A crash counts only until 500 ms after the restart, while the scheduler recovers.
@@ -184,12 +180,9 @@ export class History {
   /** Whether neither a fault nor the operator, by a restart or a change of members, has disturbed this period. */
   isCalm(fromMs: number, toMs: number): boolean {
     const recoveryMs = recoveryMsOf(this.application);
-    return (
-      !this.hasFault(fromMs, toMs) &&
-      ![...this.calls('configure'), ...this.calls('http', 'members')].some(
-        ({ startMs, atMs }) => startMs <= toMs && atMs + recoveryMs >= fromMs,
-      )
-    );
+    const operations = [...this.calls('configure'), ...this.calls('http', 'members')];
+    const hasOperation = operations.some(({ startMs, atMs }) => startMs <= toMs && atMs + recoveryMs >= fromMs);
+    return !hasOperation && !this.hasFault(fromMs, toMs);
   }
 
   get hasArchiveOutage(): boolean {

@@ -1,7 +1,7 @@
 // The properties of the product scenarios. `never` fails on a single observation, and `checking` examines the whole
 // history.
 import type { Lookout, Monitor, Properties } from '../../../sim/properties/property.js';
-import { RESTART_CODE, type ProductObservation } from '../application/observations.js';
+import { NO_FAILURE, RESTART_CODE, type ProductObservation } from '../application/observations.js';
 import * as effects from './effects.js';
 import * as flow from './flow.js';
 import { checking } from './history.js';
@@ -20,7 +20,7 @@ function sometimes(happens: (seen: Seen) => boolean): () => Lookout {
 }
 
 function succeeds(call: string): () => Lookout {
-  return sometimes((seen) => seen.type === 'called' && seen.call === call && seen.failure === '');
+  return sometimes((seen) => seen.type === 'called' && seen.call === call && seen.failure === NO_FAILURE);
 }
 
 /** Describes an uncaught error, a logged error, an undocumented error or an unplanned exit. False for anything else. */

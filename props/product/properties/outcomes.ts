@@ -30,7 +30,8 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
     const expected = paths.map((path) => expectedOf(history.application, job, path, isRepaired).result);
     const isRight =
       state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
-    if (!excuses('cancelled, lost or out of attempts', isExplained(history, result)) && !isRight)
+    if (excuses('cancelled, lost or out of attempts', isExplained(history, result))) continue;
+    if (!isRight)
       yield `${result.path} (${runId}) is ${state} with ${detail}, but its program gives ${expected[0] ?? 'a failure'}`;
   }
 }
@@ -39,11 +40,10 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
 function isExplained(history: History, { path, atMs, value: { state, detail } }: Result): boolean {
   const { story } = history.jobOf(path);
   if (state === 'MISSING' || detail === NOT_KEPT) return history.hasGap;
-  if (state === 'CANCELLED')
-    return (
-      story.kind === 'cancel' ||
-      (story.kind === 'schedule' && (story.options.overlap === 'replace' || story.options.overlap === 'cancel-running'))
-    );
+  if (state === 'CANCELLED') {
+    if (story.kind !== 'schedule') return story.kind === 'cancel';
+    return story.options.overlap === 'replace' || story.options.overlap === 'cancel-running';
+  }
   // What remains is a run that failed because it lost the few attempts that its task allows.
   if (state !== 'FAILED' || !hasFewAttempts(history.taskOf(path))) return false;
   const fromMs = history.submittedMs(path);
@@ -51,10 +51,9 @@ function isExplained(history: History, { path, atMs, value: { state, detail } }:
   // No fault occurred, but the operator may have restarted a host. That may abort an attempt that has started. In a
   // cluster or with prefetching, it can also lose an attempt that was assigned and had not started yet.
   const isAborted = history.attemptsOf(path).some(({ outcome }) => outcome !== 'returned');
-  return (
-    !history.isCalm(fromMs, atMs) &&
-    (isAborted || history.application.cluster !== undefined || history.application.prefetch > 0)
-  );
+  const { cluster, prefetch } = history.application;
+  const mayLoseUnstarted = cluster !== undefined || prefetch > 0;
+  return !history.isCalm(fromMs, atMs) && (isAborted || mayLoseUnstarted);
 }
 
 /** Every read of a run's result gives the same response. */
@@ -64,9 +63,13 @@ export function* resultsNeverChange(history: History, excuses: Excuses): Iterabl
     .filter(({ value }) => value.state !== 'MISSING' && value.detail !== NOT_KEPT);
   for (const [runId, [first, ...later]] of groupBy(known, ({ value }) => value.runId)) {
     const { state, detail } = first.value;
-    for (const { value } of later)
-      if (value.state !== state || (!excuses('second result after a gap', history.hasGap) && value.detail !== detail))
+    for (const { value } of later) {
+      const isSameState = value.state === state;
+      // After a gap only the state must stay, because the detail may be gone.
+      if (isSameState && excuses('second result after a gap', history.hasGap)) continue;
+      if (!isSameState || value.detail !== detail)
         yield `${runId} was ${state} with ${detail}, and later ${value.state} with ${value.detail}`;
+    }
   }
 }
 
@@ -79,10 +82,8 @@ export function* keysDeduplicate(history: History, excuses: Excuses): Iterable<s
       .filter(isOwn)
       .flatMap(({ value }) => value);
     // A submission with an unknown outcome may have created a run or replaced an input without the user knowing.
-    const isCertain = !excuses(
-      'unknown outcome',
-      history.calls('submit').some((call) => isOwn(call) && call.failure === 'unknown'),
-    );
+    const hasUnknown = history.calls('submit').some((call) => isOwn(call) && call.failure === 'unknown');
+    const isCertain = !excuses('unknown outcome', hasUnknown);
     // Each submission has its own path (`j3~0`, `j3~1`, …), so the paths that started show which inputs were handled.
     const started = new Set(history.attempts.filter(isOwn).map(({ path }) => rootOf(path)));
     const runCount = new Set(accepted.map(({ runId }) => runId)).size;
@@ -105,20 +106,17 @@ export function* replaysSeeTheSameValues(history: History, excuses: Excuses): It
     const isRootInput = all[0].isInput && parsePath(path).steps.length === 1;
     const retry = isRootInput ? undefined : history.calls('retry', rootOf(path))[0];
     const isAfterRetry = (atMs: number): boolean => retry !== undefined && atMs >= retry.startMs;
-    const values = new Set(
-      all
-        .filter(({ atMs }) => !excuses('retry or restore', isAfterRetry(atMs) || history.isRewound(path)))
-        .map(({ value }) => value),
-    );
+    const values = new Set<string>();
+    for (const { atMs, value } of all)
+      if (!excuses('retry or restore', isAfterRetry(atMs) || history.isRewound(path))) values.add(value);
     if (values.size > 1) yield `${path} saw ${[...values].join(', and then ')}`;
   }
   // In the release `plain`, the task is still a plain handler. It must not get a run whose steps have started.
-  for (const { path, atMs } of history.all('plain-handler-called'))
-    if (
-      !excuses('plain handler after a restore', history.isRewound(path)) &&
-      history.attempts.some((step) => step.run === path && step.atMs < atMs)
-    )
+  for (const { path, atMs } of history.all('plain-handler-called')) {
+    if (excuses('plain handler after a restore', history.isRewound(path))) continue;
+    if (history.attempts.some((step) => step.run === path && step.atMs < atMs))
       yield `a plain handler took the half-finished durable run ${path}`;
+  }
 }
 
 /** An accepted signal is read by exactly one wait, or a warning says that it stayed unread. */
@@ -127,8 +125,8 @@ export function* signalsAreReadOrReported(history: History, excuses: Excuses): I
   const warnings = history.all('logged').filter(({ message }) => message === 'signals-unread');
   for (const [signal, all] of reads) {
     const places = new Set(all.map(({ path }) => path));
-    if (!excuses('read before a restore', history.hasPhase('backup')) && places.size > 1)
-      yield `the signal "${signal}" was read at ${[...places].join(' and ')}`;
+    if (excuses('read before a restore', history.hasPhase('backup'))) continue;
+    if (places.size > 1) yield `the signal "${signal}" was read at ${[...places].join(' and ')}`;
   }
   for (const { value: item } of history.succeeded('addToCart'))
     if (!reads.has(item.id)) yield `submitWithSignal accepted "${item.id}", but no run read it`;
@@ -137,8 +135,8 @@ export function* signalsAreReadOrReported(history: History, excuses: Excuses): I
     const results = history.succeeded('result', path).map(({ value }) => value);
     const isReported = warnings.some(({ runId }) => results.some((result) => result.runId === runId));
     // A cancelled function is not resumed, even for a signal that is already in its journal.
-    if (!excuses('cancelled run', results[0]?.state === 'CANCELLED') && !reads.has(signal) && !isReported)
-      yield `the signal "${signal}" was accepted, but neither read nor reported`;
+    if (excuses('cancelled run', results[0]?.state === 'CANCELLED')) continue;
+    if (!reads.has(signal) && !isReported) yield `the signal "${signal}" was accepted, but neither read nor reported`;
   }
 }
 
@@ -149,8 +147,8 @@ export function* lateSignalsAreNotRead(history: History, excuses: Excuses): Iter
     const { atMs, ms } = history.waitAt(path);
     const call = sent.find(({ value }) => value.id === signal);
     const isRepeated = history.hasPhase('backup') || history.isRetried(path);
-    if (call === undefined || excuses('deadline during a fault', isRepeated || !history.isCalm(atMs, call.atMs)))
-      continue;
+    if (call === undefined) continue;
+    if (excuses('deadline during a fault', isRepeated || !history.isCalm(atMs, call.atMs))) continue;
     // The wait starts a little after it is reported, so 100 ms are allowed.
     if (call.startMs > atMs + ms + 100) yield `${path} read "${signal}", which was sent after its deadline`;
   }
@@ -160,11 +158,9 @@ export function* lateSignalsAreNotRead(history: History, excuses: Excuses): Iter
 export function* timelySignalsAreRead(history: History, excuses: Excuses): Iterable<string> {
   for (const { path, ms, signal: name } of history.all('wait-elapsed')) {
     const run = rootOf(path);
-    if (
-      name === undefined ||
-      excuses('timeout before a retry or restore', history.isRewound(path) || history.isRetried(run))
-    )
-      continue;
+    const isSleep = name === undefined;
+    if (isSleep) continue;
+    if (excuses('timeout before a retry or restore', history.isRewound(path) || history.isRetried(run))) continue;
     const deadlineMs = history.waitAt(path).atMs + ms;
     for (const { value: sent, atMs } of history.succeeded('signal', run)) {
       // Paths sort in the order of their statements, so this finds a read by an earlier wait.
@@ -181,8 +177,8 @@ export function* failuresAreNotified(history: History, excuses: Excuses): Iterab
     const { runId, state } = value;
     const count = new Set(history.all('alerted').flatMap((alert) => (alert.runId === runId ? alert.key : []))).size;
     const expected = state === 'FAILED' && history.taskOf(path).options.onFailure !== undefined ? 1 : 0;
-    if (!excuses('notification of a lost run', state === 'MISSING' || history.isRewound(path)) && count !== expected)
-      yield `${runId} is ${state} and has ${count} failure notifications`;
+    if (excuses('notification of a lost run', state === 'MISSING' || history.isRewound(path))) continue;
+    if (count !== expected) yield `${runId} is ${state} and has ${count} failure notifications`;
   }
 }
 
@@ -201,8 +197,8 @@ export function* eventsAreTrue(history: History, excuses: Excuses): Iterable<str
     const emitted = events.map(({ event }) => event).join();
     // The event can come after the result, so the period extends 500 ms beyond it.
     const mayBeMissed = excuses('event during a fault', !history.isCalm(history.submittedMs(path), atMs + 500));
-    if (emitted !== expected && (emitted !== '' || !mayBeMissed))
-      yield `${runId} is ${state}, but its events are [${emitted}]`;
+    if (events.length === 0 && mayBeMissed) continue;
+    if (emitted !== expected) yield `${runId} is ${state}, but its events are [${emitted}]`;
     if (emitted === 'completed' && ![itemAt(events, 0).result, NOT_KEPT].includes(detail))
       yield `the event of ${runId} has the result ${itemAt(events, 0).result}, not ${detail}`;
   }

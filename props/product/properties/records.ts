@@ -3,6 +3,7 @@
 // ended.
 import type { StepList } from '../../../service/http/api/durable-routes.js';
 import type { Series, TaskStatsList } from '../../../service/http/api/history-routes.js';
+import { NO_FAILURE } from '../application/observations.js';
 import type { Search } from '../programs/host/calls.js';
 import type { ValueOf } from '../programs/user/hosts.js';
 import { type Attempt, type History } from './history.js';
@@ -60,6 +61,18 @@ function matchesFilter(
   return search.key === undefined ? attributes?.['plan'] === search.attributes?.['plan'] : key === search.key;
 }
 
+function hasEnded({ endedMs }: Listed): boolean {
+  return endedMs > 0;
+}
+
+/** Whether no run ended later than the finished run before it. */
+function isNewestFirst(runs: readonly Listed[]): boolean {
+  return runs.every(({ endedMs }, index) => {
+    const previous = runs[index - 1];
+    return previous === undefined || !hasEnded(previous) || endedMs <= previous.endedMs;
+  });
+}
+
 /** The full list has every run once, or reports a gap. Each search is sorted, and finds exactly the runs that match. */
 export function* listsAreTrue(history: History, excuses: Excuses): Iterable<string> {
   // The audit first lists all runs, and then tries the searches.
@@ -68,17 +81,17 @@ export function* listsAreTrue(history: History, excuses: Excuses): Iterable<stri
 
   const listed = groupBy(all.runs, ({ runId }) => runId);
   for (const [runId, rows] of listed) if (rows.length > 1) yield `${runId} is listed ${rows.length} times`;
-  for (const { value } of history.succeeded('result'))
-    if (!excuses('list with a gap', all.hasGap || history.hasLogged('archive-not-loaded')) && !listed.has(value.runId))
-      yield `${value.runId} is not listed, and no gap is reported`;
+  for (const { value } of history.succeeded('result')) {
+    if (excuses('list with a gap', all.hasGap || history.hasLogged('archive-not-loaded'))) continue;
+    if (!listed.has(value.runId)) yield `${value.runId} is not listed, and no gap is reported`;
+  }
   for (const { search, runs, hasGap } of searches) {
-    // The run that ended last comes first. `endedMs` is 0 for a run that has not ended.
-    if (runs.some(({ endedMs }, index) => endedMs > (runs[index - 1]?.endedMs || Infinity)))
-      yield `the search ${JSON.stringify(search)} is not sorted`;
-    for (const run of all.runs.filter(({ endedMs }) => endedMs > 0)) {
+    if (!isNewestFirst(runs)) yield `the search ${JSON.stringify(search)} is not sorted`;
+    for (const run of all.runs.filter(hasEnded)) {
       const isFound = runs.some(({ runId, endedMs }) => runId === run.runId && endedMs === run.endedMs);
       const isMatch = matches(history, search, run);
-      if (!excuses('unknown match', isMatch === undefined || (hasGap && !isFound)) && isMatch !== isFound)
+      if (excuses('unknown match', isMatch === undefined || (hasGap && !isFound))) continue;
+      if (isMatch !== isFound)
         yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
     }
   }
@@ -91,8 +104,8 @@ export function* listsAreTrue(history: History, excuses: Excuses): Iterable<stri
     history.hasPhase('backup') ||
     history.hasArchiveOutage ||
     history.hasLogged('archive-not-loaded');
-  if (!excuses('gap after a fault', isDisturbed && mayLoseRuns) && all.hasGap)
-    yield 'the history has a gap, although no run can have been lost';
+  if (excuses('gap after a fault', isDisturbed && mayLoseRuns)) return;
+  if (all.hasGap) yield 'the history has a gap, although no run can have been lost';
 }
 
 /** The bodies of the successful responses of the HTTP API. */
@@ -106,7 +119,8 @@ export function* statisticsAreTrue(history: History, excuses: Excuses): Iterable
     ...bodiesOf<TaskStatsList>(history, 'history/tasks').map(({ tasks }) => tasks),
     ...bodiesOf<Series>(history, 'history/series').map(({ buckets }) => buckets),
   ];
-  for (const { search, runs } of excuses('statistics with a gap', history.hasGap) ? [] : auditedLists(history)) {
+  if (excuses('statistics with a gap', history.hasGap)) return;
+  for (const { search, runs } of auditedLists(history)) {
     if (search.state === undefined || Object.keys(search).length > 1) continue;
     const field = search.state.toLowerCase() as 'succeeded' | 'failed' | 'cancelled';
     for (const count of rows.map((some) => some.reduce((sum, row) => sum + row[field], 0)))
@@ -121,7 +135,7 @@ export function* statisticsAreTrue(history: History, excuses: Excuses): Iterable
  */
 export function* creationsAreTrue(history: History): Iterable<string> {
   for (const { id, options } of history.jobs) {
-    const calls = history.calls('submit', id).filter(({ failure }) => failure === '' || failure === 'unknown');
+    const calls = history.calls('submit', id).filter(({ failure }) => failure === NO_FAILURE || failure === 'unknown');
     for (const { executionId, createdMs, task } of bodiesOf<RunRecord>(history, id, 'record')) {
       // `createdMs` is 0 if the scheduler has kept only a receipt of the run, and not its whole record.
       if (createdMs > 0 && history.fromWallMs(createdMs) + CLOCK_ERROR_MS < itemAt(calls, 0).startMs)
@@ -139,11 +153,8 @@ export function* creationsAreTrue(history: History): Iterable<string> {
 /** A durable run that succeeded lists its steps, children and sleeps since its last `continueAsNew` as succeeded. */
 export function* stepsAreListed(history: History, excuses: Excuses): Iterable<string> {
   for (const { id, program, story } of history.jobs) {
-    if (
-      history.succeeded('result', id)[0]?.value.state !== 'SUCCEEDED' ||
-      excuses('steps with a gap or retry', history.hasGap || story.kind === 'repair')
-    )
-      continue;
+    if (history.succeeded('result', id)[0]?.value.state !== 'SUCCEEDED') continue;
+    if (excuses('steps with a gap or retry', history.hasGap || story.kind === 'repair')) continue;
     const continueIndex = program.statements.findIndex(({ kind }) => kind === 'continue');
     for (const { steps } of bodiesOf<StepList>(history, id, 'steps')) {
       for (const [index, { kind }] of program.statements.entries()) {
@@ -161,27 +172,21 @@ export function* stepsAreListed(history: History, excuses: Excuses): Iterable<st
  */
 function mayLoseLines(history: History, { node, atMs, endMs }: Attempt): boolean {
   const { archive, cluster, members } = history.application;
-  if (
-    history.hasGap ||
-    history.hasLogged('run-logs-lost') ||
-    (atMs < history.phaseMs('restored') && history.hasPhase('backup'))
-  )
-    return true;
+  if (history.hasGap || history.hasLogged('run-logs-lost')) return true;
+  if (history.hasPhase('backup') && atMs < history.phaseMs('restored')) return true;
   if (cluster === undefined && history.hasPhase('archive-deleted')) return true;
   // The SQLite archive of a sole member has no copy.
   if (members.length === 1 && archive === 'sqlite') {
     // The deletion is complete when the operator's next `configure` call has returned.
     const emptied = history.succeeded('configure').find((call) => call.atMs > history.phaseMs('archive-deleted'));
-    if (atMs < (emptied?.atMs ?? 0)) return true;
+    if (emptied !== undefined && atMs < emptied.atMs) return true;
   }
 
   // Members refuse lines from an attempt that they do not know. Some attempts, such as one that snoozed, are known only
   // in the members' memory, so a member's crash or restart can make it refuse their late lines.
-  if (
-    history.hasLogged('logs-refused') &&
-    (history.hasCrash(atMs, Infinity, members) || history.calls('configure').some(({ path }) => members.includes(path)))
-  )
-    return true;
+  const isMemberRestarted = history.calls('configure').some(({ path }) => members.includes(path));
+  const mayBeForgotten = isMemberRestarted || history.hasCrash(atMs, Infinity, members);
+  if (mayBeForgotten && history.hasLogged('logs-refused')) return true;
   // Otherwise, lines are lost only with the memory of a process. Without an archive they stay there, so any later crash
   // counts. With one, a fault must also have held them up, during the attempt or in the 3 s allowed for sending them.
   const hasExited = history.all('process-exited').some((exit) => exit.node === node && exit.atMs >= atMs);
@@ -197,12 +202,10 @@ export function* recordedAttemptsMayLog(history: History, excuses: Excuses): Ite
   if (excuses('refusal after a restore', history.hasPhase('backup'))) return;
   const refusals = history.all('logged').filter(({ message }) => message === 'logs-refused');
   // The idempotency key of a plain handler is the id of its run.
-  for (const [runId, attempts] of groupBy(history.attempts, ({ key }) => key))
-    if (
-      attempts.every(({ outcome }) => outcome !== 'postponed') &&
-      refusals.some(({ fields }) => fields.includes(runId))
-    )
-      yield `a member refused the log of ${attempts[0].path}`;
+  for (const [runId, attempts] of groupBy(history.attempts, ({ key }) => key)) {
+    if (attempts.some(({ outcome }) => outcome === 'postponed')) continue;
+    if (refusals.some(({ fields }) => fields.includes(runId))) yield `a member refused the log of ${attempts[0].path}`;
+  }
 }
 
 /** A run's log has only its own lines, once and in order. An unfiltered log has them all, or reports a loss. */
@@ -220,7 +223,7 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
       if (parts.some(({ from, count }, index) => from + count > (parts[index + 1]?.from ?? Infinity)))
         yield `the log of ${path} repeats or reorders lines`;
       // The only attempt that the audit filters by is the first.
-      if (writer?.path === path && (options.attempt ?? writer.attempt) !== writer.attempt)
+      if (writer?.path === path && options.attempt !== undefined && options.attempt !== writer.attempt)
         yield `the log of the first attempt of ${path} has lines of attempt ${writer.attempt}`;
     }
     if (ranges.reduce((sum, { count }) => sum + count, 0) > (options.tail ?? Infinity))
@@ -228,11 +231,8 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
     // The rest checks that an unfiltered log is complete. A log that exceeds the limit may omit lines if it says so. A
     // stored line has about 50 characters of overhead.
     const isTooLong = own.reduce((sum, { lines, lineLength }) => sum + lines * (lineLength + 50), 0) > LOG_LENGTH;
-    if (
-      (options.tail ?? options.attempt) !== undefined ||
-      excuses('retried or too long', history.isRetried(path) || (isTooLong && omitted > 0))
-    )
-      continue;
+    if (options.tail !== undefined || options.attempt !== undefined) continue;
+    if (excuses('retried or too long', history.isRetried(path) || (isTooLong && omitted > 0))) continue;
     for (const attempt of own) {
       const parts: typeof ranges = read.get(attempt.id) ?? [];
       const count = parts.reduce((sum, part) => sum + part.count, 0);
@@ -242,7 +242,8 @@ export function* logsAreTrue(history: History, excuses: Excuses): Iterable<strin
       const isLate = options.follow === true && (hasGap || !history.isCalm(attempt.atMs, attempt.endMs + 3_000));
       // During an outage of the archive, a member keeps lines to itself. The reader is told if that member is gone.
       const isReported = hasGap && history.hasArchiveOutage;
-      if (!excuses('lines may be lost', isLate || isReported || mayLoseLines(history, attempt)) && !isWhole)
+      if (excuses('lines may be lost', isLate || isReported || mayLoseLines(history, attempt))) continue;
+      if (!isWhole)
         yield `${attempt.path} logged ${attempt.lines} lines at ${Math.round(attempt.atMs)} ms, but logs(${JSON.stringify(options)}) has ${count}`;
     }
   }
@@ -260,7 +261,7 @@ export function* storeShrinks(history: History, excuses: Excuses): Iterable<stri
     const mayBackOff =
       history.application.archive === 'postgres' &&
       (history.hasArchiveOutage || !history.isCalm(history.phaseMs('audit') - 20_000, Infinity));
-    if (!excuses('archive in backoff', mayBackOff) && archiveStall !== undefined)
-      yield `the archive is still stalled: ${archiveStall.reason}`;
+    if (excuses('archive in backoff', mayBackOff)) continue;
+    if (archiveStall !== undefined) yield `the archive is still stalled: ${archiveStall.reason}`;
   }
 }

@@ -17,8 +17,8 @@ export function* rejectionsAreJustified(history: History, excuses: Excuses): Ite
       warnedMs !== undefined && (warnedMs < atMs + WARNING_MS || !history.isCalm(atMs, atMs + WARNING_MS));
     const mayBeFull = history.application.capacityBytes !== undefined && addsData && isWarned;
     const mayBeGone = ['logs', 'retry', 'repeat'].includes(call) && history.hasGap;
-    if (!excuses('full store or gap', mayBeFull || mayBeGone) && failure === 'rejected')
-      yield `${call} of ${path} was refused: ${String(value)}`;
+    if (excuses('full store or gap', mayBeFull || mayBeGone)) continue;
+    if (failure === 'rejected') yield `${call} of ${path} was refused: ${String(value)}`;
   }
 }
 
@@ -35,8 +35,10 @@ function mayBeCompensating(history: History, path: string): boolean {
 export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterable<string> {
   for (const { call, path, failure, value, atMs } of [...history.calls('signal'), ...history.succeeded('cancel')]) {
     if (!history.isOfJob(path) || excuses('refusal before a restore', history.isRewound(path))) continue;
-    if (excuses('compensating saga', value === false && mayBeCompensating(history, path))) continue;
-    if (failure !== 'rejected' && value !== false) continue;
+    // A cancellation is refused by returning false, and a signal by a rejection.
+    const isRefusedCancel = value === false;
+    if (excuses('compensating saga', isRefusedCancel && mayBeCompensating(history, path))) continue;
+    if (!isRefusedCancel && failure !== 'rejected') continue;
     // A call's start is computed with the process's clock, and its end is the simulator's time. They can differ by 1
     // ms.
     const state = history.succeeded('state', path).find(({ startMs }) => startMs > atMs - 1)?.value;
@@ -54,7 +56,8 @@ export function* calmSchedulersRespond(history: History, excuses: Excuses): Iter
     const startMs = atMs - tookMs;
     const isDisturbed =
       startMs < history.phaseMs('hosts-up') || history.hasArchiveOutage || !history.isCalm(startMs, atMs);
-    if (!excuses('call during a fault', isDisturbed) && (failure === 'unavailable' || failure === 'unknown'))
+    if (excuses('call during a fault', isDisturbed)) continue;
+    if (failure === 'unavailable' || failure === 'unknown')
       yield `${call} of ${path} failed in a calm period: ${String(value)}`;
   }
 }

@@ -33,6 +33,7 @@ export function* drawEpisodes(seed: number, kinds: readonly FaultKind[], nodeCou
   for (;;) {
     const deck = [...new Set(kinds)];
     while (deck.length > 0) {
+      // Half of the episodes hit the leader, and a third have a second fault on another node.
       const rank = random.between(0, 1) === 0 ? 0 : random.between(1, nodeCount - 1);
       const faults = [deal(random, deck, rank)];
       if (deck.length > 0 && random.between(0, 2) === 0) {

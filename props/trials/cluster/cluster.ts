@@ -126,9 +126,10 @@ export class Cluster extends ProcessGroup {
    * Waits until the members are connected, have reached `version`, and exactly one of them hosts the planner, which
    * fires schedules. Returns the Raft leader, or the planner's node if the coordinator is not Raft.
    */
-  untilServing(version = 0): Promise<string> {
+  untilServing(version?: number): Promise<string> {
+    const hasVersion = (status: NodeStatus): boolean => version === undefined || (status.version ?? 0) >= version;
     const isReady = (status: NodeStatus): boolean =>
-      (status.version ?? 0) >= version &&
+      hasVersion(status) &&
       status.outage === undefined &&
       this.members.every((peer) => peer === status.node || status.connectedTo.includes(peer));
     return this.untilMembers('all members are serving', (all) => {

@@ -15,6 +15,7 @@ const COMMAND_MS = 30_000;
 export class Namespaces {
   readonly #holders: ChildProcess[] = [];
   readonly #pids = new Map<string, number>();
+  /** `create` sets it before it returns the network. */
   #routerPid = 0;
 
   private constructor(private readonly nodes: readonly string[]) {}

@@ -38,8 +38,9 @@ export class ObservationStream {
   deliver(): void {
     const startedUs = nowMs() * 1000;
     const records = [...this.#held, ...[...this.#tails.values()].flatMap((tail) => tail.read())];
-    this.#held = records.filter(({ atUs }) => atUs > startedUs);
-    const ready = records.filter(({ atUs }) => atUs <= startedUs).sort((a, b) => a.atUs - b.atUs);
+    const { ready = [], held = [] } = Object.groupBy(records, ({ atUs }) => (atUs <= startedUs ? 'ready' : 'held'));
+    this.#held = held;
+    ready.sort((a, b) => a.atUs - b.atUs);
     for (const record of ready) for (const listener of this.#listeners) listener(record);
   }
 

@@ -52,7 +52,8 @@ export class OpenLoop {
 
   /** The number of due tasks that have not been sent because the cluster is too slow. */
   get unsentCount(): number {
-    const dueCount = Math.floor((((this.#endMs ?? nowMs()) - this.#startMs) * this.offer.perSecond) / 1000);
+    const elapsedMs = (this.#endMs ?? nowMs()) - this.#startMs;
+    const dueCount = Math.floor((elapsedMs * this.offer.perSecond) / 1000);
     return dueCount - this.#sentCount;
   }
 
@@ -66,17 +67,17 @@ export class OpenLoop {
     clearTimeout(this.#timer);
     const left = (): number => this.ledger.openCount + this.#inFlight;
     // Each pass waits for one more task. A pass without progress ends the loop.
-    for (let before = Infinity; left() > 0 && left() < before;) {
-      before = left();
+    while (left() > 0) {
+      const before = left();
       await until('a task completes', timeoutMs, () => left() < before || undefined).catch(() => undefined);
+      if (left() >= before) break;
     }
+    const problems: string[] = [];
     const { lost } = this.ledger;
-    return [
-      ...(lost.length > 0
-        ? [`${lost.length} accepted tasks never had their effect (first: ${lost[0]?.executionId})`]
-        : []),
-      ...(this.#inFlight > 0 ? [`${this.#inFlight} tasks were never accepted: ${this.#lastRefusal}`] : []),
-    ];
+    if (lost.length > 0)
+      problems.push(`${lost.length} accepted tasks never had their effect (first: ${lost[0]?.executionId})`);
+    if (this.#inFlight > 0) problems.push(`${this.#inFlight} tasks were never accepted: ${this.#lastRefusal}`);
+    return problems;
   }
 
   close(): void {

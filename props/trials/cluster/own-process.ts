@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
+import { required } from '../../required.js';
 
 /** A child process. It is only signalled while it is running, so a signal never reaches a reused process id. */
 export class OwnProcess {
@@ -16,7 +17,7 @@ export class OwnProcess {
   }
 
   get pid(): number {
-    return this.child.pid ?? 0;
+    return required(this.child.pid, 'the pid of a started process');
   }
 
   kill(signal: NodeJS.Signals): void {

@@ -16,6 +16,7 @@ export function nowMs(): number {
   return systemClock().monotonicUs() / 1000;
 }
 
+/** Ends early, without an error, when the signal aborts. */
 export async function sleep(durationMs: number, signal: AbortSignal): Promise<void> {
   await wait(Math.max(0, durationMs), undefined, { signal }).catch(() => undefined);
 }

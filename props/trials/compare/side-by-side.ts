@@ -49,6 +49,6 @@ function distanceOf({ simulated, real }: Pair): string {
   const factor = Math.max(expected / found, found / expected);
   const apart = Number.isFinite(factor) ? `x ${factor.toFixed(1)}` : 'one is 0';
   if (factor <= CLOSE_FACTOR) return apart;
-  const isMet = simulated.some((value) => value <= found) && simulated.some((value) => value >= found);
-  return `${apart}, ${isMet ? 'but within the simulated range' : 'outside the simulated range'}`;
+  const isInRange = Math.min(...simulated) <= found && found <= Math.max(...simulated);
+  return `${apart}, ${isInRange ? 'but within the simulated range' : 'outside the simulated range'}`;
 }

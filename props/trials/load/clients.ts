@@ -8,6 +8,7 @@ import { readConfig } from '../../../service/config/config.js';
 import { startConfiguredNode } from '../../../service/node/configured-node.js';
 import type { TaskFunction } from '../../../service/executors/function/function-executor.js';
 import { SchedulerClient } from '../../../service/client/scheduler-client.js';
+import { itemAt } from '../../required.js';
 import type { Cluster } from '../cluster/cluster.js';
 import { freePort } from '../../../test-support/free-port.js';
 import { RESPONSE_TIMEOUT_MS, type Submit } from '../cluster/open-loop.js';
@@ -55,8 +56,8 @@ export async function startWithHttp(cluster: Cluster): Promise<LoadClient> {
  * processes.
  */
 export async function startInside(cluster: Cluster, trial: Trial): Promise<LoadClient> {
-  const [ownMember = '', ...others] = cluster.members;
-  for (const node of others) cluster.start(node);
+  const ownMember = itemAt(cluster.members, 0);
+  for (const node of cluster.members.slice(1)) cluster.start(node);
   cluster.amend(ownMember, { executors: {} });
   const work: TaskFunction = (_input, attempt) => void trial.ledger.takeEffect(attempt);
   const running = await startConfiguredNode(readConfig(cluster.configFile(ownMember)), {

@@ -57,7 +57,7 @@ type Moment = 'acceptedMs' | 'effectMs';
 
 export function loadFigures(measurement: Measurement): LoadFigures {
   const { mode, offeredPerSecond, unsent, submissions, fromMs, toMs, deathsMs } = measurement;
-  const isMeasured = (atMs = -Infinity): boolean => fromMs <= atMs && atMs < toMs;
+  const isMeasured = (atMs: number | undefined): boolean => atMs !== undefined && fromMs <= atMs && atMs < toMs;
   const perSecond = (moment: Moment): number =>
     (1000 * submissions.filter((one) => isMeasured(one[moment])).length) / Math.max(1, toMs - fromMs);
   const latency = (moment: Moment): Latency =>

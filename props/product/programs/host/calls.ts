@@ -29,6 +29,7 @@ import { itemAt, required } from '../../../required.js';
 import type { Exercise } from '../../application/themes.js';
 
 type Accepted = { path: string; runId: string; isDuplicate: boolean };
+/** `endedMs` is 0 for a run that has not ended. */
 type Listed = { runId: string; task: string; attempts: number; reason: string; endedMs: number };
 /** Consecutive lines that one call of a handler wrote. */
 type LineRange = { id: string; from: number; count: number; length: number };

@@ -24,9 +24,14 @@ export interface AimedFault {
 
 export const aimedFaults = new Set<AimedFault & { visits: number }>();
 
+/** Counts an actor's visit to a fault point, and returns whether the fault fires. */
 export function faultPoint(name: string, actor: string): boolean {
-  for (const aimed of aimedFaults)
-    if (aimed.point === name && (aimed.actor ?? actor) === actor && aimed.when(++aimed.visits)) return true;
+  for (const aimed of aimedFaults) {
+    const isTarget = aimed.point === name && (aimed.actor === undefined || aimed.actor === actor);
+    if (!isTarget) continue;
+    aimed.visits++;
+    if (aimed.when(aimed.visits)) return true;
+  }
   const percent = percents[name] ?? SHRINKING[name];
   return percent !== undefined && 100 * Math.random() < percent;
 }

@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Scheduler, SchedulerUnavailable, TaskRejected } from '../../../../tasks/index.js';
-import { compare, report, reportLog, RESTART_CODE, type Failure } from '../../application/observations.js';
+import { compare, NO_FAILURE, report, reportLog, RESTART_CODE, type Failure } from '../../application/observations.js';
 import { application, CALL_PORT } from '../environment.js';
 import { Calls } from './calls.js';
 import { DatabaseFailure } from './database.js';
@@ -63,7 +63,7 @@ async function respond(line: string): Promise<object> {
   if (target === undefined) return { id, failure: 'unavailable', value: 'not started' };
   try {
     const value: unknown = await Reflect.apply(Reflect.get(target, call), target, args);
-    return { id, failure: '', value: value ?? null };
+    return { id, failure: NO_FAILURE, value: value ?? null };
   } catch (error) {
     return { id, failure: failureOf(error), value: String(error) };
   }

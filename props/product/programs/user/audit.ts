@@ -25,10 +25,10 @@ export async function drain(): Promise<void> {
     emptyPolls = open === undefined ? emptyPolls + 1 : 0;
     return emptyPolls > 1 ? undefined : `the end of ${open?.runId}`;
   });
-  const { capacityBytes = 0 } = application;
-  // Seven fifths of the capacity fit only if the store drops finished runs.
-  const fillCount = capacityBytes > 0 ? 7 : 1;
-  for (let count = 0; count < fillCount; count++) await auditor.insist('fill', capacityBytes / 5);
+  const { capacityBytes } = application;
+  // Seven fifths of a small store fit only if it drops finished runs. Any other store must just accept new work.
+  const sizes = capacityBytes === undefined ? [0] : Array<number>(7).fill(capacityBytes / 5);
+  for (const size of sizes) await auditor.insist('fill', size);
 }
 
 export async function audit(jobs: readonly Job[]): Promise<void> {

@@ -3,16 +3,16 @@ import { randomInt } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getOrInsert } from '../../../../runtime/collections/lists.js';
 import { itemAt, required } from '../../../required.js';
-import { report, type Failure } from '../../application/observations.js';
+import { NO_FAILURE, report, type Failure } from '../../application/observations.js';
 import { application, CALL_PORT } from '../environment.js';
 import type { HostCalls } from '../host/main.js';
 import { FAULT_MS } from '../../application/application.js';
 
 export type CallName = keyof HostCalls;
 export type ValueOf<Name extends CallName> = Awaited<ReturnType<HostCalls[Name]>>;
-/** `failure` is empty if the call succeeded. */
-type Reply<Value = unknown> = { failure: ''; value: Value } | { failure: Failure; value: string };
+type Reply<Value = unknown> = { failure: typeof NO_FAILURE; value: Value } | { failure: Failure; value: string };
 
 const RETRY_MS = 400;
 /** These calls take several steps. The user reports a random moment during each, so that a fault can hit it. */
@@ -48,10 +48,13 @@ class Connection {
       for (const resolve of this.#waiting.values()) resolve({ failure, value: 'disconnected' });
     });
     // Only a write reveals that the host has lost its power.
-    this.#socket.setTimeout(1_500).on('timeout', () => this.#waiting.size > 0 && this.#socket.write('\n'));
+    this.#socket.setTimeout(1_500).on('timeout', () => {
+      if (this.#waiting.size > 0) this.#socket.write('\n');
+    });
     createInterface({ input: this.#socket })
       .on('error', () => undefined)
       .on('line', (line) => {
+        // A host that died may have left half a line.
         if (this.#socket.readableEnded) return;
         const { id, ...reply } = JSON.parse(decodeURIComponent(line)) as Reply & { id: number };
         required(this.#waiting.get(id), `call ${id}`)(reply);
@@ -92,9 +95,9 @@ export class Caller {
     unfinished.add(entry);
     for (;;) {
       const reply = await this.once(call, ...args);
-      if (reply.failure === '' || !failures.includes(reply.failure)) {
+      if (reply.failure === NO_FAILURE || !failures.includes(reply.failure)) {
         unfinished.delete(entry);
-        return reply.failure === '' ? reply.value : undefined;
+        return reply.failure === NO_FAILURE ? reply.value : undefined;
       }
       entry.text = `${call} of ${this.path} (${reply.value})`;
       await sleep(RETRY_MS);
@@ -114,9 +117,7 @@ export class Caller {
 
   protected send(call: CallName, args: unknown): Promise<Reply> {
     const { host = itemAt(application.apps, randomInt(application.apps.length)) } = this;
-    const connection = connections.get(host) ?? new Connection(host);
-    connections.set(host, connection);
-    return connection.send(call, args);
+    return getOrInsert(connections, host, () => new Connection(host)).send(call, args);
   }
 }
 
@@ -139,8 +140,10 @@ export class Customer extends Caller {
   }
 }
 
+/** Runs `work` once the customers' writes have ended, and holds their new calls back until it is done. */
 export function withoutCustomers(work: () => Promise<void>): Promise<void> {
-  return (maintenance = Promise.all(writes).then(work));
+  maintenance = Promise.all(writes).then(work);
+  return maintenance;
 }
 
 /** Polls until `findMissing` returns undefined. A string says what is still missing. */

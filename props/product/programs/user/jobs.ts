@@ -24,8 +24,10 @@ export async function runJob(job: Job): Promise<void> {
   const accepted: ValueOf<'submit'> = [];
   if (story.kind !== 'duplicates') accepted.push(...(await submit(job, id, paths)));
   else
-    for (const path of paths)
-      accepted.push(...(await sleep(Math.random() * 600).then(() => submit(job, path, [path]))));
+    for (const path of paths) {
+      await sleep(Math.random() * 600);
+      accepted.push(...(await submit(job, path, [path])));
+    }
   if (job.via !== 'rollback')
     await Promise.all(accepted.map(({ path, runId }) => follow(job, new Customer(path), runId)));
 }
@@ -91,8 +93,7 @@ async function sendSignals(job: Job, user: Customer, runId: string): Promise<voi
   for (const [index, { afterMs }] of job.signals.entries()) {
     await sleep(afterMs);
     await user.insist('inspect', runId);
-    // A webhook may be delivered twice. A run that has ended rejects the signal.
-    // The drawn delay also decides whether this one is.
+    // A signal with an odd delay is delivered twice, as a webhook may be. A run that has ended rejects the signal.
     const deliveries = 1 + (afterMs % 2);
     for (let count = 0; count < deliveries; count++) {
       const accepted = await user.retrying(TRANSIENT, 'signal', runId, job, index);

@@ -2,6 +2,7 @@
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { RunFailure } from '../../../../tasks/index.js';
 import { FAULT_MS, type Job, type Operation } from '../../application/application.js';
 import { report } from '../../application/observations.js';
 import { application } from '../environment.js';
@@ -51,17 +52,14 @@ process.on('message', (text: string) => {
 
 // The receiver of failure notifications.
 createServer((request, response) => {
+  const key = String(request.headers['idempotency-key']);
+  const reportAlert = (body: unknown): void => report({ type: 'alerted', runId: (body as RunFailure).runId, key });
+  const reportInvalidBody = (error: unknown): void => {
+    // Any other error means that the connection broke.
+    if (error instanceof SyntaxError) report({ type: 'mismatch', message: "a webhook's body is not JSON" });
+  };
   json(request)
-    .then(
-      (body) =>
-        report({
-          type: 'alerted',
-          runId: (body as { runId: string }).runId,
-          key: String(request.headers['idempotency-key']),
-        }),
-      (error: unknown) =>
-        error instanceof SyntaxError && report({ type: 'mismatch', message: "a webhook's body is not JSON" }),
-    )
+    .then(reportAlert, reportInvalidBody)
     .then(
       () => response.end(),
       () => undefined,

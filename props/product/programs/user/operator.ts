@@ -7,6 +7,9 @@ import type { HostState } from '../host/state.js';
 import { Caller, Customer, waitUntil, withoutCustomers } from './hosts.js';
 import { describe } from '../../application/values.js';
 
+/** In place of a grace period: the hosts reload their configuration, and do not restart. */
+const RELOAD = null;
+
 const operator = new Caller('operator');
 let lastChange = 0;
 let cartItemCount = 0;
@@ -39,6 +42,7 @@ export async function operate(operation: Exclude<Operation, { kind: 'exercise' }
     case 'probe': {
       let tries = 0;
       const user = new Customer(operation.probe);
+      // A probe returns nothing, so a reply's value is the error of a try that failed.
       const probe = (): Promise<void> =>
         waitUntil(async () => (await user.once('probe', operation.probe, `probe${tries++}`)).value ?? undefined);
       // A backup waits for an empty outbox, so it must not start between two tries of this probe.
@@ -95,14 +99,15 @@ export async function waitForOutbox(): Promise<void> {
 
 /** Runs procedures one after another. */
 function inTurn(procedure: () => Promise<void>): Promise<unknown> {
-  return (lastProcedure = lastProcedure.then(procedure));
+  lastProcedure = lastProcedure.then(procedure);
+  return lastProcedure;
 }
 
-/** Changes the state of hosts and restarts them. If `graceMs` is null, they reload their configuration instead. */
+/** Changes the state of hosts and restarts them. */
 export async function configure(
   hosts: readonly string[],
   changes: Partial<HostState>,
-  graceMs: number | null,
+  graceMs: number | typeof RELOAD,
 ): Promise<void> {
   const change = ++lastChange;
   await Promise.all(hosts.map((host) => new Caller(host, host).insist('configure', { ...changes, change }, graceMs)));
@@ -135,7 +140,7 @@ async function replaceMember({ stopsFirst, viaLearner }: Operation & { kind: 're
   // A new cluster needs all of its members once.
   await operator.untilServing();
   if (stopsFirst) await configure(['n3'], { isStopped: true }, 5_000);
-  await configure(stopsFirst ? ['n1', 'n2'] : members, { peers }, null);
+  await configure(stopsFirst ? ['n1', 'n2'] : members, { peers }, RELOAD);
   await configure(['n4'], { peers, isStopped: false }, 0);
   members = ['n1', 'n2', 'n4'];
   // Repeats a change until the cluster has exactly these members and learners.
@@ -165,10 +170,10 @@ async function backUpAndRestore(cancelsFirst: boolean): Promise<void> {
   });
   // This is the mistake that the restore reverts. It is forced, because a restore cannot revert a compensation.
   const { runs } = await operator.insist('list', { state: 'PENDING' });
-  for (const { runId, task } of cancelsFirst ? runs : [])
-    // Tasks 0 and 1 may be children, whose parents would notice the cancellation.
-    if (application.tasks.slice(2).some(({ name, kind }) => name === task && kind !== 'workflow'))
-      await operator.insist('cancel', runId, true);
+  // Tasks 0 and 1 may be children, whose parents would notice the cancellation.
+  const cancellable = application.tasks.slice(2).filter(({ kind }) => kind !== 'workflow');
+  const victims = cancelsFirst ? runs.filter(({ task }) => cancellable.some(({ name }) => name === task)) : [];
+  for (const { runId } of victims) await operator.insist('cancel', runId, true);
   await sleep(500);
   await configure(members, { isStopped: true }, 0);
   await configure(members, { backup }, 0);

@@ -21,8 +21,8 @@ export const work: TaskFunction = async (input, { executionId, attempt, fencingT
 /** Reports a side effect to the test process, and waits until that process has recorded it. */
 export async function applyEffect(effect: FromNode['effect']): Promise<void> {
   const message: FromNode = { id: ++effects, effect };
-  await new Promise<void>((acknowledge) => {
-    waiting.set(message.id, acknowledge);
-    process.send?.(message);
-  });
+  const { promise: acknowledged, resolve } = Promise.withResolvers<void>();
+  waiting.set(message.id, resolve);
+  process.send?.(message);
+  await acknowledged;
 }

@@ -16,7 +16,12 @@ const FAILURES_MAX = 8;
 function withFailingStore<T>(actor: NonNullable<AimedFault['actor']>, work: () => Promise<T>): Promise<T> {
   const faults = (['store.lose-response', 'store.refuse-request'] as const).map((point) => {
     let failures = 0;
-    return { point, actor, when: () => randomInt(5) === 0 && ++failures <= FAILURES_MAX };
+    const when = (): boolean => {
+      if (randomInt(5) !== 0) return false;
+      failures++;
+      return failures <= FAILURES_MAX;
+    };
+    return { point, actor, when };
   });
   return withFaults(faults, work);
 }

@@ -108,7 +108,11 @@ async function rates(scheduler: Scheduler): Promise<void> {
 /** An attempt that ignores its abort signal keeps its place in a limit for the grace period. */
 async function stubbornAttempts(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
-  const task = scheduler.handle('stubborn', (ms: number) => sleep(ms, startsMs.push(performance.now())), {
+  const work = (ms: number): Promise<number> => {
+    startsMs.push(performance.now());
+    return sleep(ms, startsMs.length);
+  };
+  const task = scheduler.handle('stubborn', work, {
     timeoutMs: 1_500,
     retry: { maxAttempts: 1 },
     limit: { concurrency: 1 },

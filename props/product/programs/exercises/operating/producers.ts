@@ -24,8 +24,10 @@ interface Stage {
 function verdictOf(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => 'done',
-    (error: Error) =>
-      error instanceof SchedulerUnavailable ? (error.mayHaveHappened ? 'unknown' : 'not done') : error.name,
+    (error: Error) => {
+      if (!(error instanceof SchedulerUnavailable)) return error.name;
+      return error.mayHaveHappened ? 'unknown' : 'not done';
+    },
   );
 }
 
