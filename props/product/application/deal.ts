@@ -77,11 +77,8 @@ function dealEmbedded(dice: Dice): Hand[] {
   // A seed that outlives its history gets no exercises, because its check of pruning expects all runs to be old.
   const exercising = hands.filter(({ outlivesHistory }) => !outlivesHistory);
   const withApi = exercising.filter(({ settings }) => settings === 'config');
-  deal(
-    dice,
-    isInstalled('node-sqlite3-wasm') ? PAGED_EXERCISES : ['bulkChanges', 'listings'],
-    withApi.filter(({ hasTinyBatches }) => hasTinyBatches),
-  );
+  const withTinyPages = withApi.filter(({ hasTinyBatches }) => hasTinyBatches);
+  deal(dice, isInstalled('node-sqlite3-wasm') ? PAGED_EXERCISES : ['bulkChanges', 'listings'], withTinyPages);
   deal(dice, [...API_EXERCISES, ...REMOTE_EXERCISES, ...LOCAL_MEMBER_EXERCISES, ...SESSION_EXERCISES], withApi);
   deal(dice, [...UNRESTRICTED_EXERCISES, ...INTERRUPTED_EXERCISES, ...STANDALONE_EXERCISES], exercising);
   return hands;
@@ -90,27 +87,13 @@ function dealEmbedded(dice: Dice): Hand[] {
 function dealCluster(dice: Dice): Hand[] {
   // `proxy` and `outbox` get two seeds each, which fills the round.
   const hands = handsFor(dice, [...CLUSTER_THEMES, 'proxy', 'outbox'], [...PROBES, 'malformed-requests']);
-  deal(
-    dice,
-    SESSION_EXERCISES,
-    hands.filter(({ theme }) => theme === 'failover' || theme === 'membership'),
-  );
-  deal(
-    dice,
-    ['outbox'],
-    hands.filter(({ theme }) => theme === 'outbox'),
-  );
-  // Embedded seeds run the other exercises at a fraction of the cost.
-  deal(
-    dice,
-    [dice.pick(UNRESTRICTED_EXERCISES), dice.pick([...API_EXERCISES, ...REMOTE_EXERCISES, 'bulkChanges'])],
-    hands,
-  );
-  deal(
-    dice,
-    [dice.pick(['listings', 'longLogs'])],
-    hands.filter(({ theme }) => theme === 'shared-archive'),
-  );
+  const withTheme = (...themes: Theme[]): Hand[] => hands.filter(({ theme }) => themes.includes(theme));
+  deal(dice, SESSION_EXERCISES, withTheme('failover', 'membership'));
+  deal(dice, ['outbox'], withTheme('outbox'));
+  // Embedded seeds run the other exercises at a fraction of the cost, so a round has only a sample.
+  const sample = [dice.pick(UNRESTRICTED_EXERCISES), dice.pick([...API_EXERCISES, ...REMOTE_EXERCISES, 'bulkChanges'])];
+  deal(dice, sample, hands);
+  deal(dice, [dice.pick(['listings', 'longLogs'])], withTheme('shared-archive'));
   return hands;
 }
 

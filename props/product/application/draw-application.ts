@@ -25,14 +25,8 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
   if (theme === 'shared-archive' || theme === 'restart') features.push('logs');
   const hasSmallStore = drawHasSmallStore(dice, hand);
   const isReplicated = isCluster && drawIsReplicated(dice, theme);
-  const kinds = [
-    'handler',
-    'durable',
-    'durable',
-    'workflow',
-    'handler',
-    dice.pick(['batch', 'batch', 'batch', 'thread']),
-  ] as const;
+  const wrapped = dice.pick(['batch', 'batch', 'batch', 'thread']);
+  const kinds = ['handler', 'durable', 'durable', 'workflow', 'handler', wrapped] as const;
   const application: Application = {
     theme,
     features,

@@ -79,10 +79,8 @@ export class History {
 
   jobOf(path: string): Job {
     const id = parsePath(path).job;
-    return required(
-      this.jobs.find((job) => job.id === id),
-      `the job of ${path}`,
-    );
+    const job = this.jobs.find((one) => one.id === id);
+    return required(job, `the job of ${path}`);
   }
 
   /** False for the calls of the operator and the auditor. */
@@ -120,10 +118,8 @@ export class History {
 
   /** When a durable function first reached the sleep or wait `path`, and how long that is. */
   waitAt(path: string): Stamped<'wait-reached'> {
-    return required(
-      this.all('wait-reached').find((reached) => reached.path === path),
-      `the wait ${path}`,
-    );
+    const reached = this.all('wait-reached').find((one) => one.path === path);
+    return required(reached, `the wait ${path}`);
   }
 
   /** Converts a time that the scheduler has recorded to the time of the simulation. */

@@ -59,11 +59,8 @@ export function findSessionViolation(
 
 function requireReadOrWrite({ f, line }: Operation, file: string): void {
   if (READS.has(f) || WRITES.has(f)) return;
-  throw new HistoryError(
-    file,
-    line,
-    `session guarantees cannot be checked for ${f}; only read, get, write and put are supported`,
-  );
+  const supported = 'only read, get, write and put are supported';
+  throw new HistoryError(file, line, `session guarantees cannot be checked for ${f}; ${supported}`);
 }
 
 function checkKey(
@@ -82,13 +79,12 @@ function checkKey(
       session.write(operation, nameOf(operation.argument));
     } else if (operation.result !== undefined) {
       const value = nameOfRead(operation.result, initial);
-      if (value !== INITIAL && !writes.has(value)) {
+      if (value !== INITIAL && !writes.has(value))
         return {
           key,
           culprit: operation,
           explanation: `${describeOperation(operation)}: that value was never written`,
         };
-      }
       session.read(operation, value);
     }
   }
@@ -104,11 +100,8 @@ function writesOf(operations: readonly Operation[], initial: Plain, file: string
     const other = writes.get(value);
     if (other !== undefined || value === nameOf(initial)) {
       const where = other === undefined ? 'the initial value' : `also written at line ${other.line}`;
-      throw new HistoryError(
-        file,
-        operation.line,
-        `${value} is ${where}; checking session guarantees requires each value to be written only once`,
-      );
+      const rule = 'checking session guarantees requires each value to be written only once';
+      throw new HistoryError(file, operation.line, `${value} is ${where}; ${rule}`);
     }
     writes.set(value, operation);
   }
@@ -146,10 +139,7 @@ function findContradiction(key: string | null, ordering: readonly Constraint[]):
   return undefined;
 }
 
-/**
- * Removes the markers from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. A *marker* is a helper
- * node that stands for all earlier writes or reads of a session, so that one constraint can cover them all.
- */
+/** Removes the markers (see `isMark`) from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. */
 function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   const start = cycle.findIndex(({ before }) => !isMark(before));
   const fromAWrite = [...cycle.slice(start), ...cycle.slice(0, start)];

@@ -94,11 +94,8 @@ class WatchChecker {
     if (event.revision < this.latestRevision)
       this.note('ordered', response, `${name} was delivered after revision ${this.latestRevision}`);
     if (event.revision <= this.bookmark) {
-      this.note(
-        'bookmarkable',
-        response,
-        `${name} was delivered after a progress notification for revision ${this.bookmark}`,
-      );
+      const bookmark = `a progress notification for revision ${this.bookmark}`;
+      this.note('bookmarkable', response, `${name} was delivered after ${bookmark}`);
     }
     this.latestRevision = Math.max(this.latestRevision, event.revision);
     if (this.delivered.has(name)) return this.note('unique', response, `${name} was delivered twice`);
@@ -123,11 +120,8 @@ class WatchChecker {
   private takeProgress(revision: number, response: number): void {
     const missing = this.due === undefined ? undefined : this.wanted[this.due];
     if (missing !== undefined && missing.revision <= revision) {
-      this.note(
-        'bookmarkable',
-        response,
-        `a progress notification covers revision ${revision}, but ${nameOf(missing)} was not delivered`,
-      );
+      const claim = `a progress notification covers revision ${revision}`;
+      this.note('bookmarkable', response, `${claim}, but ${nameOf(missing)} was not delivered`);
     }
     this.bookmark = Math.max(this.bookmark, revision);
   }

@@ -3,6 +3,12 @@
 const SPACE = 32;
 const COMMA = 44;
 const SEMICOLON = 59;
+/** By ASCII code: whether the character ends a token. */
+const IS_DELIMITER: readonly boolean[] = Array.from(
+  { length: 128 },
+  (_, code) => code <= SPACE || '"(),;[]{}'.includes(String.fromCharCode(code)),
+);
+
 export const CLOSERS: Readonly<Record<string, string>> = { '(': ')', '[': ']', '{': '}' };
 /**
  * Marks that the next form is metadata (`^`) or is discarded (`#_`), so the real form is still to come. For example,
@@ -60,7 +66,7 @@ export function endOfSpace(text: string, from: number): number {
 /** Returns the position after a token. A token ends at whitespace, a comma or the delimiter of another form. */
 export function endOfWord(text: string, from: number): number {
   let at = from;
-  while (at < text.length && !isDelimiter(text.charCodeAt(at))) at++;
+  while (at < text.length && !IS_DELIMITER[text.charCodeAt(at)]) at++;
   return at;
 }
 
@@ -95,22 +101,4 @@ function endOfAtom(text: string, at: number): number {
   if (text[at] === '\\') return endOfWord(text, at + 2);
   if (text.startsWith('#<', at)) return endOfUnreadable(text, at);
   return Math.max(at + 1, endOfWord(text, at));
-}
-
-function isDelimiter(code: number): boolean {
-  if (code <= SPACE) return true;
-  switch (code) {
-    case 34: // "
-    case 40: // (
-    case 41: // )
-    case 44: // ,
-    case 59: // ;
-    case 91: // [
-    case 93: // ]
-    case 123: // {
-    case 125: // }
-      return true;
-    default:
-      return false;
-  }
 }

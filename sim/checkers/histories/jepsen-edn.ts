@@ -83,11 +83,7 @@ interface Readers {
 /** Returns undefined for nemesis events, without validating them. */
 function eventOf(places: Places, readers: Readers, options: ReadOptions): HistoryEvent | undefined {
   const { fields, line } = readers;
-  const fieldOf = (name: string): Plain => {
-    const place = places.get(name);
-    return place === undefined ? null : fields.readAt(place);
-  };
-  const [process, type, f, time] = [':process', ':type', ':f', ':time'].map(fieldOf);
+  const [process, type, f, time] = [':process', ':type', ':f', ':time'].map((name) => readField(fields, places, name));
   if (process === ':nemesis' || process === 'nemesis') return undefined;
   const invalid = (message: string): HistoryError => new HistoryError(options.file, line, message);
   if (typeof type !== 'string' || !TYPES.has(type))
@@ -103,6 +99,11 @@ function eventOf(places: Places, readers: Readers, options: ReadOptions): Histor
     ...keyAndValue(places, readers, type, event.f, options),
     ...(timeMs !== undefined && { timeMs }),
   };
+}
+
+function readField(reader: EdnReader, places: Places, name: string): Plain {
+  const place = places.get(name);
+  return place === undefined ? null : reader.readAt(place);
 }
 
 /** `:time` is in nanoseconds, and was read as a string if it is above 2^53. */
@@ -121,12 +122,8 @@ function keyAndValue(
   // For :fail and :info, the key and value are taken from the invocation. The completion's value is often an error
   // message.
   if (type === ':fail' || type === ':info') return { key: null, value: null };
-  const valueOf = (name: string): Plain => {
-    const place = places.get(name);
-    return place === undefined ? null : values.readAt(place);
-  };
-  const raw = valueOf(':value');
-  const [key, value] = isIndependent ? splitPair(raw, file, line) : [keyOf(valueOf(':key')), raw];
+  const raw = readField(values, places, ':value');
+  const [key, value] = isIndependent ? splitPair(raw, file, line) : [keyOf(readField(values, places, ':key')), raw];
   if (type !== ':ok' || nil === 'value') return { key, value };
   if (f === 'txn' && Array.isArray(value)) {
     return { key, value: withoutUnknownReads(value as readonly Plain[], nil) };

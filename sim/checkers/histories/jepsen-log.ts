@@ -13,6 +13,7 @@ const EVENT = /(?:^|\s)(:?[\w.-]+)\s+:(invoke|ok|fail|info)\s+(\S+)(?:\s+(\S.*))
 const LOGGER = /(?:^|\s)(jepsen\.[\w.$-]+)(?::|\s+-)$/;
 /** Old versions of Jepsen log only events with this prefix, so any other such line is an error. */
 const OLD_JEPSEN_PREFIX = /\bjepsen\.util\s+-\s/;
+const EXPECTED = 'expected PROCESS :invoke|:ok|:fail|:info :F VALUE after "jepsen.util -"';
 /** Matches the start of Knossos's final report, which repeats operations. */
 const REPORT = /^\s*(?:not linearizable|linearizable prefix|world with|final paths)/i;
 
@@ -53,13 +54,7 @@ function* eventsOf(text: string, options: ReadOptions): Generator<HistoryEvent> 
     line++;
     const row = rowOf(written);
     if (row === undefined) {
-      if (OLD_JEPSEN_PREFIX.test(written)) {
-        throw new HistoryError(
-          options.file,
-          line,
-          'expected PROCESS :invoke|:ok|:fail|:info :F VALUE after "jepsen.util -"',
-        );
-      }
+      if (OLD_JEPSEN_PREFIX.test(written)) throw new HistoryError(options.file, line, EXPECTED);
       if (logger === NO_LOGGER && REPORT.test(written)) return;
       continue;
     }

@@ -16,11 +16,8 @@ export function keyOf(value: Plain | undefined): string | null {
 export function splitPair(raw: Plain, file: string, line: number): readonly [string | null, Plain] {
   const value = untagged(raw);
   if (!Array.isArray(value) || value.length !== 2) {
-    throw new HistoryError(
-      file,
-      line,
-      `the value is ${JSON.stringify(value).slice(0, 80)}; --independent expects a [key value] pair`,
-    );
+    const shown = JSON.stringify(value).slice(0, 80);
+    throw new HistoryError(file, line, `the value is ${shown}; --independent expects a [key value] pair`);
   }
   const [key, inner] = value as readonly Plain[];
   return [keyOf(key), inner ?? null];

@@ -86,11 +86,7 @@ function parsePart({ text, line }: JsonPart, file: string, texts: DistinctString
   try {
     value = parseExactJson(text, texts);
   } catch (error) {
-    throw new HistoryError(
-      file,
-      line,
-      `invalid JSON (${error instanceof Error ? error.message : String(error)}); ${EXPECTED}`,
-    );
+    throw new HistoryError(file, line, `invalid JSON (${(error as Error).message}); ${EXPECTED}`);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new HistoryError(file, line, EXPECTED);
   return value as Fields;
@@ -154,11 +150,8 @@ function requireKnown(
 ): void {
   const unknownField = Object.keys(fields).find((name) => !known.has(name));
   if (unknownField === undefined) return;
-  throw new HistoryError(
-    file,
-    line,
-    `unknown field ${JSON.stringify(unknownField)}; expected one of ${[...documented].join(', ')}`,
-  );
+  const expected = `expected one of ${[...documented].join(', ')}`;
+  throw new HistoryError(file, line, `unknown field ${JSON.stringify(unknownField)}; ${expected}`);
 }
 
 function isProcess(value: unknown): value is number | string {
@@ -179,9 +172,6 @@ function valueOf(value: unknown, isNilUnknown: boolean, line: number, file: stri
 
 function plainOf(value: unknown, name: string, line: number, file: string): Plain {
   if (isPlain(value)) return value;
-  throw new HistoryError(
-    file,
-    line,
-    `"${name}" is nested too deeply, or contains invalid Unicode or the key __proto__`,
-  );
+  const problem = 'is nested too deeply, or contains invalid Unicode or the key __proto__';
+  throw new HistoryError(file, line, `"${name}" ${problem}`);
 }

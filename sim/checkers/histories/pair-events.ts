@@ -21,6 +21,8 @@ interface Invocation {
   readonly position: number;
 }
 
+type Completion = Pick<HistoryEvent, 'key' | 'value' | 'timeMs'>;
+
 /** Operations grouped by outcome. Each list is in invocation order. */
 export interface PairedEvents {
   /** Operations that took effect or may have. */
@@ -76,7 +78,7 @@ export function pairOutcomes(
   return { operations: operations.sort(byCall), failed: failed.sort(byCall) };
 }
 
-function completed({ event, position }: Invocation, completion: HistoryEvent, returnedAt: number): Operation {
+function completed({ event, position }: Invocation, completion: Completion, returnedAt: number): Operation {
   return {
     process: event.process,
     f: event.f,
@@ -91,19 +93,8 @@ function completed({ event, position }: Invocation, completion: HistoryEvent, re
   };
 }
 
-function open({ event, position }: Invocation): Operation {
-  return {
-    process: event.process,
-    f: event.f,
-    key: event.key,
-    argument: event.value ?? null,
-    result: undefined,
-    calledAt: position,
-    returnedAt: Infinity,
-    calledMs: event.timeMs,
-    returnedMs: undefined,
-    line: event.line,
-  };
+function open(invoked: Invocation): Operation {
+  return completed(invoked, { key: null, value: undefined }, Infinity);
 }
 
 function invokedTwice({ process, f }: HistoryEvent, invoked: HistoryEvent): string {

@@ -40,9 +40,6 @@ export function recogniseFormat(text: string, file: string): HistoryFormat {
   if (looksLikeEdn && !mayBeLogLine) return 'jepsen-edn';
   if (linesOf(text).some(isJepsenLogLine)) return 'jepsen-log';
   if (looksLikeEdn) return 'jepsen-edn';
-  throw new HistoryError(
-    file,
-    1,
-    'unknown history format; expected JSON lines, EDN maps with :process, or log lines such as "INFO jepsen.util - 0 :invoke :read nil"',
-  );
+  const formats = 'JSON lines, EDN maps with :process, or log lines such as "INFO jepsen.util - 0 :invoke :read nil"';
+  throw new HistoryError(file, 1, `unknown history format; expected ${formats}`);
 }

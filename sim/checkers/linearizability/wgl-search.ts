@@ -38,11 +38,7 @@ export class WglSearch<State> implements Search {
   /** A hash for each operation. A set's hash is the XOR of its members', so adding or removing one is cheap. */
   private readonly hashes: Int32Array;
   private readonly cache = new ConfigurationCache();
-  /**
-   * The model state and the set of linearized operations, which together are the key for `cache`. The set is two bit
-   * sets: `words` for completed operations and `openWords` for open ones. The cache stores only the *window*
-   * `words[low..high)` and `openWords[0..openHigh)`, because the words before it are all ones and those after it zero.
-   */
+  /** The model state and the set of linearized operations, which together are the key for `cache`. */
   private readonly configuration: Configuration;
   private completedLeft: number;
   /** The position in `events` of the next candidate to try. */
@@ -249,7 +245,7 @@ export class WglSearch<State> implements Search {
     }
   }
 
-  /** Keeps `low` and `high` around the words that are neither all ones nor all zeros. */
+  /** Keeps the *window* from `low` to `high` around the words that are neither all ones nor all zeros. */
   private moveWindow(operation: number): void {
     const { configuration } = this;
     let { low } = configuration;

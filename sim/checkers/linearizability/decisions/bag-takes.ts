@@ -73,11 +73,8 @@ function findUnexpected({ value, enqueued, taken }: ValueHistory): Refutation | 
   const before = taken[at - 1];
   if (before === undefined) return refuted(take, [], `${textOf(value)} had not been enqueued`);
   const times = at === 1 ? 'once' : `${at} times`;
-  return refuted(
-    take,
-    [before],
-    `${textOf(value)} is duplicated: it was enqueued ${times} and already dequeued at line ${before.line}`,
-  );
+  const history = `it was enqueued ${times} and already dequeued at line ${before.line}`;
+  return refuted(take, [before], `${textOf(value)} is duplicated: ${history}`);
 }
 
 /** Finds values that were enqueued before the last drain started, and that nothing invoked before its end returned. */

@@ -98,11 +98,8 @@ function placeReads(
     const read = findUnplaced(tracker, adds, sums);
     if (read === undefined) return 'legal';
     const certain = initial + BigInt(tracker.certain) * unit;
-    return refuted(
-      read,
-      certain,
-      `other reads and the completed adds show that the counter had reached ${certain} by then`,
-    );
+    const reason = `other reads and the completed adds show that the counter had reached ${certain} by then`;
+    return refuted(read, certain, reason);
   }
   const amounts = new Map(adds.map((add) => [add, Number(amountOf(add) / divisor)]));
   return findUnplaced(new UnequalAdds(amounts), adds, sums) === undefined ? 'legal' : undefined;

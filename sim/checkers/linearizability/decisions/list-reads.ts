@@ -23,19 +23,15 @@ export function decideList(operations: readonly Operation[], initial: readonly P
   const reads = operations
     .filter(({ f, result }) => f !== 'append' && result !== undefined)
     .sort((left, right) => listOf(left).length - listOf(right).length);
-  const keys = keysOf(reads.at(-1), initial);
+  const longest = reads.at(-1);
+  const keys = (longest === undefined ? initial : listOf(longest)).map(plainKey);
   const invalid = findInvalidRead(reads, keys, appends, initial);
   return invalid ?? placeInTime(reads, keys, appends, initial.length) ?? 'legal';
 }
 
 /** Returns the result of a read. nil means the empty list. */
-export function listOf({ result }: Operation): readonly Plain[] {
+function listOf({ result }: Operation): readonly Plain[] {
   return (result ?? []) as readonly Plain[];
-}
-
-function keysOf(longest: Operation | undefined, initial: readonly Plain[]): readonly (string | number)[] {
-  const list = longest === undefined ? initial : listOf(longest);
-  return list.map(plainKey);
 }
 
 /** Finds a read that is not a prefix of the longest read, or has a duplicate or a value that was never appended. */
@@ -61,11 +57,8 @@ function findInvalidRead(
     if (place < 0) continue;
     const [early, late] = read.returnedAt < longest.returnedAt ? [read, longest] : [longest, read];
     const [there, here] = [early, late].map((one) => textOf(listOf(one)[place] ?? null));
-    return refuted(
-      late,
-      [early],
-      `it has ${here} at position ${place + 1}, where the read at line ${early.line} has ${there}`,
-    );
+    const reason = `it has ${here} at position ${place + 1}, where the read at line ${early.line} has ${there}`;
+    return refuted(late, [early], reason);
   }
   return initial.length > list.length ? refuted(longest, [], 'the initial elements are missing') : undefined;
 }

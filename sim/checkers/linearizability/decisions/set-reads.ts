@@ -182,11 +182,8 @@ class SetReads {
     const laterRead = this.reads.find((other) => other.read === since);
     const has = new Set(laterRead?.seen);
     const gone = seen.find((element) => !has.has(element)) ?? 0;
-    return refuted(
-      since,
-      [read],
-      `${this.textOf(gone)} is missing, although the earlier read at line ${read.line} returned it`,
-    );
+    const reason = `${this.textOf(gone)} is missing, although the earlier read at line ${read.line} returned it`;
+    return refuted(since, [read], reason);
   }
 
   private missing(read: Operation, since: Operation, { value, add }: Element): Refutation {
@@ -195,11 +192,8 @@ class SetReads {
     if (since === read)
       return refuted(read, witnesses, `${textOf(value)} is missing, although ${was} before the read started`);
     const than = `${describeOperation(since)} (line ${since.line}), which the read must follow`;
-    return refuted(
-      read,
-      [...witnesses, since],
-      `${textOf(value)} is missing, although ${was} before the start of ${than}`,
-    );
+    const reason = `${textOf(value)} is missing, although ${was} before the start of ${than}`;
+    return refuted(read, [...witnesses, since], reason);
   }
 
   private textOf(element: number): string {

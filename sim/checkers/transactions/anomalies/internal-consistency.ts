@@ -61,11 +61,7 @@ function checkLists({ steps }: Transaction, ownWriteOf: (step: Step) => Write | 
       if (before !== undefined && !isContinued(before, asList(value))) {
         const expected = [...asList(before.read?.value), ...before.appended];
         const start = before.read === undefined ? 'a list that ends with ' : '';
-        return {
-          name: 'internal',
-          read: step,
-          explain: () => `but its own earlier steps imply ${start}${formatValue(expected)}`,
-        };
+        return internal(step, () => `but its own earlier steps imply ${start}${formatValue(expected)}`);
       }
       known.set(key, { read: step, appended: [] });
     }
@@ -98,11 +94,7 @@ function checkRegisters(
       const before = known.get(key);
       if (before !== undefined && !isSame(before.value, value)) {
         const did = before.isWrite ? 'written' : 'read';
-        return {
-          name: 'internal',
-          read: step,
-          explain: () => `although it had just ${did} ${formatValue(before.value)}`,
-        };
+        return internal(step, () => `although it had just ${did} ${formatValue(before.value)}`);
       }
     }
     known.set(key, step);
@@ -110,12 +102,12 @@ function checkRegisters(
   return undefined;
 }
 
-function futureRead(read: Step, write: Step): InvalidRead {
-  return {
-    name: 'future-read',
-    read,
-    explain: () => `but did not write ${formatValue(write.value)} until a later step`,
-  };
+function internal(read: Step, explain: () => string): InvalidRead {
+  return { name: 'internal', read, explain };
+}
+
+function futureRead(read: Step, { value }: Step): InvalidRead {
+  return { name: 'future-read', read, explain: () => `but did not write ${formatValue(value)} until a later step` };
 }
 
 function asList(value: Plain | undefined): readonly Plain[] {

@@ -118,19 +118,9 @@ function reasonOf(
   return `process ${process} ran ${nameOf(from)} before ${nameOf(to)}`;
 }
 
+/** Every kind of anti-dependency is reported as `rw`. */
 function wordOf(kind: Kind): ExplainedDependency['kind'] {
-  switch (kind) {
-    case KIND.ww:
-      return 'ww';
-    case KIND.wr:
-      return 'wr';
-    case KIND.process:
-      return 'process';
-    case KIND.realtime:
-      return 'realtime';
-    default:
-      return 'rw';
-  }
+  return (['ww', 'wr', 'process', 'realtime'] as const).find((word) => KIND[word] === kind) ?? 'rw';
 }
 
 function named(history: TransactionHistory, transactions: readonly number[]): readonly NamedTransaction[] {
@@ -141,7 +131,7 @@ function named(history: TransactionHistory, transactions: readonly number[]): re
 }
 
 /** Formats a transaction, for example `r(x) = [1 2], append(x, 3)`. */
-export function formatTransaction(history: TransactionHistory, { steps }: Transaction): string {
+function formatTransaction(history: TransactionHistory, { steps }: Transaction): string {
   return steps.map((step) => formatStep(history, step)).join(', ');
 }
 

@@ -16,18 +16,20 @@ export function addRealTimeOrder(
   transactions: readonly Transaction[],
   committed: readonly number[],
 ): void {
-  const byCall = [...committed].sort((left, right) => calledAt(transactions, left) - calledAt(transactions, right));
-  const calls = byCall.map((transaction) => calledAt(transactions, transaction));
+  const calledAt = (transaction: number): number => itemAt(transactions, transaction).operation.calledAt;
+  const returnedAt = (transaction: number): number => itemAt(transactions, transaction).operation.returnedAt;
+  const byCall = committed.toSorted((left, right) => calledAt(left) - calledAt(right));
+  const calls = byCall.map(calledAt);
   /** For each index of `byCall`, the earliest completion among the transactions from there on. */
   const firstReturns = calls.map(() => Infinity);
   let firstReturn = Infinity;
   for (let place = byCall.length - 1; place >= 0; place--) {
-    firstReturn = Math.min(firstReturn, returnedAt(transactions, itemAt(byCall, place)));
+    firstReturn = Math.min(firstReturn, returnedAt(itemAt(byCall, place)));
     firstReturns[place] = firstReturn;
   }
   const fan = new Fan(graph, byCall);
   for (const transaction of byCall) {
-    const firstSuccessor = firstAfter(calls, returnedAt(transactions, transaction));
+    const firstSuccessor = firstAfter(calls, returnedAt(transaction));
     const successorReturnedAt = firstReturns[firstSuccessor];
     if (successorReturnedAt === undefined) continue;
     // A transaction that started after some successor completed is reached through that successor.
@@ -60,12 +62,4 @@ export function addProcessOrder(
 /** Returns the first index in a sorted list whose value is greater than `limit`. */
 export function firstAfter(rising: readonly number[], limit: number): number {
   return countLeading(rising, (value) => value <= limit);
-}
-
-function calledAt(transactions: readonly Transaction[], transaction: number): number {
-  return itemAt(transactions, transaction).operation.calledAt;
-}
-
-function returnedAt(transactions: readonly Transaction[], transaction: number): number {
-  return itemAt(transactions, transaction).operation.returnedAt;
 }

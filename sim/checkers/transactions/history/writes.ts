@@ -18,6 +18,8 @@ export interface Write {
   place: number | undefined;
 }
 
+const REMEDY = 'Write each value to a key only once, so that each read identifies its writer.';
+
 /** The writes to one key, indexed by value. */
 export type WritesByValue = ReadonlyMap<string | number, Write>;
 
@@ -30,7 +32,7 @@ export type WritesByValue = ReadonlyMap<string | number, Write>;
 export function collectWrites(history: TransactionHistory, file: string, budget: Budget): readonly WritesByValue[] {
   const { transactions, keyNames } = history;
   const byKey = keyNames.map(() => new Map<string | number, Write>());
-  transactions.forEach(({ steps, outcome }, transaction) => {
+  transactions.forEach(({ steps, outcome, operation }, transaction) => {
     const own = new Map<number, Write>();
     budget.spend(steps.length);
     for (const [step, { isWrite, key, value = null }] of steps.entries()) {
@@ -42,7 +44,8 @@ export function collectWrites(history: TransactionHistory, file: string, budget:
         // Aborted transactions come last, so `known` is the retry if there was one.
         if (outcome === 'aborted') continue;
         const what = `${formatValue(value)} to ${itemAt(keyNames, key)}`;
-        throw writtenTwice(file, what, transactions, known.transaction, transaction);
+        const other = itemAt(transactions, known.transaction).operation;
+        throw new HistoryError(file, operation.line, `wrote ${what}, which line ${other.line} also wrote. ${REMEDY}`);
       }
       const before = own.get(key);
       if (before !== undefined) before.isLast = false;
@@ -52,21 +55,6 @@ export function collectWrites(history: TransactionHistory, file: string, budget:
     }
   });
   return byKey;
-}
-
-function writtenTwice(
-  file: string,
-  what: string,
-  transactions: readonly Transaction[],
-  first: number,
-  second: number,
-): HistoryError {
-  const lineOf = (transaction: number): number => itemAt(transactions, transaction).operation.line;
-  return new HistoryError(
-    file,
-    lineOf(second),
-    `wrote ${what}, which line ${lineOf(first)} also wrote. Write each value to a key only once, so that each read identifies its writer.`,
-  );
 }
 
 /** Whether each transaction committed. One with an unknown outcome did if any of its writes was read. */

@@ -3,6 +3,7 @@ import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Budget } from '../budget.js';
+import type { DirectAnomaly } from '../anomalies/anomalies.js';
 import type { Findings } from '../anomalies/findings.js';
 import type { TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
@@ -125,9 +126,15 @@ class ListReader {
     const twiceAt = indexOfRepeated(writers);
     for (const read of reads) {
       const reaches = (place: number): boolean => place >= 0 && place < read.list.length;
-      if (reaches(garbageAt)) this.reportGarbage(read, itemAt(longest, garbageAt));
-      if (reaches(abortedAt)) this.reportAborted(read, writeAt(writers, abortedAt), abortedAt);
-      if (reaches(twiceAt)) this.reportDuplicate(read, itemAt(longest, twiceAt));
+      const element = (place: number): string => formatValue(longest[place]);
+      if (reaches(garbageAt))
+        this.report('garbage-read', read, () => `but no transaction appended ${element(garbageAt)}`);
+      if (reaches(abortedAt)) {
+        const problem = (): string => `which includes T2's append of ${element(abortedAt)}, but T2 aborted`;
+        this.report('G1a', read, problem, writeAt(writers, abortedAt));
+      }
+      if (reaches(twiceAt))
+        this.report('duplicate-elements', read, () => `but ${element(twiceAt)} was appended only once`);
       this.checkIntermediateRead(read, writers[read.list.length - 1]);
     }
   }
@@ -150,13 +157,9 @@ class ListReader {
   /** Reports a read that saw only some of another transaction's appends. `write` appended the read's last element. */
   private checkIntermediateRead(read: ListRead, write: Write | undefined): void {
     if (write === undefined || write.isLast || write.transaction === read.transaction || this.isAborted(write)) return;
-    const [last] = read.list.slice(-1);
-    this.findings.add(
-      'G1b',
-      [read.transaction, write.transaction],
-      () =>
-        `T1 read ${this.name} = ${formatValue(read.list)}, an intermediate state of T2, which appended more elements after ${formatValue(last)}`,
-    );
+    const problem = (): string =>
+      `an intermediate state of T2, which appended more elements after ${formatValue(read.list.at(-1))}`;
+    this.report('G1b', read, problem, write);
   }
 
   /** Reports an append that was not aborted, but follows an aborted one in the list. */
@@ -173,29 +176,10 @@ class ListReader {
     );
   }
 
-  private reportGarbage({ transaction, list }: ListRead, element: Plain): void {
-    this.findings.add(
-      'garbage-read',
-      [transaction],
-      () => `T1 read ${this.name} = ${formatValue(list)}, but no transaction appended ${formatValue(element)}`,
-    );
-  }
-
-  private reportAborted({ transaction, list }: ListRead, write: Write, place: number): void {
-    this.findings.add(
-      'G1a',
-      [transaction, write.transaction],
-      () =>
-        `T1 read ${this.name} = ${formatValue(list)}, which includes T2's append of ${formatValue(list[place])}, but T2 aborted`,
-    );
-  }
-
-  private reportDuplicate({ transaction, list }: ListRead, element: Plain): void {
-    this.findings.add(
-      'duplicate-elements',
-      [transaction],
-      () => `T1 read ${this.name} = ${formatValue(list)}, but ${formatValue(element)} was appended only once`,
-    );
+  /** Records an invalid read. Its transaction is T1, and that of `write` is T2. */
+  private report(name: DirectAnomaly, { transaction, list }: ListRead, problem: () => string, write?: Write): void {
+    const transactions = write === undefined ? [transaction] : [transaction, write.transaction];
+    this.findings.add(name, transactions, () => `T1 read ${this.name} = ${formatValue(list)}, ${problem()}`);
   }
 
   private isAborted({ transaction }: Write): boolean {

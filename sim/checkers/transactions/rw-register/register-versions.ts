@@ -5,7 +5,7 @@ import { plainKey } from '../../linearizability/index.js';
 import type { Findings } from '../anomalies/findings.js';
 import type { Step, TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import type { Write, WritesByValue } from '../history/writes.js';
+import type { WritesByValue } from '../history/writes.js';
 
 /** The writer of a register's initial value. */
 export const NO_WRITER = -1;
@@ -24,7 +24,7 @@ export interface Version {
 export type RegisterVersions = ReadonlyMap<number, Version>;
 
 /** `initial` is one value for all registers, or an object keyed by name in which missing registers are nil. */
-export function initialOf(initial: Plain, name: string): Plain {
+function initialOf(initial: Plain, name: string): Plain {
   if (typeof initial !== 'object' || initial === null || Array.isArray(initial)) return initial;
   return Object.hasOwn(initial, name) ? ((initial as Readonly<Record<string, Plain>>)[name] ?? null) : null;
 }
@@ -44,7 +44,12 @@ export function findVersions(
   const { transactions, keyNames } = history;
   const registers = keyNames.map((name, key) => {
     const value = initialOf(initial, name);
-    refuseInitial(history, writes[key], name, value, file);
+    const write = writes[key]?.get(plainKey(value));
+    if (write !== undefined) {
+      const problem = `wrote ${formatValue(value)} to ${name}, which is its initial value`;
+      const remedy = 'Write a different value, so that each read identifies its writer.';
+      throw new HistoryError(file, itemAt(transactions, write.transaction).operation.line, `${problem}. ${remedy}`);
+    }
     return new Map<number, Version>([
       [NO_WRITER, { writer: NO_WRITER, value, readers: new Set(), updaters: new Set() }],
     ]);
@@ -110,20 +115,4 @@ function checkRead(
     findings.add('G1b', [reader, transaction], () => `${read}, an intermediate value that T2 wrote and then overwrote`);
   }
   return transaction;
-}
-
-function refuseInitial(
-  { transactions }: TransactionHistory,
-  writes: ReadonlyMap<string | number, Write> | undefined,
-  name: string,
-  value: Plain,
-  file: string,
-): void {
-  const write = writes?.get(plainKey(value));
-  if (write === undefined) return;
-  throw new HistoryError(
-    file,
-    itemAt(transactions, write.transaction).operation.line,
-    `wrote ${formatValue(value)} to ${name}, which is its initial value. Write a different value, so that each read identifies its writer.`,
-  );
 }
