@@ -69,6 +69,7 @@ export class ListDependencies implements Evidence {
 
   private explainWrite(order: ListOrder, from: number, to: number, nameOf: Namer): string | undefined {
     const { installed, longest } = order;
+    if (longest === undefined) return undefined;
     const place = installed.findIndex(
       ({ transaction }, index) => transaction === from && installed[index + 1]?.transaction === to,
     );

@@ -23,7 +23,8 @@ export interface Installed {
 /** The version order of a list, inferred from its longest read. */
 export interface ListOrder {
   readonly key: number;
-  readonly longest: ListRead;
+  /** Undefined if the list was never read. */
+  readonly longest: ListRead | undefined;
   /** Reads that are a prefix of the longest read. */
   readonly reads: readonly ListRead[];
   readonly strays: readonly ListRead[];
@@ -60,8 +61,7 @@ export function findListOrders(
   });
 }
 
-/** Stands in for the longest read if no read of the list returned an element. */
-const NOT_READ: ListRead = { transaction: -1, list: [] };
+const NEVER_READ = { longest: undefined, reads: [], strays: [], installed: [], installedWithin: new Int32Array(1) };
 
 /**
  * Checks the reads of one list. In a finding, T1 and T2 are the transactions passed to `findings.add`, in that order.
@@ -79,7 +79,8 @@ class ListReader {
   }
 
   order(all: readonly ListRead[]): ListOrder {
-    const longest = all.reduce((best, read) => (read.list.length > best.list.length ? read : best), NOT_READ);
+    if (all.length === 0) return { key: this.key, ...NEVER_READ };
+    const longest = all.reduce((best, read) => (read.list.length > best.list.length ? read : best));
     const { reads = [], strays = [] } = Object.groupBy(all, ({ list }) =>
       differsAt(list, longest.list) === list.length ? 'reads' : 'strays',
     );
