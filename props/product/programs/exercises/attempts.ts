@@ -11,6 +11,7 @@ import {
   type Scheduler,
 } from '../../../../tasks/index.js';
 import { itemAt } from '../../../required.js';
+import { collect } from '../host/probes.js';
 import {
   expect,
   expectGaps,
@@ -52,7 +53,7 @@ export async function backoff(scheduler: Scheduler): Promise<void> {
     () => events,
     upTo(4).map((index) => [index < 3 ? 'retrying' : 'failed', index + 1, 'outer']),
   );
-  const listed = await Array.fromAsync(scheduler.runs({ state: 'FAILED', task: task.name }));
+  const listed = await collect(scheduler.runs({ state: 'FAILED', task: task.name }));
   expect(
     'the dead letters',
     listed.map(({ id, input, attempts, reason }) => [id, input, attempts, reason]),
@@ -162,7 +163,7 @@ export async function logs(scheduler: Scheduler): Promise<void> {
     [{ step: 'a', attempt: 2 }, linesOf('a', 2)],
   ];
   for (const [options, expected] of cases) {
-    const lines = await Array.fromAsync(run.logs(options));
+    const lines = await collect(run.logs(options));
     expect(
       `logs(${JSON.stringify(options)})`,
       lines.map(({ text }) => text),

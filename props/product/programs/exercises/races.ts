@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../tasks/index.js';
 import { itemAt } from '../../../required.js';
+import { collect } from '../host/probes.js';
 import {
   expect,
   fail,
@@ -53,11 +54,7 @@ export async function racingQuota(scheduler: Scheduler): Promise<void> {
   expect('the refusals of a quota', refusals, Array(3).fill('TaskRejected'));
   const acceptedIndex = outcomes.findIndex(isAccepted);
   expect('whether a full quota accepts a duplicate', isAccepted(await submit(acceptedIndex)), true);
-  expect(
-    'openNow',
-    (await Array.fromAsync(scheduler.quotas())).find((one) => one.namespace === namespace)?.openNow,
-    open,
-  );
+  expect('openNow', (await collect(scheduler.quotas())).find((one) => one.namespace === namespace)?.openNow, open);
   await itemAt(runs, 0).cancel();
   const more = (await race(3, (index) => submit(10 + index))).filter(isAccepted);
   expect('the runs that fit after a cancellation', more.length, 1);

@@ -21,7 +21,7 @@ import { compare, type Effect } from '../../application/observations.js';
 import { describe, NOT_KEPT, valueOf } from '../../application/values.js';
 import { API_PORT, application, TOKEN } from '../environment.js';
 import { inTransaction, throughDriver } from './database.js';
-import { probes } from './probes.js';
+import { collect, probes } from './probes.js';
 import { optionsOf, type Tasks } from './tasks.js';
 import { inputOf, type Input } from './work.js';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,7 +29,6 @@ import { itemAt, required } from '../../../required.js';
 import type { Exercise } from '../../application/themes.js';
 
 type Accepted = { path: string; runId: string; isDuplicate: boolean };
-/** `endedMs` is 0 for a run that has not ended. */
 type Listed = { runId: string; task: string; attempts: number; reason: string; endedMs: number };
 /** Consecutive lines that one call of a handler wrote. */
 type LineRange = { id: string; from: number; count: number; length: number };
@@ -179,7 +178,7 @@ export class Calls {
     const { sinceMs, untilMs, ...filter } = search;
     let hasGap = false;
     const range = { ...(sinceMs && { since: new Date(sinceMs) }), ...(untilMs && { until: new Date(untilMs) }) };
-    const listed = await Array.fromAsync(this.scheduler.runs({ ...filter, ...range, onGap: () => (hasGap = true) }));
+    const listed = await collect(this.scheduler.runs({ ...filter, ...range, onGap: () => (hasGap = true) }));
     const runs = listed.map(({ id, task, attempts, reason = '', endedAt }) => ({
       runId: id,
       task,

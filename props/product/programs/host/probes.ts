@@ -9,6 +9,12 @@ import { inTransaction, pool, throughDriver } from './database.js';
 import { expectErrors, misuseScheduler } from './invalid-calls.js';
 import type { Tasks } from './tasks.js';
 
+export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 /** Returns the status and the body of a member's response. */
 async function post(route: string, type: string, body: string): Promise<[number, string]> {
   const headers = { authorization: `Bearer ${TOKEN}`, 'content-type': `application/${type}` };
@@ -38,11 +44,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
   async quota(scheduler, { days }, namespace) {
     const quota = { atOnce: 1, open: 50, weight: 2 };
     await scheduler.setQuota(namespace, quota);
-    compare(
-      'the quota',
-      (await Array.fromAsync(scheduler.quotas())).find((one) => one.namespace === namespace)?.quota,
-      quota,
-    );
+    compare('the quota', (await collect(scheduler.quotas())).find((one) => one.namespace === namespace)?.quota, quota);
     const run = await days.submit(1, { namespace, limit: { key: 'own', concurrency: 1 }, route: { shard: namespace } });
     compare('the result under a quota', await run.result(), 1);
   },
@@ -74,7 +76,7 @@ export const probes: Record<Probe, (scheduler: Scheduler, tasks: Tasks, id: stri
     await schedules.resume(id);
     compare(
       'the listed time zone',
-      (await Array.fromAsync(schedules.list())).find((one) => one.id === id)?.timeZone,
+      (await collect(schedules.list())).find((one) => one.id === id)?.timeZone,
       'Asia/Tokyo',
     );
     await days.schedule(id, { crontab: '0 3 * * *', enabled: false, only: ['MON'] }, 4);

@@ -1,6 +1,7 @@
 // Durable runs that need several appends, pages or groups of signals. They would not fit in a seed's small store.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
+import { collect } from '../../host/probes.js';
 import { expect, failFirst, Gate, ONCE, outcomeOf, REACTION_MS, upTo } from '../expect.js';
 import { OwnScheduler } from '../interruptions.js';
 import { endOf } from './ledger.js';
@@ -56,7 +57,7 @@ async function manyChildren(scheduler: Scheduler): Promise<void> {
   await waiting.opened.then(() => sleep(2 * REACTION_MS));
   await run.cancel();
   const end = await endOf(run);
-  const cancelled = await Array.fromAsync(scheduler.runs({ task: child.name, state: 'CANCELLED' }));
+  const cancelled = await collect(scheduler.runs({ task: child.name, state: 'CANCELLED' }));
   expect('a cancelled parent and its children', [end, cancelled.length], ['CANCELLED', 55]);
 }
 

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { itemAt, required } from '../../../../required.js';
+import { collect } from '../../host/probes.js';
 import { expect, expectMs, expectSoon, fail, ONCE, REACTION_MS, recordingTask, upTo, HOLD } from '../expect.js';
 import { tickResults, Ticks } from './ticks.js';
 
@@ -69,7 +70,7 @@ export async function scheduleChanges(scheduler: Scheduler): Promise<void> {
   );
   expect(
     'the schedules of a namespace',
-    (await Array.fromAsync(schedules.list({ namespace: 'planned' }))).map(({ id }) => id),
+    (await collect(schedules.list({ namespace: 'planned' }))).map(({ id }) => id),
     ids,
   );
   expect(
@@ -100,7 +101,7 @@ async function piledTicks(scheduler: Scheduler, change: 'pause' | 'remove'): Pro
   const id = `pile-${change}`;
   const { task, gate } = recordingTask(scheduler, `piling-${change}`, { limit: { concurrency: 1 } });
   const count = async (state: 'PENDING' | 'RUNNING'): Promise<number> =>
-    (await Array.fromAsync(scheduler.runs({ task: id, state }))).length;
+    (await collect(scheduler.runs({ task: id, state }))).length;
   await task.schedule(id, { cron: '@every 1s', overlap: 'allow' }, HOLD);
   await sleep(5_000 + REACTION_MS);
   expect(`whether ticks are waiting before ${change}()`, (await count('PENDING')) > 0, true);

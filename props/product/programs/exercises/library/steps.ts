@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentFailure, type Scheduler } from '../../../../../tasks/index.js';
 import { lastOf } from '../../../../required.js';
+import { collect } from '../../host/probes.js';
 import {
   expect,
   expectGaps,
@@ -149,7 +150,7 @@ export async function durableSteps(scheduler: Scheduler): Promise<void> {
   );
   expect(
     'the log of a replayed function',
-    (await Array.fromAsync(run.logs())).map(({ text }) => text),
+    (await collect(run.logs())).map(({ text }) => text),
     ['once'],
   );
 }
@@ -168,7 +169,7 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
   });
   const run = await parent.submit(null, { namespace: 'family' });
   const count = async (state: 'PENDING' | 'CANCELLED'): Promise<number> =>
-    (await Array.fromAsync(scheduler.runs({ task: `family:${child.task.name}`, state }))).length;
+    (await collect(scheduler.runs({ task: `family:${child.task.name}`, state }))).length;
   await child.started(2);
   await expectSoon('the waiting children', () => count('PENDING'), 4);
   await (ending === 'cancel' || ending === 'force'
@@ -179,8 +180,11 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
     await outcomeOf(run.result()),
     { cancel: 'CANCELLED', force: 'CANCELLED', throw: 'FAILED', return: 'SUCCEEDED' }[ending],
   );
-  const compensates = ending === 'cancel' || ending === 'throw';
-  expect(`the compensations after ${ending}`, undone, compensates ? ['child', 'step'] : []);
+  expect(
+    `the compensations after ${ending}`,
+    undone,
+    ending === 'cancel' || ending === 'throw' ? ['child', 'step'] : [],
+  );
   await expectSoon(`the cancelled children after ${ending}`, () => count('CANCELLED'), ending === 'force' ? 0 : 5);
   child.gate.open();
   await sleep(REACTION_MS);

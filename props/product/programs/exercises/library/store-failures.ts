@@ -16,12 +16,7 @@ const FAILURES_MAX = 8;
 function withFailingStore<T>(actor: NonNullable<AimedFault['actor']>, work: () => Promise<T>): Promise<T> {
   const faults = (['store.lose-response', 'store.refuse-request'] as const).map((point) => {
     let failures = 0;
-    const when = (): boolean => {
-      if (randomInt(5) !== 0) return false;
-      failures++;
-      return failures <= FAILURES_MAX;
-    };
-    return { point, actor, when };
+    return { point, actor, when: () => randomInt(5) === 0 && ++failures <= FAILURES_MAX };
   });
   return withFaults(faults, work);
 }

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { generateToken, hashOf, writeTokenList } from '../../../../../service/http/access/token-list.js';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
+import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {
   expect,
@@ -59,7 +60,7 @@ export async function tenants(scheduler: Scheduler): Promise<void> {
     remove: remote.schedules.remove('shop-b:leap'),
     run: remote.schedules.run('shop-b:leap'),
     setQuota: remote.setQuota('shop', {}),
-    list: Array.fromAsync(remote.runs({ namespace: 'shop-b' })),
+    list: collect(remote.runs({ namespace: 'shop-b' })),
   });
   await expectRefusals('a producer', changes(producer));
   const run = tenant.run(done.id);
@@ -67,7 +68,7 @@ export async function tenants(scheduler: Scheduler): Promise<void> {
     ...changes(tenant),
     state: run.state(),
     retry: run.retry(),
-    logs: Array.fromAsync(run.logs()),
+    logs: collect(run.logs()),
     heldBack: run.heldBack(),
     submit: tenant.task('days').submit(1, { namespace: 'shop-b' }),
   });
@@ -129,7 +130,7 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
   );
   expect(
     'the runs that no worker may get',
-    idsOf(await Array.fromAsync(scheduler.runs({ name: 'confined', state: 'PENDING' }))),
+    idsOf(await collect(scheduler.runs({ name: 'confined', state: 'PENDING' }))),
     idsOf(others),
   );
   await Promise.all([...[...others, scheduler.run(shell)].map((run) => run.cancel()), worker.close(), reader.close()]);

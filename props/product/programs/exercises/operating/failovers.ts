@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';
 import { itemAt, lastOf, required } from '../../../../required.js';
 import type { AimedFault } from '../../host/fault-points.js';
+import { collect } from '../../host/probes.js';
 import {
   allSucceed,
   expect,
@@ -150,7 +151,7 @@ async function limitsHold(scheduler: Scheduler): Promise<void> {
     }),
   ]);
   await expectSoon('the counted attempts', async () => (await rolled.versions.list())[0]?.attempts, 5);
-  expect('the open runs of a quota', (await Array.fromAsync(scheduler.quotas()))[0]?.openNow, 0);
+  expect('the open runs of a quota', (await collect(scheduler.quotas()))[0]?.openNow, 0);
 }
 
 /** Runs `limitsHold` while each fault fires on one in `oneIn` visits, for `FAULTS_MS`. */

@@ -62,7 +62,10 @@ export async function limits(scheduler: Scheduler): Promise<void> {
   const peak = Math.min(concurrency, application.concurrency);
   if (isQuota) await scheduler.setQuota('limited', { atOnce: concurrency });
   const busy = recordingTask(scheduler, 'busy', isQuota ? {} : { limit: { concurrency } }, 100);
-  const holding = await busy.task.submitMany(Array(peak).fill(HOLD), options);
+  const holding = await busy.task.submitMany(
+    upTo(peak).map(() => HOLD),
+    options,
+  );
   await busy.started(peak);
   const waiting = await busy.task.submitMany(upTo(4), options);
   if (peak === concurrency)

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Series, TaskStatsList } from '../../../../../service/http/api/history-routes.js';
 import type { Run, Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
+import { collect } from '../../host/probes.js';
 import { api, createToken, open, statusOf } from '../api.js';
 import {
   expect,
@@ -132,11 +133,7 @@ async function bySize(): Promise<void> {
   await own.close();
   await own.start();
   await sleep(EXPIRED_MS);
-  expect(
-    'the runs that fit into a megabyte',
-    idsOf(await Array.fromAsync(own.scheduler.runs({}))),
-    idsOf(runs.slice(3)),
-  );
+  expect('the runs that fit into a megabyte', idsOf(await collect(own.scheduler.runs({}))), idsOf(runs.slice(3)));
   expect('the remembered keys', [(await submit(2)).isDuplicate, (await submit(1)).isDuplicate], [true, true]);
   await own.close();
 }
@@ -168,7 +165,7 @@ export async function archivedRuns(): Promise<void> {
   await sleep(EXPIRED_MS);
   const list = async (): Promise<unknown[]> => {
     let hasGap = false;
-    return [idsOf(await Array.fromAsync(own.scheduler.runs({ onGap: () => (hasGap = true) }))), hasGap];
+    return [idsOf(await collect(own.scheduler.runs({ onGap: () => (hasGap = true) }))), hasGap];
   };
   expect('the archived runs', await list(), [idsOf([...runs, ...missed]), false]);
   const { tasks } = await api<TaskStatsList>(`GET ${base}history/tasks`);
@@ -262,7 +259,7 @@ export async function backups(): Promise<void> {
   expect('whether a restored schedule is paused', (await scheduler.schedules.get('leap'))?.isPaused, true);
   expect('the runs that moved during a backup', await resultsOf(moving.map(({ id }) => scheduler.run(id))), upTo(16));
   await finish('after a restore');
-  const listed = await Array.fromAsync(scheduler.runs({}));
+  const listed = await collect(scheduler.runs({}));
   expect(
     'the repeated and the open runs after a restore',
     [listed.length - new Set(idsOf(listed)).size, listed.filter(({ endedAt }) => !endedAt).length],

@@ -9,6 +9,7 @@ import type { MatchingResponse } from '../../../../../service/http/dashboard/bul
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { itemAt, lastOf, required } from '../../../../required.js';
 import { application } from '../../environment.js';
+import { collect } from '../../host/probes.js';
 import { api, control, createToken, open, remoteScheduler, statusOf, submitFile } from '../api.js';
 import {
   allSucceed,
@@ -224,7 +225,7 @@ export async function tokens(scheduler: Scheduler): Promise<void> {
   await tenant.start();
   const own = [...(await submitFile([task], '', token)), (await tenant.task('days').submit(1)).id].sort();
   await resultsOf(own.map((id) => tenant.run(id)));
-  expect("a tenant's runs", idsOf(await Array.fromAsync(tenant.runs({}))), own);
+  expect("a tenant's runs", idsOf(await collect(tenant.runs({}))), own);
   expect("a tenant's rows", (await api<TaskList>('GET tasks', undefined, token)).tasks.length, 2);
   expect("another namespace's result", await resultsOf([tenant.run(runId)]), ['TaskRejected']);
   for (const line of [`GET tasks/${runId}`, `POST tasks/${runId}/cancel`, 'GET tasks?namespace=other', 'GET /metrics'])

@@ -52,7 +52,10 @@ async function changingQuota(scheduler: Scheduler): Promise<void> {
   const namespace = 'changing';
   const { task, seen, gate } = recordingTask(scheduler, 'quoted', { limit: { concurrency: 3 } });
   await scheduler.setQuota(namespace, { atOnce: 0 });
-  const runs = await task.submitMany(Array(4).fill(HOLD), { namespace });
+  const runs = await task.submitMany(
+    upTo(4).map(() => HOLD),
+    { namespace },
+  );
   expectMention('why a run waits for its quota', await itemAt(runs, 0).heldBack(), namespace);
   // A lower quota aborts nothing. Without `atOnce`, the task's own limit of 3 applies.
   for (const [quota, running] of [
@@ -94,18 +97,18 @@ async function rates(scheduler: Scheduler): Promise<void> {
   ]);
   expectGaps('retries under a rate limit', startsMs, [0, 1_200, 1_200]);
   expectGaps('starts under a limit and a quota', both.seen.startsMs, [1_000, 1_000]);
-  const twelveStartsMs = itemAt(fast.seen.startsMs, 11) - itemAt(fast.seen.startsMs, 0);
-  expectMs('twelve starts at 11 a second', twelveStartsMs, 1_000, 1_000);
+  expectMs(
+    'twelve starts at 11 a second',
+    itemAt(fast.seen.startsMs, 11) - itemAt(fast.seen.startsMs, 0),
+    1_000,
+    1_000,
+  );
 }
 
 /** An attempt that ignores its abort signal keeps its place in a limit for the grace period. */
 async function stubbornAttempts(scheduler: Scheduler): Promise<void> {
   const startsMs: number[] = [];
-  const work = (ms: number): Promise<number> => {
-    startsMs.push(performance.now());
-    return sleep(ms, startsMs.length);
-  };
-  const task = scheduler.handle('stubborn', work, {
+  const task = scheduler.handle('stubborn', (ms: number) => sleep(ms, startsMs.push(performance.now())), {
     timeoutMs: 1_500,
     retry: { maxAttempts: 1 },
     limit: { concurrency: 1 },
@@ -127,7 +130,12 @@ async function turns(scheduler: Scheduler): Promise<void> {
   await started(1);
   // The inputs are the steps of `largestLead`: +3 for a light run, and -1 for a heavy one.
   for (const fairnessKey of ['a', 'b', 'c', 'd']) runs.push(await task.submit(3, { namespace: 'light', fairnessKey }));
-  runs.push(...(await task.submitMany(Array(12).fill(-1), { namespace: 'heavy' })));
+  runs.push(
+    ...(await task.submitMany(
+      upTo(12).map(() => -1),
+      { namespace: 'heavy' },
+    )),
+  );
   await sleep(2 * REACTION_MS);
   gate.open();
   await allSucceed(runs);

@@ -4,10 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { LogPage } from '../../../../../service/run-logs/lines.js';
 import type { RunFilter, RunState, Scheduler } from '../../../../../tasks/index.js';
 import { itemAt, lastOf, required } from '../../../../required.js';
+import { collect } from '../../host/probes.js';
 import { api, open } from '../api.js';
 import { expect, fail, outcomeOf, REACTION_MS, resultsOf, untilAborted, upTo } from '../expect.js';
 import { sideBySide } from '../interruptions.js';
-import { idsOf, QUICK_RETRY } from './parts.js';
+import { QUICK_RETRY } from './parts.js';
 
 const STATES = ['SUCCEEDED', 'FAILED', 'CANCELLED', 'PENDING'] as const;
 
@@ -65,7 +66,7 @@ function createRuns(scheduler: Scheduler): Promise<Known[]> {
 async function search(scheduler: Scheduler): Promise<void> {
   const known = await createRuns(scheduler);
   const listed = { attributes: { listed: 'yes' } };
-  const all = await Array.fromAsync(scheduler.runs(listed));
+  const all = await collect(scheduler.runs(listed));
   const endsMs = all.flatMap(({ endedAt }) => endedAt?.getTime() ?? []);
   expect(
     'the order of finished runs',
@@ -93,10 +94,15 @@ async function search(scheduler: Scheduler): Promise<void> {
     [{ ...listed, since: edge }, (run) => (endOf(run) ?? edge) >= edge],
     [{ ...listed, state: 'FAILED', until: edge }, (run) => run.state === 'FAILED' && (endOf(run) ?? edge) < edge],
   ];
-  for (const [filter, isMatch] of cases) {
-    const found = await Array.fromAsync(scheduler.runs(filter));
-    expect(`the runs for ${JSON.stringify(filter)}`, idsOf(found), idsOf(known.filter(isMatch)));
-  }
+  for (const [filter, isMatch] of cases)
+    expect(
+      `the runs for ${JSON.stringify(filter)}`,
+      (await collect(scheduler.runs(filter))).map(({ id }) => id).sort(),
+      known
+        .filter(isMatch)
+        .map(({ id }) => id)
+        .sort(),
+    );
   await Promise.all(known.filter(({ state }) => state === 'PENDING').map(({ id }) => scheduler.run(id).cancel()));
 }
 
@@ -123,7 +129,7 @@ async function longLog(scheduler: Scheduler): Promise<void> {
   // One id is a prefix of the other.
   const run = await task.submit(true, { key: 'ab' });
   const cancelled = await task.submit(false, { key: 'a' });
-  const following = Array.fromAsync(cancelled.logs({ follow: true }));
+  const following = collect(cancelled.logs({ follow: true }));
   await run.result();
   await cancelled.cancel();
   const parts = await following;
@@ -132,7 +138,7 @@ async function longLog(scheduler: Scheduler): Promise<void> {
     parts.map((line) => line.text + (line.isPartial ? '' : `|${line.stream}|`)).join(''),
     `${long}|warn||warn|end|warn|stopped|debug|`,
   );
-  const lines = await Array.fromAsync(run.logs());
+  const lines = await collect(run.logs());
   // A line's number follows from the lines before it, including the omitted ones.
   let next = 0;
   const numbers = lines.map(({ omittedBefore = 0 }) => {
@@ -153,7 +159,7 @@ async function longLog(scheduler: Scheduler): Promise<void> {
   );
   expect(
     'the tail of a long log',
-    (await Array.fromAsync(run.logs({ tail: 2 }))).map((line) => Number(line.text)),
+    (await collect(run.logs({ tail: 2 }))).map((line) => Number(line.text)),
     [count - 2, count - 1],
   );
 }

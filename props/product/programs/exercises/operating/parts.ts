@@ -1,5 +1,6 @@
 // Options and helpers that several of these exercises share.
 import type { Run } from '../../../../../tasks/index.js';
+import { collect } from '../../host/probes.js';
 
 export const FAR_AHEAD = { delayMs: 3_600_000 };
 export const QUICK_RETRY = { maxAttempts: 9, initialMs: 50, multiplier: 1, jitterPercent: 0 };
@@ -20,10 +21,10 @@ export function largestLead(steps: readonly number[]): number {
 }
 
 /** The ids, sorted. */
-export function idsOf(runs: readonly { readonly id: string }[]): string[] {
+export function idsOf(runs: readonly Run<unknown>[]): string[] {
   return runs.map(({ id }) => id).sort();
 }
 
 export async function linesOf(run: Run<unknown>): Promise<string[]> {
-  return (await Array.fromAsync(run.logs())).map(({ text }) => text);
+  return (await collect(run.logs())).map(({ text }) => text);
 }

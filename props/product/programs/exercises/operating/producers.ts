@@ -24,10 +24,8 @@ interface Stage {
 function verdictOf(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => 'done',
-    (error: Error) => {
-      if (!(error instanceof SchedulerUnavailable)) return error.name;
-      return error.mayHaveHappened ? 'unknown' : 'not done';
-    },
+    (error: Error) =>
+      error instanceof SchedulerUnavailable ? (error.mayHaveHappened ? 'unknown' : 'not done') : error.name,
   );
 }
 

@@ -66,18 +66,31 @@ export async function routing(scheduler: Scheduler): Promise<void> {
   ];
   const waiting = await task.submit(null, { route: { labels: ['gpu', 'region'] } });
   const routes = [{}, {}, { queue: 'video' }, { labels: ['region'] }, { queue: 'video', labels: ['region=us'] }];
-  const routed = await Promise.all(routes.map((route) => task.submit(null, { route })));
-  expect('the chosen workers', await resultsOf(routed), ['plain', 'plain', 'video', 'plain', 'video']);
+  expect(
+    'the chosen workers',
+    await resultsOf(await Promise.all(routes.map((route) => task.submit(null, { route })))),
+    ['plain', 'plain', 'video', 'plain', 'video'],
+  );
   expectMention('why a routed run waits', await waiting.heldBack(), 'gpu');
   workers.push(await start('late', ['gpu', 'region=us'], ['default']));
   expect('the worker of a run that waited', await waiting.result(), 'late');
-  const labelled = await task.submitMany([1, 2], { route: { labels: ['region=eu'] } });
-  expect('the workers of a label', await resultsOf(labelled), ['plain', 'plain']);
-  const sharded = await task.submitMany(upTo(4), { route: { shard: 'one' } });
-  expect('the owners of a shard', new Set(await resultsOf(sharded)).size, 1);
-  const broadcast = await task.broadcast().submit(null);
-  const byWorker = await broadcast.result();
-  expect('the workers of a broadcast', Object.values(byWorker).map(String).sort(), ['late', 'plain']);
+  expect(
+    'the workers of a label',
+    await resultsOf(await task.submitMany([1, 2], { route: { labels: ['region=eu'] } })),
+    ['plain', 'plain'],
+  );
+  expect(
+    'the owners of a shard',
+    new Set(await resultsOf(await task.submitMany(upTo(4), { route: { shard: 'one' } }))).size,
+    1,
+  );
+  expect(
+    'the workers of a broadcast',
+    Object.values(await (await task.broadcast().submit(null)).result())
+      .map(String)
+      .sort(),
+    ['late', 'plain'],
+  );
   await Promise.all(workers.map((worker) => worker.close()));
 }
 

@@ -29,7 +29,6 @@ type Rule = (kind: string, body: string) => Fate;
 /** A load balancer that takes the members in turn. Its rule decides the fate of each request. */
 export class ScriptedProxy {
   rule: Rule = () => 'pass';
-  /** The first start picks a free port, and later ones listen on the same. */
   #port = 0;
   #members: string[] = [];
   #turn = 0;
@@ -76,8 +75,7 @@ export class ScriptedProxy {
 
   async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const body = await text(incoming);
-    const kind = /"(?:type|verb)":"([\w-]+)"/.exec(body)?.[1] ?? 'logs';
-    const fate = this.rule(kind, body);
+    const fate = this.rule(/"(?:type|verb)":"([\w-]+)"/.exec(body)?.[1] ?? 'logs', body);
     if (fate === 'ignore') return;
     if (fate === 'lose-request') return void response.destroy();
     if (typeof fate === 'object' && 'status' in fate)
@@ -89,9 +87,7 @@ export class ScriptedProxy {
         const outgoing = request({ host, port: API_PORT, method, path, headers }, resolve)
           .on('error', reject)
           .end(body);
-        response.on('close', () => {
-          if (!response.writableFinished) outgoing.destroy();
-        });
+        response.on('close', () => response.writableFinished || outgoing.destroy());
       });
     if (fate === 'repeat') await text(await forward());
     const upstream = await forward();
