@@ -4,7 +4,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import { HistoryError, type Operation, type ProcessName } from '../histories/index.js';
 import { describeOperation, plainKey } from '../linearizability/index.js';
-import { getOrInsert, append } from '../../../runtime/collections/lists.js';
+import { firstOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import {
   Constraints,
   isMark,
@@ -48,12 +48,9 @@ export function findSessionViolation(
   initial: Plain,
   file = 'the history',
 ): SessionViolation | undefined {
-  const keys = new Map<string | null, Operation[]>();
-  for (const operation of [...operations].sort((left, right) => left.calledAt - right.calledAt)) {
-    requireReadOrWrite(operation, file);
-    append(keys, operation.key, operation);
-  }
-  for (const [key, own] of keys) {
+  const inOrder = operations.toSorted((left, right) => left.calledAt - right.calledAt);
+  for (const operation of inOrder) requireReadOrWrite(operation, file);
+  for (const [key, own] of Map.groupBy(inOrder, ({ key }) => key)) {
     const found = checkKey(key, own, new Set(guarantees), initial, file);
     if (found !== undefined) return found;
   }
@@ -62,11 +59,8 @@ export function findSessionViolation(
 
 function requireReadOrWrite({ f, line }: Operation, file: string): void {
   if (READS.has(f) || WRITES.has(f)) return;
-  throw new HistoryError(
-    file,
-    line,
-    `session guarantees cannot be checked for ${f}; only read, get, write and put are supported`,
-  );
+  const supported = 'only read, get, write and put are supported';
+  throw new HistoryError(file, line, `session guarantees cannot be checked for ${f}; ${supported}`);
 }
 
 function checkKey(
@@ -85,13 +79,12 @@ function checkKey(
       session.write(operation, nameOf(operation.argument));
     } else if (operation.result !== undefined) {
       const value = nameOfRead(operation.result, initial);
-      if (value !== INITIAL && !writes.has(value)) {
+      if (value !== INITIAL && !writes.has(value))
         return {
           key,
           culprit: operation,
           explanation: `${describeOperation(operation)}: that value was never written`,
         };
-      }
       session.read(operation, value);
     }
   }
@@ -107,11 +100,8 @@ function writesOf(operations: readonly Operation[], initial: Plain, file: string
     const other = writes.get(value);
     if (other !== undefined || value === nameOf(initial)) {
       const where = other === undefined ? 'the initial value' : `also written at line ${other.line}`;
-      throw new HistoryError(
-        file,
-        operation.line,
-        `${value} is ${where}; checking session guarantees requires each value to be written only once`,
-      );
+      const rule = 'checking session guarantees requires each value to be written only once';
+      throw new HistoryError(file, operation.line, `${value} is ${where}; ${rule}`);
     }
     writes.set(value, operation);
   }
@@ -129,10 +119,7 @@ function nameOfRead(value: Plain, initial: Plain): string {
 
 /** Looks for a cycle of constraints, and blames the latest operation that contributed to it. */
 function findContradiction(key: string | null, ordering: readonly Constraint[]): SessionViolation | undefined {
-  const from = new Map<string, Constraint[]>();
-  for (const constraint of ordering) {
-    append(from, constraint.before, constraint);
-  }
+  const from = Map.groupBy(ordering, ({ before }) => before);
   const done = new Set<string>();
   for (const start of from.keys()) {
     const cycle = findCycle(start, from, done);
@@ -152,15 +139,13 @@ function findContradiction(key: string | null, ordering: readonly Constraint[]):
   return undefined;
 }
 
-/**
- * Removes the markers from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. A *marker* is a helper
- * node that stands for all earlier writes or reads of a session, so that one constraint can cover them all.
- */
+/** Removes the markers (see `isMark`) from a cycle, for the error message: `a → #1 → #2 → b` becomes `a → b`. */
 function betweenWrites(cycle: readonly Constraint[]): readonly Constraint[] {
   const start = cycle.findIndex(({ before }) => !isMark(before));
+  const fromAWrite = [...cycle.slice(start), ...cycle.slice(0, start)];
   const constraints: Constraint[] = [];
-  let before = '';
-  for (const constraint of [...cycle.slice(start), ...cycle.slice(0, start)]) {
+  let { before } = firstOf(fromAWrite);
+  for (const constraint of fromAWrite) {
     if (!isMark(constraint.before)) before = constraint.before;
     if (!isMark(constraint.after)) constraints.push({ ...constraint, before });
   }

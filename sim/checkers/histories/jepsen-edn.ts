@@ -1,4 +1,5 @@
 import type { Plain } from '../../../runtime/schema/data.js';
+import { CLOSERS } from './edn-extent.js';
 import { EdnReader } from './edn-reader.js';
 import { EdnValues } from './edn-values.js';
 import { HistoryError } from './history-error.js';
@@ -36,18 +37,19 @@ function* eventsOf(text: string, options: ReadOptions): Generator<HistoryEvent> 
   const start = fields.peek();
   if (start === '#' || start === '^') fields.skipTags();
   const opener = fields.peek();
-  const closer = opener === '[' ? ']' : opener === '(' ? ')' : undefined;
+  // A vector or list may wrap the events. A `{` starts the first event itself.
+  const closer = opener === '{' ? undefined : CLOSERS[opener];
   if (closer !== undefined) fields.take(opener);
   while (fields.hasNext(closer)) {
     fields.skipTags();
-    const { line } = fields;
+    const line = fields.currentLine();
     const event = eventOf(placesOf(fields, line, options), { fields, values, line }, options);
     if (event !== undefined) yield event;
   }
   if (closer === undefined) return;
   fields.take(closer);
   if (fields.hasNext())
-    throw new HistoryError(options.file, fields.line, `unexpected input after the closing ${closer}`);
+    throw new HistoryError(options.file, fields.currentLine(), `unexpected input after the closing ${closer}`);
 }
 
 /** Consumes one event's map, and notes where the values of `FIELDS` are. It skips the values without parsing them. */
@@ -81,11 +83,7 @@ interface Readers {
 /** Returns undefined for nemesis events, without validating them. */
 function eventOf(places: Places, readers: Readers, options: ReadOptions): HistoryEvent | undefined {
   const { fields, line } = readers;
-  const fieldOf = (name: string): Plain => {
-    const place = places.get(name);
-    return place === undefined ? null : fields.readAt(place);
-  };
-  const [process, type, f, time] = [':process', ':type', ':f', ':time'].map(fieldOf);
+  const [process, type, f, time] = [':process', ':type', ':f', ':time'].map((name) => readField(fields, places, name));
   if (process === ':nemesis' || process === 'nemesis') return undefined;
   const invalid = (message: string): HistoryError => new HistoryError(options.file, line, message);
   if (typeof type !== 'string' || !TYPES.has(type))
@@ -94,13 +92,24 @@ function eventOf(places: Places, readers: Readers, options: ReadOptions): Histor
     throw invalid(`:process is ${JSON.stringify(process)}; expected a number or a keyword`);
   if (typeof f !== 'string') throw invalid(`:f is missing; ${EXPECTED}`);
   const event = { process: typeof process === 'number' ? process : bareWord(process), f: bareWord(f), line };
-  const timeMs = typeof time === 'number' || typeof time === 'string' ? Number(time) / 1_000_000 : NaN;
+  const timeMs = timeMsOf(time);
   return {
     ...event,
     type: type.slice(1) as HistoryEvent['type'],
     ...keyAndValue(places, readers, type, event.f, options),
-    ...(Number.isNaN(timeMs) ? {} : { timeMs }),
+    ...(timeMs !== undefined && { timeMs }),
   };
+}
+
+function readField(reader: EdnReader, places: Places, name: string): Plain {
+  const place = places.get(name);
+  return place === undefined ? null : reader.readAt(place);
+}
+
+/** `:time` is in nanoseconds, and was read as a string if it is above 2^53. */
+function timeMsOf(time: Plain | undefined): number | undefined {
+  const isNumeric = typeof time === 'number' || (typeof time === 'string' && !Number.isNaN(Number(time)));
+  return isNumeric ? Number(time) / 1_000_000 : undefined;
 }
 
 function keyAndValue(
@@ -113,12 +122,8 @@ function keyAndValue(
   // For :fail and :info, the key and value are taken from the invocation. The completion's value is often an error
   // message.
   if (type === ':fail' || type === ':info') return { key: null, value: null };
-  const valueOf = (name: string): Plain => {
-    const place = places.get(name);
-    return place === undefined ? null : values.readAt(place);
-  };
-  const raw = valueOf(':value');
-  const [key, value] = isIndependent ? splitPair(raw, file, line) : [keyOf(valueOf(':key')), raw];
+  const raw = readField(values, places, ':value');
+  const [key, value] = isIndependent ? splitPair(raw, file, line) : [keyOf(readField(values, places, ':key')), raw];
   if (type !== ':ok' || nil === 'value') return { key, value };
   if (f === 'txn' && Array.isArray(value)) {
     return { key, value: withoutUnknownReads(value as readonly Plain[], nil) };

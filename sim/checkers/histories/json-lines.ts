@@ -13,6 +13,7 @@ const FIELDS: ReadonlySet<string> = new Set(['process', 'type', 'f', 'key', 'val
 const JEPSEN_FIELDS: ReadonlySet<string> = new Set([...FIELDS, 'index', 'time', 'error', 'exception', 'clj-ex']);
 const HEADER_FIELDS: ReadonlySet<string> = new Set(['history', 'model', 'initial', 'note']);
 const VERSION = 1;
+/** A double preserves this many significant digits. */
 const DOUBLE_DIGITS = 15;
 const EXPECTED = 'expected an event such as {"process":0,"type":"invoke","f":"write","key":"x","value":3}';
 
@@ -65,8 +66,8 @@ function readParts(
   function* events(): Generator<HistoryEvent> {
     let isFirst = true;
     for (const part of parts) {
-      // Jepsen's `nemesis` process injects faults and is no client, so its events are skipped.
       const fields = parsePart(part, file, texts);
+      // Jepsen's `nemesis` process injects faults and is no client, so its events are skipped.
       if (isFirst && 'history' in fields) header = headerOf(fields, part.line, file);
       else if (fields['process'] !== 'nemesis') {
         if (unknownFields === 'reject') requireKnown(fields, FIELDS, part.line, file, JEPSEN_FIELDS);
@@ -85,11 +86,7 @@ function parsePart({ text, line }: JsonPart, file: string, texts: DistinctString
   try {
     value = parseExactJson(text, texts);
   } catch (error) {
-    throw new HistoryError(
-      file,
-      line,
-      `invalid JSON (${error instanceof Error ? error.message : String(error)}); ${EXPECTED}`,
-    );
+    throw new HistoryError(file, line, `invalid JSON (${(error as Error).message}); ${EXPECTED}`);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new HistoryError(file, line, EXPECTED);
   return value as Fields;
@@ -153,11 +150,8 @@ function requireKnown(
 ): void {
   const unknownField = Object.keys(fields).find((name) => !known.has(name));
   if (unknownField === undefined) return;
-  throw new HistoryError(
-    file,
-    line,
-    `unknown field ${JSON.stringify(unknownField)}; expected one of ${[...documented].join(', ')}`,
-  );
+  const expected = `expected one of ${[...documented].join(', ')}`;
+  throw new HistoryError(file, line, `unknown field ${JSON.stringify(unknownField)}; ${expected}`);
 }
 
 function isProcess(value: unknown): value is number | string {
@@ -178,9 +172,6 @@ function valueOf(value: unknown, isNilUnknown: boolean, line: number, file: stri
 
 function plainOf(value: unknown, name: string, line: number, file: string): Plain {
   if (isPlain(value)) return value;
-  throw new HistoryError(
-    file,
-    line,
-    `"${name}" is nested too deeply, or contains invalid Unicode or the key __proto__`,
-  );
+  const problem = 'is nested too deeply, or contains invalid Unicode or the key __proto__';
+  throw new HistoryError(file, line, `"${name}" ${problem}`);
 }

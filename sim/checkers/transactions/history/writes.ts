@@ -1,3 +1,4 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import { HistoryError } from '../../histories/index.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Budget } from '../budget.js';
@@ -13,11 +14,11 @@ export interface Write {
   isLast: boolean;
   /** Whether a committed transaction read it. */
   isSeen: boolean;
-  /** For an append, its position in the longest read of the list, or NOT_IN_ORDER. */
-  place: number;
+  /** For an append, its position in the longest read of the list, if that read has it. */
+  place: number | undefined;
 }
 
-export const NOT_IN_ORDER = -1;
+const REMEDY = 'Write each value to a key only once, so that each read identifies its writer.';
 
 /** The writes to one key, indexed by value. */
 export type WritesByValue = ReadonlyMap<string | number, Write>;
@@ -31,43 +32,29 @@ export type WritesByValue = ReadonlyMap<string | number, Write>;
 export function collectWrites(history: TransactionHistory, file: string, budget: Budget): readonly WritesByValue[] {
   const { transactions, keyNames } = history;
   const byKey = keyNames.map(() => new Map<string | number, Write>());
-  transactions.forEach(({ steps, outcome }, transaction) => {
+  transactions.forEach(({ steps, outcome, operation }, transaction) => {
     const own = new Map<number, Write>();
     budget.spend(steps.length);
     for (const [step, { isWrite, key, value = null }] of steps.entries()) {
       if (!isWrite) continue;
-      const writes = byKey[key] as Map<string | number, Write>;
+      const writes = itemAt(byKey, key);
       const identity = plainKey(value);
       const known = writes.get(identity);
       if (known !== undefined) {
         // Aborted transactions come last, so `known` is the retry if there was one.
         if (outcome === 'aborted') continue;
-        const what = `${formatValue(value)} to ${keyNames[key] ?? ''}`;
-        throw writtenTwice(file, what, transactions, known.transaction, transaction);
+        const what = `${formatValue(value)} to ${itemAt(keyNames, key)}`;
+        const other = itemAt(transactions, known.transaction).operation;
+        throw new HistoryError(file, operation.line, `wrote ${what}, which line ${other.line} also wrote. ${REMEDY}`);
       }
       const before = own.get(key);
       if (before !== undefined) before.isLast = false;
-      const write = { transaction, step, isLast: true, isSeen: false, place: NOT_IN_ORDER };
+      const write = { transaction, step, isLast: true, isSeen: false, place: undefined };
       own.set(key, write);
       writes.set(identity, write);
     }
   });
   return byKey;
-}
-
-function writtenTwice(
-  file: string,
-  what: string,
-  transactions: readonly Transaction[],
-  first: number,
-  second: number,
-): HistoryError {
-  const lineOf = (transaction: number): number => transactions[transaction]?.operation.line ?? 0;
-  return new HistoryError(
-    file,
-    lineOf(second),
-    `wrote ${what}, which line ${lineOf(first)} also wrote. Write each value to a key only once, so that each read identifies its writer.`,
-  );
 }
 
 /** Whether each transaction committed. One with an unknown outcome did if any of its writes was read. */

@@ -1,10 +1,13 @@
+import { required } from '../../../../runtime/assert.js';
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Budget } from '../budget.js';
+import type { DirectAnomaly } from '../anomalies/anomalies.js';
 import type { Findings } from '../anomalies/findings.js';
 import type { TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import { NOT_IN_ORDER, type Write, type WritesByValue } from '../history/writes.js';
+import type { Write, WritesByValue } from '../history/writes.js';
 
 export interface ListRead {
   readonly transaction: number;
@@ -20,7 +23,8 @@ export interface Installed {
 /** The version order of a list, inferred from its longest read. */
 export interface ListOrder {
   readonly key: number;
-  readonly longest: ListRead;
+  /** Undefined if the list was never read. */
+  readonly longest: ListRead | undefined;
   /** Reads that are a prefix of the longest read. */
   readonly reads: readonly ListRead[];
   readonly strays: readonly ListRead[];
@@ -53,12 +57,11 @@ export function findListOrders(
   });
   return reads.map((ofKey, key) => {
     budget.spend(ofKey.reduce((sum, { list }) => sum + list.length, 1));
-    return new ListReader(history, key, writes[key] ?? new Map<string, Write>(), findings).order(ofKey);
+    return new ListReader(history, key, itemAt(writes, key), findings).order(ofKey);
   });
 }
 
-/** Stands in for the longest read if no read of the list returned an element. */
-const NOT_READ: ListRead = { transaction: -1, list: [] };
+const NEVER_READ = { longest: undefined, reads: [], strays: [], installed: [], installedWithin: new Int32Array(1) };
 
 /**
  * Checks the reads of one list. In a finding, T1 and T2 are the transactions passed to `findings.add`, in that order.
@@ -72,20 +75,21 @@ class ListReader {
     private readonly writes: WritesByValue,
     private readonly findings: Findings,
   ) {
-    this.name = history.keyNames[key] ?? '';
+    this.name = itemAt(history.keyNames, key);
   }
 
   order(all: readonly ListRead[]): ListOrder {
-    const longest = all.reduce((best, read) => (read.list.length > best.list.length ? read : best), NOT_READ);
-    const reads: ListRead[] = [];
-    const strays: ListRead[] = [];
-    for (const read of all) (differsAt(read.list, longest.list) === read.list.length ? reads : strays).push(read);
+    if (all.length === 0) return { key: this.key, ...NEVER_READ };
+    const longest = all.reduce((best, read) => (read.list.length > best.list.length ? read : best));
+    const { reads = [], strays = [] } = Object.groupBy(all, ({ list }) =>
+      differsAt(list, longest.list) === list.length ? 'reads' : 'strays',
+    );
     const writers = this.writersIn(longest.list);
     const installed: Installed[] = [];
     const installedWithin = new Int32Array(longest.list.length + 1);
     writers.forEach((write, place) => {
       // A write that already has a place is a duplicate element. Only its first place counts.
-      if (write !== undefined && write.place === NOT_IN_ORDER) {
+      if (write !== undefined && write.place === undefined) {
         write.place = place;
         if (!this.isAborted(write)) {
           installed.push({ element: longest.list[place] ?? null, transaction: write.transaction });
@@ -122,11 +126,17 @@ class ListReader {
     const abortedAt = writers.findIndex((write) => write !== undefined && this.isAborted(write));
     const twiceAt = indexOfRepeated(writers);
     for (const read of reads) {
-      const { length } = read.list;
-      if (garbageAt >= 0 && garbageAt < length) this.reportGarbage(read, longest[garbageAt] ?? null);
-      if (abortedAt >= 0 && abortedAt < length) this.reportAborted(read, writers[abortedAt] as Write, abortedAt);
-      if (twiceAt >= 0 && twiceAt < length) this.reportDuplicate(read, longest[twiceAt] ?? null);
-      this.checkIntermediateRead(read, writers[length - 1]);
+      const reaches = (place: number): boolean => place >= 0 && place < read.list.length;
+      const element = (place: number): string => formatValue(longest[place]);
+      if (reaches(garbageAt))
+        this.report('garbage-read', read, () => `but no transaction appended ${element(garbageAt)}`);
+      if (reaches(abortedAt)) {
+        const problem = (): string => `which includes T2's append of ${element(abortedAt)}, but T2 aborted`;
+        this.report('G1a', read, problem, writeAt(writers, abortedAt));
+      }
+      if (reaches(twiceAt))
+        this.report('duplicate-elements', read, () => `but ${element(twiceAt)} was appended only once`);
+      this.checkIntermediateRead(read, writers[read.list.length - 1]);
     }
   }
 
@@ -148,13 +158,9 @@ class ListReader {
   /** Reports a read that saw only some of another transaction's appends. `write` appended the read's last element. */
   private checkIntermediateRead(read: ListRead, write: Write | undefined): void {
     if (write === undefined || write.isLast || write.transaction === read.transaction || this.isAborted(write)) return;
-    const [last] = read.list.slice(-1);
-    this.findings.add(
-      'G1b',
-      [read.transaction, write.transaction],
-      () =>
-        `T1 read ${this.name} = ${formatValue(read.list)}, an intermediate state of T2, which appended more elements after ${formatValue(last)}`,
-    );
+    const problem = (): string =>
+      `an intermediate state of T2, which appended more elements after ${formatValue(read.list.at(-1))}`;
+    this.report('G1b', read, problem, write);
   }
 
   /** Reports an append that was not aborted, but follows an aborted one in the list. */
@@ -165,35 +171,16 @@ class ListReader {
     if (after < 0) return;
     this.findings.add(
       'dirty-update',
-      [(writers[after] as Write).transaction, (writers[aborted] as Write).transaction],
+      [writeAt(writers, after).transaction, writeAt(writers, aborted).transaction],
       () =>
         `T1 appended ${formatValue(list[after])} to ${this.name} after T2's append of ${formatValue(list[aborted])}, but T2 aborted`,
     );
   }
 
-  private reportGarbage({ transaction, list }: ListRead, element: Plain): void {
-    this.findings.add(
-      'garbage-read',
-      [transaction],
-      () => `T1 read ${this.name} = ${formatValue(list)}, but no transaction appended ${formatValue(element)}`,
-    );
-  }
-
-  private reportAborted({ transaction, list }: ListRead, write: Write, place: number): void {
-    this.findings.add(
-      'G1a',
-      [transaction, write.transaction],
-      () =>
-        `T1 read ${this.name} = ${formatValue(list)}, which includes T2's append of ${formatValue(list[place])}, but T2 aborted`,
-    );
-  }
-
-  private reportDuplicate({ transaction, list }: ListRead, element: Plain): void {
-    this.findings.add(
-      'duplicate-elements',
-      [transaction],
-      () => `T1 read ${this.name} = ${formatValue(list)}, but ${formatValue(element)} was appended only once`,
-    );
+  /** Records an invalid read. Its transaction is T1, and that of `write` is T2. */
+  private report(name: DirectAnomaly, { transaction, list }: ListRead, problem: () => string, write?: Write): void {
+    const transactions = write === undefined ? [transaction] : [transaction, write.transaction];
+    this.findings.add(name, transactions, () => `T1 read ${this.name} = ${formatValue(list)}, ${problem()}`);
   }
 
   private isAborted({ transaction }: Write): boolean {
@@ -201,14 +188,19 @@ class ListReader {
   }
 }
 
+function writeAt(writers: readonly (Write | undefined)[], place: number): Write {
+  return required(writers[place], 'the append of an element');
+}
+
+/** Like `findIndex`, for the first append that occurs a second time. */
 function indexOfRepeated(writers: readonly (Write | undefined)[]): number {
   const met = new Set<Write>();
-  return writers.findIndex((write) => {
-    if (write === undefined) return false;
-    const isRepeated = met.has(write);
+  for (const [place, write] of writers.entries()) {
+    if (write === undefined) continue;
+    if (met.has(write)) return place;
     met.add(write);
-    return isRepeated;
-  });
+  }
+  return -1;
 }
 
 /** Returns the first index at which the lists differ, or the length of `list` if it is a prefix of `other`. */

@@ -1,10 +1,11 @@
+import { itemAt } from '../../../../runtime/collections/lists.js';
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { HistoryError } from '../../histories/index.js';
 import { plainKey } from '../../linearizability/index.js';
 import type { Findings } from '../anomalies/findings.js';
 import type { Step, TransactionHistory } from '../history/transaction.js';
 import { formatValue } from '../history/format-value.js';
-import type { Write, WritesByValue } from '../history/writes.js';
+import type { WritesByValue } from '../history/writes.js';
 
 /** The writer of a register's initial value. */
 export const NO_WRITER = -1;
@@ -23,7 +24,7 @@ export interface Version {
 export type RegisterVersions = ReadonlyMap<number, Version>;
 
 /** `initial` is one value for all registers, or an object keyed by name in which missing registers are nil. */
-export function initialOf(initial: Plain, name: string): Plain {
+function initialOf(initial: Plain, name: string): Plain {
   if (typeof initial !== 'object' || initial === null || Array.isArray(initial)) return initial;
   return Object.hasOwn(initial, name) ? ((initial as Readonly<Record<string, Plain>>)[name] ?? null) : null;
 }
@@ -43,14 +44,19 @@ export function findVersions(
   const { transactions, keyNames } = history;
   const registers = keyNames.map((name, key) => {
     const value = initialOf(initial, name);
-    refuseInitial(history, writes[key], name, value, file);
+    const write = writes[key]?.get(plainKey(value));
+    if (write !== undefined) {
+      const problem = `wrote ${formatValue(value)} to ${name}, which is its initial value`;
+      const remedy = 'Write a different value, so that each read identifies its writer.';
+      throw new HistoryError(file, itemAt(transactions, write.transaction).operation.line, `${problem}. ${remedy}`);
+    }
     return new Map<number, Version>([
       [NO_WRITER, { writer: NO_WRITER, value, readers: new Set(), updaters: new Set() }],
     ]);
   });
   writes.forEach((ofKey, key) => {
     for (const { transaction, step, isLast } of ofKey.values()) {
-      const { steps, outcome } = transactions[transaction] ?? { steps: [], outcome: 'aborted' };
+      const { steps, outcome } = itemAt(transactions, transaction);
       if (!isLast || outcome === 'aborted') continue;
       const value = steps[step]?.value ?? null;
       registers[key]?.set(transaction, { writer: transaction, value, readers: new Set(), updaters: new Set() });
@@ -86,7 +92,7 @@ function checkRead(
   { key, value }: Step,
 ): number | undefined {
   if (value === undefined) return undefined;
-  const name = keyNames[key] ?? '';
+  const name = itemAt(keyNames, key);
   const read = `T1 read ${name} = ${formatValue(value)}`;
   const write = writes[key]?.get(plainKey(value));
   if (write === undefined) {
@@ -109,20 +115,4 @@ function checkRead(
     findings.add('G1b', [reader, transaction], () => `${read}, an intermediate value that T2 wrote and then overwrote`);
   }
   return transaction;
-}
-
-function refuseInitial(
-  { transactions }: TransactionHistory,
-  writes: ReadonlyMap<string | number, Write> | undefined,
-  name: string,
-  value: Plain,
-  file: string,
-): void {
-  const write = writes?.get(plainKey(value));
-  if (write === undefined) return;
-  throw new HistoryError(
-    file,
-    transactions[write.transaction]?.operation.line ?? 0,
-    `wrote ${formatValue(value)} to ${name}, which is its initial value. Write a different value, so that each read identifies its writer.`,
-  );
 }
