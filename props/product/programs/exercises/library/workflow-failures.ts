@@ -96,7 +96,7 @@ function retriedShards(scheduler: Scheduler): Promise<void> {
       ledger.call(itemAt(['x', 'y', 'z'], context.shard.index), context),
     )
     .step('all', ['parts'], (_input, { parts }) => expect('the results of shards', parts, ['x', 'y', 'z'].map(typed)));
-  return ledger.play(() => workflow.submit(null), [{ broken: ['y'], calls: 'x y z' }, { calls: 'y2' }]);
+  return ledger.play(() => workflow.submit(null), [{ broken: ['y'], calls: 'x y z' }, { calls: 'y' }]);
 }
 
 export async function workflowRetries(scheduler: Scheduler): Promise<void> {
