@@ -1,6 +1,6 @@
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { cancelled } from '../model/run/run.js';
+import { CANCELLED_BY_REQUEST, cancelled } from '../model/run/run.js';
 import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-run.js';
 import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
@@ -100,7 +100,7 @@ export function cancellation(
 ): Transaction | undefined {
   const { open, done, placed } = found;
   if (open === undefined || done !== undefined) return undefined;
-  const reason = `cancelled through ${context.node}`;
+  const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
   const after = (before: RunRecord): RunRecord => cancelled(before, clusterMs(context, state), reason);
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
   if (inPlace?.value.execution.undo !== undefined) return undefined;

@@ -28,8 +28,10 @@ import { workTypeOf } from '../model/routing/offer.js';
 export const NEEDS_DISPATCHER =
   'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
 
-const UNREAD_SIGNAL =
-  'the function returned without reading a signal from submitWithSignal, and no step was compensated; set dedupeWhileOpen so that a new run gets such a signal, or give a repeated signal a key';
+/** `hasUnreadSignal` looks for this in stored runs. */
+const UNREAD_SIGNAL = 'the function returned without reading a signal from submitWithSignal';
+const UNREAD_REMEDY =
+  'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step. To avoid this, give each signal a key, or set dedupeWhileOpen';
 
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
@@ -77,8 +79,12 @@ export function withHints(before: RunRecord, given: RunRecord, end: DurableEnd):
 /** Replaces the success of a run that has not read a required signal. Its steps are done, and stay as they are. */
 export function withUnreadSignal(before: RunRecord, succeeded: RunRecord, random: Random): RunRecord {
   const { progress, journalBytes, finishedMs } = succeeded;
-  const failed = afterDurableEnd(before, { kind: 'failed' }, UNREAD_SIGNAL, finishedMs, random);
+  const failed = afterDurableEnd(before, { kind: 'failed' }, `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}`, finishedMs, random);
   return { ...failed, ...(progress && { progress }), ...(journalBytes !== undefined && { journalBytes }) };
+}
+
+export function hasUnreadSignal({ history }: RunRecord): boolean {
+  return history.at(-1)?.detail.startsWith(UNREAD_SIGNAL) === true;
 }
 
 /** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */

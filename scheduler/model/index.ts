@@ -1,6 +1,6 @@
 export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
 export { hasStarted, wasGivenBack } from './run/attempt-effect.js';
-export { isTerminal, reasonOf } from './run/run.js';
+export { CANCELLED_BY_REQUEST, isTerminal, reasonOf } from './run/run.js';
 export { awaitsRetry } from './run/hand-over.js';
 export {
   declaredId,
@@ -87,7 +87,7 @@ export { QUOTA_RANGES, quotaType, type Quota } from './namespaces/quota.js';
 export { backoffMs, type RetryAdvice } from './retry/backoff.js';
 export { FAILURE_CLASS, PERMANENT_FAILURE, validateClasses } from './retry/failure-classes.js';
 export { DEFAULT_STABLE, rollBackRuleOf, type RollBackRule } from './rollout.js';
-export { fits, functionType, scriptType, whyIneligible, workTypeOf, type Offer } from './routing/offer.js';
+export { ANY_ROUTE, fits, functionType, scriptType, whyIneligible, workTypeOf, type Offer } from './routing/offer.js';
 export { ownerOf, ringOf } from './routing/ring.js';
 export { isRouted } from './routing/route-class.js';
 export { DEFAULT_QUEUE, LABEL, LABEL_FORM, ROUTE_FIELDS, ROUTE_LIMITS } from './routing/route.js';

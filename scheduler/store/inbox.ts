@@ -55,11 +55,11 @@ export function requestCancellation(runId: string, atMs: number, reason: string)
 
 /** The message that reports the end of a child to its parent. Undefined for other runs. */
 export function childEndOf(after: RunRecord): StoredMessage | undefined {
-  const { executionId, parent, state, history, result, resultTypes, finishedMs } = after;
+  const { executionId, parent, state, history, result, resultTypes, finishedMs, undo } = after;
   if (parent === undefined || state === 'PENDING' || state === 'RUNNING') return undefined;
   const last = history.at(-1);
   const error = state === 'SUCCEEDED' ? '' : state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
-  const value = expandedValue(storedValue(result, resultTypes));
+  const value = undo?.state === 'UNDO_FAILED' ? { value: undo.state } : expandedValue(storedValue(result, resultTypes));
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
   const outcome = { state, error, ...value, ...(isInDoubt && { mayHaveHappened: true }) };
   return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
@@ -89,6 +89,12 @@ export function markIfUnread(runId: string): Operation {
 
 function requiredPrefixes(runId: string): readonly string[] {
   return ['', LONG_SIGNAL].map((start) => inboxKey(runId, start + REQUIRED_SIGNAL));
+}
+
+/** The same signal, which its run need not read. */
+export function notRequired(message: InboxMessage): InboxMessage {
+  const start = ['', LONG_SIGNAL].find((one) => message.id.startsWith(one + REQUIRED_SIGNAL));
+  return start === undefined ? message : { ...message, id: message.id.replace(REQUIRED_SIGNAL, '') };
 }
 
 /** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */

@@ -3,7 +3,7 @@ import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
-import { retry, show } from './archived-requests.js';
+import { readJournal, retry, show } from './archived-requests.js';
 import type { NodeArchive } from './node-archive.js';
 import type { SchedulerReply } from './replies.js';
 import { retryOnce } from './retries.js';
@@ -23,6 +23,7 @@ const RETRY = { type: 'retry-run', executionId, submissionId: 's' } as const;
 /** An API actor whose store has no runs. */
 async function ask(request: SchedulerRequest): Promise<SchedulerReply> {
   if (request.type === 'show') return { ok: true, result: { type: 'shown', execution: null } };
+  if (request.type === 'read-journal') return { ok: true, result: { type: 'journal', records: [] } };
   if (!('archived' in request)) return { ok: true, result: { type: 'not-retried', executionId, reason: '' } };
   const ids = { submissionId: 's', taskId: 'saga', executionId: 'new' };
   return { ok: true, result: { type: 'accepted', ...ids, generation: 0, isDuplicate: false } };
@@ -36,14 +37,45 @@ it('a run is not reported as missing while the archive is down', async () => {
 });
 
 it.each([
-  { ids: [executionId], isCurrent: true, expected: { type: 'accepted', isDuplicate: false } },
-  { ids: [executionId, resumedCompensationId(saga)], isCurrent: true, expected: { isDuplicate: true } },
-  { ids: [executionId], isCurrent: false, expected: { type: 'not-retried' } },
-])('an archived compensation is resumed at most once: $expected', async ({ ids, isCurrent, expected }) => {
+  { ids: [executionId], expected: { type: 'accepted', isDuplicate: false } },
+  { ids: [executionId, resumedCompensationId(saga)], expected: { isDuplicate: true } },
+])('an archived compensation is resumed at most once: $expected', async ({ ids, expected }) => {
   const archive = {
     find: async (id: string) => (ids.includes(id) ? { ...saga, executionId: id } : undefined),
-    search: async () => ({ runs: [], isCurrent }),
+    search: async () => ({ runs: [], isCurrent: true }),
   } as unknown as NodeArchive;
   const read = (request: SchedulerRequest) => (request.type === 'show' ? show(ask, archive, request) : ask(request));
   expect(await retryOnce(read, (sent) => retry(ask, archive, sent), RETRY)).toMatchObject({ result: expected });
+});
+
+const gaps = [{ fromMs: 0, toMs: 2_000, reason: 'the archive is catching up' }];
+const TRY_AGAIN = { ok: false, error: expect.stringContaining('try again') };
+
+it.each([
+  { found: saga, page: { isCurrent: false }, expected: TRY_AGAIN },
+  { found: undefined, page: { isCurrent: false, gaps }, expected: TRY_AGAIN },
+  { found: undefined, page: { isCurrent: false }, expected: { result: { type: 'not-retried' } } },
+  { found: saga, page: { isCurrent: true, gaps }, expected: { result: { reason: expect.stringContaining('fresh') } } },
+])('a refusal is final only if the archive has caught up (%#)', async ({ found, page, expected }) => {
+  const archive = {
+    find: async (id: string) => (id === executionId ? found : undefined),
+    search: async () => ({ runs: [], ...page }),
+  } as unknown as NodeArchive;
+  expect(await retry(ask, archive, RETRY)).toMatchObject(expected);
+});
+
+it('an earlier retry counts if the archive gets it only while it catches up', async () => {
+  const ids = [executionId];
+  const archive = {
+    find: async (id: string) => (ids.includes(id) ? { ...saga, executionId: id } : undefined),
+    search: async () => (ids.push(resumedCompensationId(saga)!), { runs: [], isCurrent: true }),
+  } as unknown as NodeArchive;
+  const reason = expect.stringContaining('already retried');
+  expect(await retry(ask, archive, RETRY)).toMatchObject({ result: { reason } });
+});
+
+it('a journal is not reported as empty while the archive cannot read it', async () => {
+  const archive = { find: async () => saga, readJournal: () => Promise.reject(new Error('busy')) };
+  const reply = await readJournal(ask, archive as unknown as NodeArchive, { type: 'read-journal', executionId });
+  expect(reply).toMatchObject({ ok: false, error: expect.stringContaining('busy') });
 });

@@ -1,5 +1,7 @@
+import { stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
+import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { NodeArchive } from './node-archive.js';
 import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
@@ -7,6 +9,10 @@ import { searchRuns, type Listed } from './run-search.js';
 /* The requests that also cover runs which have left the store. The API actor knows only the store. */
 
 type RequestOf<Type> = Extract<SchedulerRequest, { type: Type }>;
+
+const ARCHIVE_LAGS = 'the run has left the store, and the archive has not caught up yet; try again in a moment';
+const RUNS_ARE_LOST =
+  'it may already have been retried, because the archive has lost some later runs; check its effects, and pass fresh';
 
 class StoreFailure extends Error {
   constructor(readonly reply: SchedulerReply) {
@@ -78,14 +84,20 @@ async function retryArchived(
 ): Promise<SchedulerReply | undefined> {
   const { executionId, fresh, input } = request;
   const archived = await archive.find(executionId);
-  if (archived === undefined) return undefined;
+  if (archived === undefined) {
+    const { isCurrent, gaps } = await archive.search({ task: taskIdOf(executionId), limit: 1 });
+    const mayHaveRun = isCurrent ? (await archive.find(executionId)) !== undefined : gaps !== undefined;
+    return mayHaveRun ? failure(ARCHIVE_LAGS) : undefined;
+  }
   const { task, state, finishedMs } = archived;
   const hasSteps = task.durable === true || task.executor.kind === 'workflow';
   if (hasSteps && state !== 'SUCCEEDED' && fresh !== true && input === undefined) {
-    // A lost retry may have undone the steps that this one would keep.
+    // An earlier retry may have undone the steps that this one would keep. A search waits for the archive to catch up.
     const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
-    const reason = 'it may already have been retried, because the archive lacks some later runs';
-    if (!isCurrent || gaps !== undefined) return { ok: true, result: { type: 'not-retried', executionId, reason } };
+    if (!isCurrent) return failure(ARCHIVE_LAGS);
+    const earlier = await archive.find(resumedCompensationId(archived) ?? stepRetryId(archived));
+    const reason = earlier === undefined ? RUNS_ARE_LOST : `it was already retried as ${earlier.executionId}`;
+    if ((earlier ?? gaps) !== undefined) return { ok: true, result: { type: 'not-retried', executionId, reason } };
   }
   return ask({ ...request, archived });
 }
@@ -99,8 +111,11 @@ export async function readJournal(
   const reply = await ask(request);
   const isEmpty = resultOf(reply, 'journal')?.records.length === 0;
   if (!isEmpty || !lacksRun(await ask({ type: 'show', executionId }))) return reply;
-  const page = await archive.readJournal(executionId, from).catch(() => undefined);
-  if (page === undefined) return reply;
+  const page = await archive
+    .find(executionId)
+    .then((run) => run && archive.readJournal(executionId, from))
+    .catch(unreadable);
+  if (page === undefined || 'ok' in page) return page ?? reply;
   const { records, hasMore } = page;
   return {
     ok: true,

@@ -79,7 +79,10 @@ async function continueRun(
     : duplicate(earlier);
 }
 
-/** The first such retry gets the id that `findRetry` looks for. One with other work gets an id for that work. */
+/**
+ * A run can start afresh once for each input or definition. The first such retry gets the id that `findRetry` looks
+ * for. The id of a later one includes a hash of its input and definition, so that repeating that request finds it too.
+ */
 async function repeatAfresh(
   ask: AskScheduler,
   send: SendRetry,
@@ -130,14 +133,20 @@ function haveSameValues(left: Plain, right: Plain): boolean {
   );
 }
 
-/** A durable function that is a workflow's step would start with an empty journal, and repeat its own steps. */
+/**
+ * A durable function that is a workflow's step would start with an empty journal, and repeat its own steps. That is
+ * safe only for new work, and only if the function's own compensation has not failed.
+ */
 async function findDurableSteps(ask: AskScheduler, request: RetryRequest, run: RunRecord): Promise<string | undefined> {
   if (resumedCompensationId(run) !== undefined) return undefined;
   const functions = repeatedSteps(run, correctedTask(run, request)).filter(
-    (step) => step.definition.executor.kind === 'function' && !step.isNewWork && !isNamed(step, request.repeat ?? []),
+    (step) => step.definition.executor.kind === 'function' && !isNamed(step, request.repeat ?? []),
   );
   const runs = await mapInBatches(functions, ({ path }) => runFinder(ask)(stepRunId(run.executionId, path)));
-  const durable = functions.filter((_, index) => runs[index]?.task.durable === true);
+  const durable = functions.filter(({ isNewWork }, index) => {
+    const { task, undo } = runs[index] ?? {};
+    return task?.durable === true && (!isNewWork || undo?.state === 'UNDO_FAILED');
+  });
   return durable.length === 0 ? undefined : refusalOf(durable, 'would start a durable function again from the top');
 }
 

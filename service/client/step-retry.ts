@@ -1,11 +1,21 @@
+import { plainEqual } from '../../protocols/store/index.js';
 import {
   childRunId,
+  hasUnreadSignal,
+  notRequired,
   scopeOf,
   stableScope,
   type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
-import { hasStarted, isTerminal, stepRetryId, storedValue, type RunRecord } from '../../scheduler/model/index.js';
+import {
+  CANCELLED_BY_REQUEST,
+  hasStarted,
+  isTerminal,
+  stepRetryId,
+  storedValue,
+  type RunRecord,
+} from '../../scheduler/model/index.js';
 import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, type Call, type FailedRun } from '../journal/failed-run.js';
@@ -98,7 +108,7 @@ function actionOf({ kind, undone }: Call, next: Earlier): PreviewedStep['action'
 interface Plan {
   /** A parent precedes its children. */
   readonly journals: readonly {
-    readonly failedId: string;
+    readonly failed: RunRecord;
     readonly nextId: string;
     readonly records: JournalRecord[];
   }[];
@@ -121,6 +131,7 @@ class JournalCopy {
     const source = (run.undo === undefined && run.resumes) || run;
     const records = await this.#read(source);
     if (records.length === 0) throw lost(source.executionId);
+    await this.#requireCompensated(readFailedRun(records, false).calls);
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
   }
 
@@ -131,28 +142,32 @@ class JournalCopy {
     const unknown = this.repeat.filter((name) => !paths.has(name));
     if (unknown.length > 0)
       throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
-    if (plan.obstacles.length === 0) return this.#requireSameRepeat().then(() => plan);
+    if (plan.obstacles.length === 0) return this.#requireSameRetry(plan).then(() => plan);
     throw new NotPrepared(
       `${listOf(plan.obstacles)} came after the failure or after a compensated step, and may have had an effect that was not undone. ` +
         'Check those effects. Then name in repeat the steps to run again with new keys, including any earlier step that they have reversed',
     );
   }
 
-  async write({ journals }: Plan): Promise<void> {
-    await mapInBatches(journals, async ({ failedId, nextId, records }) => {
+  /** The first append of the retry's journal is never overwritten. It decides which request may write the rest. */
+  async write(plan: Plan): Promise<void> {
+    await this.#copy(this.retryId, 0, inAppends(plan.journals[0]!.records)[0]!, []);
+    await this.#requireSameRetry(plan);
+    await mapInBatches(plan.journals, async ({ failed, nextId, records }) => {
       await this.#write(nextId, records);
-      await this.#copySignals(failedId, nextId);
+      await this.#copySignals(failed, nextId);
     });
   }
 
-  /** An earlier request may have written its journals and then failed. Other journals must not be mixed with those. */
-  async #requireSameRepeat(): Promise<void> {
+  /** Another request may be writing its journals, or may have failed to create its run. They must not be mixed. */
+  async #requireSameRetry({ journals }: Plan): Promise<void> {
     const { records } = await this.#send({ type: 'read-journal', executionId: this.retryId }, 'journal');
-    const retried = (records as readonly JournalRecord[]).find((record) => record.type === 'retried');
-    const names = retried === undefined ? this.repeat : (retried.repeat ?? []);
-    if (listOf(names.toSorted(), Infinity) === listOf(this.repeat.toSorted(), Infinity)) return;
+    const [stored, own] = [records as readonly JournalRecord[], journals[0]!.records].map((journal) =>
+      journal.find((record) => record.type === 'retried'),
+    );
+    if (stored === undefined || plainEqual(stored, own!)) return;
     throw new NotPrepared(
-      `an earlier request has prepared a retry that repeats ${listOf(names) || 'no named step'}; ask for that retry, or wait an hour`,
+      `an earlier request has prepared a retry that repeats ${listOf(stored.repeat ?? []) || 'no named step'}; ask for that retry, or wait an hour`,
     );
   }
 
@@ -161,6 +176,7 @@ class JournalCopy {
     const nameOf = ({ id }: Call): string => [...parents, id].join(PATH_SEPARATOR);
     const repeat = new Set(this.repeat);
     const cut = cutOf(failed, new Set(failed.calls.flatMap((call) => (repeat.has(nameOf(call)) ? call.id : []))));
+    await this.#requireCompensated(failed.calls.filter((call) => call.isUndone && !repeat.has(nameOf(call))));
     const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record]] : [])));
     const prepared = await mapInBatches(cut.steps, (step) =>
       this.#withChild(step, before.get(step.id), nextId, parents),
@@ -169,7 +185,7 @@ class JournalCopy {
       old,
       scopeOf(run),
       { ...cut, steps: prepared.map(({ step }) => step) },
-      parents.length === 0 ? this.repeat : [],
+      parents.length === 0 ? [...repeat].toSorted() : [],
     );
     const { executor } = run.task;
     if (parents.length > 0 && executor.kind === 'function' && old.length > 0) {
@@ -180,7 +196,7 @@ class JournalCopy {
     const children = prepared.flatMap(({ inner }) => inner ?? []);
     const byId = new Map(prepared.map((one) => [one.step.id, one]));
     return {
-      journals: [{ failedId: run.executionId, nextId, records }, ...children.flatMap(({ journals }) => journals)],
+      journals: [{ failed: run, nextId, records }, ...children.flatMap(({ journals }) => journals)],
       steps: failed.calls.flatMap((call) => {
         const { step, inner } = byId.get(call.id) ?? {};
         // An earlier retry has cut this call off, and the function has not made it since.
@@ -197,18 +213,14 @@ class JournalCopy {
   }
 
   async #readFailed(run: RunRecord): Promise<{ old: JournalRecord[]; failed: FailedRun }> {
-    const { executionId, journalBytes = 0, undo, retryOf, continued, state, history } = run;
+    const { executionId, journalBytes = 0, retryOf, continued, state, history } = run;
     const old = await this.#read(run);
     if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
       throw lost(executionId);
-    const hasThrown = state === 'FAILED' && history.at(-1)?.outcome === 'failed';
-    const cause = old.find((record) => record.type === 'stopped')?.cause;
-    const owesUndo = old.some(
-      (one) => 'step' in one && (one.kind === 'undo' || (one.type === 'ended' && one.owesUndo)),
-    );
-    if ((cause === 'failed' && !hasThrown) || (cause !== undefined && cause !== 'finished' && owesUndo && !undo))
+    const hasThrown = state === 'FAILED' && history.at(-1)?.outcome === 'failed' && !hasUnreadSignal(run);
+    if (mayBeHalfUndone(run, old, hasThrown))
       throw new NotPrepared(
-        `${executionId} was ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
+        `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
       );
     return { old, failed: readFailedRun(old, hasThrown) };
   }
@@ -256,6 +268,15 @@ class JournalCopy {
       : this.#withChild({ ...step, child: previous }, undefined, parentId, parents);
   }
 
+  /** A call's `undo` does not replace the compensations of its child, which could still undo the work of a retry. */
+  async #requireCompensated(calls: readonly Call[]): Promise<void> {
+    const runIds = calls.flatMap(({ child, outcome }) => (child && outcome?.error ? child.runId : []));
+    await mapInBatches(runIds, async (runId) => {
+      const child = await this.find(runId);
+      if (child !== null) await this.#afterCompensation(child);
+    });
+  }
+
   /** Follows the retries of a child's failed compensation. */
   async #afterCompensation(child: RunRecord): Promise<RunRecord> {
     const { executionId, state } = child;
@@ -268,13 +289,16 @@ class JournalCopy {
     throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  async #copySignals(executionId: string, nextId: string): Promise<void> {
+  /** The failed run has already reported an unread signal, so its retry may succeed without reading it. */
+  async #copySignals(failed: RunRecord, nextId: string): Promise<void> {
+    const { executionId } = failed;
     for (let after: number | undefined = 0; after !== undefined;) {
       const { messages, hasMore }: AnswerOf<'inbox'> = await this.#send(
         { type: 'read-inbox', executionId, after },
         'inbox',
       );
-      for (const message of messages) if (message.body.kind === 'signal') await this.#copy(nextId, 0, [], [message]);
+      for (const message of messages.filter(({ body }) => body.kind === 'signal'))
+        await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
       after = hasMore ? messages.at(-1)?.sequence : undefined;
     }
   }
@@ -323,6 +347,23 @@ class JournalCopy {
     if (reply.result.type === type) return reply.result as AnswerOf<Type>;
     throw new NotPrepared('reason' in reply.result ? reply.result.reason : `unexpected response: ${reply.result.type}`);
   }
+}
+
+/** Whether a forced cancellation may have ended the run after it had begun to compensate. */
+function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly JournalRecord[], hasThrown: boolean): boolean {
+  const stop = records.find((record) => record.type === 'stopped');
+  if (stop === undefined || stop.cause === 'finished') return false;
+  if (stop.cause === 'failed' && !hasThrown) return true;
+  if (undo !== undefined) return false;
+  // A stored journal may not say which steps have an `undo`. Any step may then have one, unless the run ended by itself.
+  const last = history.at(-1);
+  const mayBeForced = last?.outcome !== 'cancelled' || last.detail.startsWith(CANCELLED_BY_REQUEST);
+  const isUnknown = stop.cause === 'cancelled' && stop.owesUndo === undefined && mayBeForced;
+  const mayOwe = (record: JournalRecord): boolean => {
+    if (!('step' in record) || record.kind === 'sleep' || record.kind === 'signal') return false;
+    return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
+  };
+  return stop.owesUndo === true || records.some(mayOwe);
 }
 
 function listOf(names: readonly string[], max = NAMED_MAX): string {

@@ -51,7 +51,8 @@ export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: '
     const value = { runId: body.executionId, state: body.state };
     const error = { name: 'TaskFailed', message: body.error, value };
     const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
-    return { error, ...(isInDoubt && { mayHaveHappened: true }) };
+    const isUndoFailed = body.value === 'UNDO_FAILED';
+    return { error, ...(isInDoubt && { mayHaveHappened: true }), ...(isUndoFailed && { isUndoFailed }) };
   }
   if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
     const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;

@@ -62,6 +62,8 @@ export type Ended = OfStep &
     readonly after?: string;
     /** The step must be compensated if the run does not succeed. */
     readonly owesUndo?: true;
+    /** The child's own compensation has failed. */
+    readonly isUndoFailed?: true;
     /** The step has succeeded, but the store had no room for its result. */
     readonly isResultOmitted?: true;
   };
@@ -76,6 +78,8 @@ export type Stopped = {
   readonly handled?: readonly number[];
   /** The failures that no code awaited when they came: their turns, and the turns that first read them, if any. */
   readonly awaitedLater?: readonly { readonly turn: number; readonly readIn?: number }[];
+  /** For a cancellation: whether a step had to be compensated. A stored record may not say. */
+  readonly owesUndo?: boolean;
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
 };

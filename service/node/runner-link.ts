@@ -1,7 +1,7 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import type { WorkInput } from '../../scheduler/index.js';
-import { RUNNER_ACTOR, storedValue, WORKER_ACTOR, type ValueTypes } from '../../scheduler/model/index.js';
+import { RUNNER_ACTOR, storedValue, type ValueTypes } from '../../scheduler/model/index.js';
 import { nextTick, queueMicrotask, virtualTime } from '../../runtime/node/real-time.js';
 import type { JournalCall, JournalReplies } from '../../scheduler/durable/index.js';
 import { JournalLink } from '../executors/function/journal-link.js';
@@ -41,9 +41,8 @@ export class RunnerLink implements ClusterLink {
   }
 
   /** Aborts the running attempts, and waits until the store has released them to other workers. */
-  async handOver(router: WorkRouter | undefined): Promise<void> {
+  async handOver(router: WorkRouter | undefined, worker: string): Promise<void> {
     if (this.#node === undefined || router === undefined || router.runningCount === 0) return;
-    const worker = this.hasRunner ? RUNNER_ACTOR : WORKER_ACTOR;
     await stopAcceptingWork(this.#node, worker);
     await router.handOver();
     await drainRunner(this.#node, worker, REPORT_MS);

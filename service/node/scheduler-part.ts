@@ -2,7 +2,7 @@ import { schedulerActors } from '../../scheduler/program.js';
 import type { NodeConfig } from '../config/config.js';
 import { DEFAULT_MAX_SESSIONS } from '../config/defaults.js';
 import { storeLimitsOf } from '../config/history-limits.js';
-import { hasRunner } from '../config/topology.js';
+import { hasRunner, workerActorOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { exportTraces } from '../tracing/exporting.js';
@@ -73,7 +73,7 @@ export async function schedulerPart(
       external.started(node);
       offer.started(node);
     },
-    handOver: () => link.handOver(router),
+    handOver: () => link.handOver(router, workerActorOf(config)),
     functionsAdded() {
       for (const [name, work] of given) functions.set(name, work);
       offer.changed();

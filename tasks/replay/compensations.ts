@@ -29,6 +29,9 @@ export class Compensations {
   /** A step that a retry has passed over, because its result is lost. */
   #skipped: Operation | undefined;
 
+  /** A child whose own compensation has failed. Its effects remain, whatever the `undo` of its call does. */
+  #uncompensatedChild: Operation | undefined;
+
   /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
 
@@ -45,7 +48,11 @@ export class Compensations {
     const error = this.#current?.ended?.error;
     if (error === undefined && this.#skipped !== undefined)
       return { state: 'UNDO_FAILED', reason: `${labelOf(this.#skipped)} was not compensated: ${RESULT_LOST}` };
-    if (this.#current === undefined) return undefined;
+    if (error === undefined && this.#uncompensatedChild !== undefined) {
+      const reason = `the compensation of ${labelOf(this.#uncompensatedChild)} failed in the child; retry the child, and then this run`;
+      return { state: 'UNDO_FAILED', reason };
+    }
+    if (this.#current === undefined) return this.isResumed ? { state: 'UNDONE' } : undefined;
     if (error !== undefined)
       return { state: 'UNDO_FAILED', reason: `${labelOf(this.#current)} failed: ${error.message}` };
     const stillRunning = this.#stillRunning.at(-1);
@@ -57,6 +64,7 @@ export class Compensations {
   stepEnded(operation: Operation, ended: Ended): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
+    if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (operation.request.undo === undefined || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
@@ -69,6 +77,8 @@ export class Compensations {
    */
   resume(): void {
     this.isResumed = true;
+    // Such a retry is refused until every child has been compensated.
+    this.#uncompensatedChild = undefined;
     const hasFailed = this.#current?.ended?.error !== undefined;
     if (hasFailed && this.#compensated !== undefined) this.#owed.push(this.#compensated);
     this.#owed.push(...this.#stillRunning.splice(0).filter((operation) => !this.#owed.includes(operation)));

@@ -376,6 +376,7 @@ class Execution {
     const { awaitedLater } = this.#function;
     const forRetry = {
       handled,
+      ...(cause === 'cancelled' && { owesUndo: !this.#compensations.isEmpty }),
       ...(awaitedLater.length > 0 && { awaitedLater }),
       ...(this.#deliveries.retried && { order: [...this.#deliveries.delivered] }),
     };

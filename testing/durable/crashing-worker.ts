@@ -21,7 +21,6 @@ import type { JournalRecord } from '../../service/journal/records.js';
 import type { TestedAttempt } from '../../tasks/durable/execute.js';
 import { describeWrite } from './describe-write.js';
 import type { CrashPoint } from './options.js';
-import { withoutRoute } from './trial-node.js';
 
 /** How the worker of one trial behaves. */
 export interface WorkerPlan {
@@ -198,16 +197,13 @@ export class CrashingWorker {
       ? 0
       : this.#beforeWrite(describeWrite(records) + (id.includes('=child-') ? ` in ${taskId}` : ''));
     if (lost.aborted) return undefined;
-    const children = (append.children ?? []).map((child) => ({ ...child, task: withoutRoute(child.task) }));
-    const childIds = children.map(({ step, task }) => {
+    const childIds = (append.children ?? []).map(({ step, task }) => {
       const childId = childRunId(durable.scope, step, task.id);
       this.listener.requireHandler(task);
       this.names.set(childId, childRunId(name, step, task.id));
       return childId;
     });
-    const reply = await new Promise<JournalReply>((resolve) =>
-      host.journal.call(work, { ...append, children }, resolve),
-    );
+    const reply = await new Promise<JournalReply>((resolve) => host.journal.call(work, append, resolve));
     if (reply.kind !== 'appended') return reply;
     for (const record of records) {
       this.records.push({ ...record, writer: { id, taskId } });

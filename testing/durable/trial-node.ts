@@ -1,7 +1,6 @@
 import { inVirtualTime } from '../../runtime/node/real-time.js';
-import type { RunRecord, TaskDefinition } from '../../scheduler/model/index.js';
+import { ANY_ROUTE, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
-import { WORK } from '../../service/executors/function/context-keys.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import type { Backend, BackendOwner } from '../../tasks/backend/backend.js';
 import { backendOf, withBackend } from '../../tasks/backend/choose-backend.js';
@@ -26,8 +25,10 @@ export interface Deployment {
 const SLOTS = 1_024;
 
 /** A trial has one worker, which stands for all workers. */
-export function withoutRoute({ route: _route, ...task }: TaskDefinition): TaskDefinition {
-  return task;
+class TrialHost extends MemoryHost {
+  override startNode(...[config, options]: Parameters<MemoryHost['startNode']>): ReturnType<MemoryHost['startNode']> {
+    return super.startNode({ ...config, labels: [ANY_ROUTE] }, options);
+  }
 }
 
 /** The production node of one trial, in memory. Several versions of the application can take turns on it. */
@@ -47,7 +48,7 @@ export class TrialNode {
     private readonly around: (name: string) => TaskFunction,
   ) {
     const { seed, limits, scheduler } = splitSettings({ now, slots: SLOTS, log: () => undefined });
-    this.host = new MemoryHost(now, seed, limits, (runId) => Promise.resolve(`${runId} does not end`));
+    this.host = new TrialHost(now, seed, limits, (runId) => Promise.resolve(`${runId} does not end`));
     this.#settings = scheduler;
   }
 
@@ -112,7 +113,7 @@ export class TrialNode {
       heldBack: (runId) => backend.heldBack(runId),
       readLogs: (query) => backend.readLogs(query),
       functionsAdded: () => {
-        for (const name of owner.functions.keys()) this.#functions.set(name, withoutAmendments(this.around(name)));
+        for (const name of owner.functions.keys()) this.#functions.set(name, this.around(name));
         backend.functionsAdded();
       },
       close: () => Promise.resolve(),
@@ -120,27 +121,10 @@ export class TrialNode {
   }
 }
 
-function requestInTrial(request: SchedulerRequest): SchedulerRequest {
-  if (request.type === 'submit') return { ...request, task: inTrial(request.task) };
-  if (request.type !== 'declare-handlers') return request;
-  const handlers = request.handlers.map(({ name, options: { route: _route, ...options } }) => ({ name, options }));
-  return { ...request, handlers };
-}
-
-/** A worker would add its handler's route back to the run. It amends nothing if it is not told the run's options. */
-function withoutAmendments(work: TaskFunction): TaskFunction {
-  return (input, context) => {
-    if (context[WORK] !== undefined) {
-      const { options: _options, ...run } = context[WORK];
-      Object.assign(context, { [WORK]: run });
-    }
-    return work(input, context);
-  };
-}
-
 /** A trial follows one run, so the application's schedules are never due. */
-function inTrial(task: TaskDefinition): TaskDefinition {
-  const { schedule } = task;
-  if (schedule.kind !== 'cron') return withoutRoute(task);
-  return { ...task, schedule: { ...schedule, rules: { ...schedule.rules, isDisabled: true } } };
+function requestInTrial(request: SchedulerRequest): SchedulerRequest {
+  if (request.type !== 'submit' || request.task.schedule.kind !== 'cron') return request;
+  const { schedule } = request.task;
+  const rules = { ...schedule.rules, isDisabled: true };
+  return { ...request, task: { ...request.task, schedule: { ...schedule, rules } } };
 }

@@ -82,7 +82,7 @@ const BUGS: Record<string, readonly [Record<string, string>, HandlerSimulation, 
         }
       },
     },
-    /^check: .*observed\('refunded', .* found [2-9]$/,
+    /^check: .*observed\('refunded', .* found 2$/,
   ],
   'a nightly report that is sent twice': [
     filesOf(

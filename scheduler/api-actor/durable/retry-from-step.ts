@@ -40,10 +40,15 @@ export function copyJournal(
   const untilMs = clusterMs(context, state) + PREPARED_MS;
   const cleanup: ExpiringKey = { executionId: retryId, untilMs, whileOpen: true, preparedFor: executionId };
   const then = [put(signalKey(executionId, 'journal'), cleanup)];
-  if (records.length > 0)
-    then.push(put(journalKey(executionId, at), packedText(records, DURABLE_LIMITS.appendLength) ?? records));
+  if (records.length > 0) {
+    const key = journalKey(executionId, at);
+    const write = put(key, packedText(records, DURABLE_LIMITS.appendLength) ?? records);
+    // Concurrent requests can prepare different retries. The first to store the start of the journal wins.
+    const isStart = executionId === retryId && at === 0;
+    then.push(isStart ? { kind: 'txn', compare: [isAbsent(key)], then: [write], else: [] } : write);
+  }
   for (const { id, atMs, body } of messages) then.push(put(inboxKey(executionId, id), { atMs, body }));
-  // If the retry exists, another request has written the same records.
+  // Once the retry exists, only its worker may write.
   const compare = [isAbsent(openKey(retryId)), isAbsent(doneKey(retryId))];
   transact(context, state.store, { compare, then, else: [] }, { kind: 'copy-journal', ...caller });
 }

@@ -14,6 +14,7 @@ const messageBodies = {
     executionId: t.string,
     step: t.string,
     state: t.oneOf('SUCCEEDED', 'FAILED', 'CANCELLED'),
+    /** The result of a child that has succeeded. Otherwise 'UNDO_FAILED' if its compensation has failed, or null. */
     value: t.plain,
     types: t.optional(t.plain),
     error: t.string,

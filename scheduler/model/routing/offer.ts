@@ -16,6 +16,9 @@ export const offerType = t.object({
 });
 export type Offer = Infer<typeof offerType>;
 
+/** A worker with this label matches every route. Only the test tools can set it, because it is not a valid label. */
+export const ANY_ROUTE = '*';
+
 /** The parts of a task that decide which workers can run it. */
 export interface Demand {
   /** The task's id, which includes its namespace. */
@@ -44,11 +47,9 @@ export function fits(node: string, { offer = {} }: { readonly offer?: Offer }, d
 }
 
 /** Why a worker is not eligible, as a phrase that follows the worker's name. Undefined if it is eligible. */
-export function whyIneligible(
-  node: string,
-  offer: Offer,
-  { id = '', executor, route = {} }: Demand,
-): string | undefined {
+export function whyIneligible(node: string, offer: Offer, demand: Demand): string | undefined {
+  const { id = '', executor } = demand;
+  const route = demand.route === undefined || offer.labels?.includes(ANY_ROUTE) === true ? {} : demand.route;
   if (!isIn(offer.namespace, id)) return `runs only tasks of namespace ${offer.namespace}`;
   const { labels = [], queue = DEFAULT_QUEUE } = route;
   if (route.node !== undefined && route.node !== node) return `is not ${route.node}`;

@@ -7,7 +7,8 @@ import { DEFAULT_LEASE_MS } from '../fields.js';
 import { isRemoteWorker } from '../worker-messages.js';
 import { isSnoozing } from './snooze.js';
 import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
-import { shortened, type StepRun } from '../workflow/steps.js';
+import { openRunsOf, shortened, type StepRun } from '../workflow/steps.js';
+import { hasUndo, stepsIn } from '../workflow/sub-workflows.js';
 import { isAnyToUndo } from '../workflow/tree.js';
 import type { Attempt, AttemptOutcome, Claim, RunRecord, RunState } from './records.js';
 import { GIVEN_BACK } from './attempt-effect.js';
@@ -152,6 +153,9 @@ export function givenBack(run: RunRecord, atMs: number, random: Random): RunReco
   return { ...ended(run, 'PENDING', 'handed-over', atMs, GIVEN_BACK), finishedMs: 0 };
 }
 
+/** Starts the stored reason of a cancellation that a user has asked for. Only such a cancellation can be forced. */
+export const CANCELLED_BY_REQUEST = 'cancelled through';
+
 /** Cancels a run. A running attempt may already have had its side effect. A saga first runs its compensations. */
 export function cancelled(run: RunRecord, atMs: number, detail: string): RunRecord {
   if (run.state === 'RUNNING') {
@@ -161,14 +165,18 @@ export function cancelled(run: RunRecord, atMs: number, detail: string): RunReco
   return { ...run, state: 'CANCELLED', finishedMs: atMs };
 }
 
-/** Starts compensating an unsuccessful workflow run. Returns undefined if there is nothing to compensate. */
+/**
+ * Starts compensating an unsuccessful workflow run, which first waits until its steps have stopped. A run with an order
+ * key needs that wait even without compensations. Returns undefined if the run can end now.
+ */
 export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detail: string): RunRecord | undefined {
   if (run.undo !== undefined) return run;
   const { executor } = run.task;
   if (executor.kind !== 'workflow') return undefined;
   // A step that is still running may yet have its side effect.
   const isLeft = isAnyToUndo(executor.steps, run.steps ?? [], mayHaveHadEffect);
-  return isLeft ? { ...run, undo: { state: 'UNDOING', outcome, detail } } : undefined;
+  const mustWait = run.holdsOrderKey === true && openRunsOf(run.executionId, run.steps ?? []).length > 0;
+  return isLeft || mustWait ? { ...run, undo: { state: 'UNDOING', outcome, detail } } : undefined;
 }
 
 function mayHaveHadEffect({ state, isUncertain }: StepRun): boolean {
@@ -180,12 +188,14 @@ function mayHaveHadEffect({ state, isUncertain }: StepRun): boolean {
  * compensation failed.
  */
 export function undone(run: RunRecord, atMs: number, problem: string | undefined): RunRecord {
-  const { undo } = run;
+  const { undo, ...rest } = run;
   assert(undo !== undefined, `${run.executionId} is not being compensated`);
+  const runState = undo.outcome === 'cancelled' ? 'CANCELLED' : 'FAILED';
+  if (!stepsIn(run.task).some(hasUndo)) return ended(rest, runState, undo.outcome, atMs, undo.detail);
   const state = problem === undefined ? 'UNDONE' : 'UNDO_FAILED';
   const detail = `${undo.detail}; ${problem ?? 'the completed steps were compensated'}`;
   const after: RunRecord = { ...run, undo: { ...undo, state } };
-  return ended(after, undo.outcome === 'cancelled' ? 'CANCELLED' : 'FAILED', undo.outcome, atMs, detail);
+  return ended(after, runState, undo.outcome, atMs, detail);
 }
 
 function assertMayFollow(run: RunRecord, state: RunState): void {

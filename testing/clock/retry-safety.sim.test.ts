@@ -1,0 +1,95 @@
+import { describe, expect, test } from 'vitest';
+import type { DurableContext, Run } from '../../tasks/index.js';
+import { delay } from '../durable/trial.fixture.js';
+import { open } from './retry-from-step.fixture.js';
+
+test('of two simultaneous retries that repeat other steps, one is refused, and the other does what it asked for', async () => {
+  const { scheduler, calls, down, step } = await open();
+  const inner = scheduler.durable('inner', (_input: null, run) => step(run, 'a').then(() => step(run, 'b')));
+  down.add('b');
+  const first = await scheduler.durable('outer', (_input: null, run) => run.call('c', inner, null)).submit(null);
+  await first.result().catch(() => down.clear());
+  const [plain, other] = await Promise.allSettled([first.retry(), first.retry({ repeat: ['c > a'] })]);
+  expect(other).toMatchObject({ reason: { message: expect.stringContaining('repeats no named step') } });
+  await (plain as PromiseFulfilledResult<Run<unknown>>).value.result();
+  expect(calls.slice(2)).toEqual(['b 1']);
+});
+
+describe('a child whose compensation has failed', () => {
+  const failedFamily = async (hasUndo: boolean, depth: number) => {
+    const setup = await open();
+    const { scheduler, down, step, undoable } = setup;
+    let task = scheduler.durable('child', (_input: null, run) => undoable(run, 'charge').then(() => step(run, 'ship')));
+    for (let level = 0; level < depth; level++) {
+      const child = task;
+      task = scheduler.durable(`parent-${level}`, (_input: null, run) =>
+        run.call('c', child, null, hasUndo ? { undo: () => undefined } : {}),
+      );
+    }
+    down.add('ship').add('undo charge');
+    const root = await task.submit(null);
+    const error = await root.result().catch((thrown: Error) => (down.clear(), thrown));
+    return { ...setup, root, error };
+  };
+  /** Retries a run, after the children that its refusal names. */
+  const resumed = async (run: Run<unknown>, find: (id: string) => Run<unknown>): Promise<Run<unknown>> => {
+    const next = await run.retry().catch(async ({ message }: Error) => {
+      await resumed(find(/the compensation of its child (\S+) has failed/.exec(message)![1]!), find);
+      return run.retry();
+    });
+    await next.result().catch(() => undefined);
+    return next;
+  };
+
+  test.each([
+    [true, 1],
+    [false, 1],
+    [true, 2],
+  ])('is compensated before its parent runs it again (undo: %s, depth: %i)', async (hasUndo, depth) => {
+    const { scheduler, calls, root, error } = await failedFamily(hasUndo, depth);
+    expect(String(error)).toContain('the compensation of call "c" failed');
+    await expect(root.retry()).rejects.toThrow('retry that child first');
+    const compensated = await resumed(root, (id) => scheduler.run(id));
+    await (await compensated.retry()).result();
+    expect(calls.slice(3)).toEqual(['undo charge 1', 'charge 2', 'ship 2']);
+  });
+});
+
+test('the retry of a run that did not read a repeated signal succeeds, and repeats nothing', async () => {
+  const { scheduler, calls, down, step, undoable } = await open();
+  const order = scheduler.durable('order', async (_input: null, run: DurableContext) => {
+    await run.waitFor('paid');
+    await step(run, 'card').catch(() => step(run, 'invoice'));
+    await run.waitFor('cancel', { timeoutMs: 1_000 });
+    await Promise.race([run.step('slow', ({ signal }) => delay(9_000, signal)), run.sleep('enough', { ms: 10 })]);
+    return undoable(run, 'ship');
+  });
+  down.add('card');
+  const deliver = () => order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'o1' });
+  const first = await deliver();
+  await deliver();
+  await expect(first.result()).rejects.toThrow('retry the run, which then succeeds');
+  expect(await (await first.retry()).result()).toBe('ship 1');
+  expect(calls).toEqual(['card 1', 'invoice 1', 'ship 1']);
+});
+
+test.each([
+  ['is cancelled', { orderKey: 'k' }, true],
+  ['reaches its deadline', { orderKey: 'k', timeoutMs: 2_000 }, false],
+])('a workflow that %s keeps its order key until its steps have stopped', async (_how, options, cancels) => {
+  const { scheduler } = await open();
+  const events: string[] = [];
+  const slow = scheduler
+    .workflow('slow', options)
+    .step('write', [], () => delay(10_000).then(() => void events.push('old')))
+    .step('after', ['write'], () => void events.push('after'));
+  const next = scheduler.handle('next', () => void events.push('new'), { orderKey: 'k' });
+  const [first, second] = [await slow.submit(null), await next.submit(null)];
+  await scheduler.advance('1s');
+  if (cancels) await first.cancel();
+  await second.result();
+  await expect(first.result()).rejects.toMatchObject({ state: cancels ? 'CANCELLED' : 'FAILED' });
+  await expect(first.result()).rejects.not.toThrow('compensated');
+  await scheduler.advance('1m');
+  expect(events).toEqual(['old', 'new']);
+});
