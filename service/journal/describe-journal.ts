@@ -21,10 +21,7 @@ export type StepSummary = {
   readonly childRunId?: string;
 };
 
-/**
- * Lists a run's steps in the order of their first records. A short step has no record until it ends.
- * `records` can be one page of a journal.
- */
+/** Lists a run's steps in the order of their first records. `records` can be one page of a journal. */
 export function describeJournal(records: Iterable<JournalRecord>): StepSummary[] {
   const steps = new Map<string, StepSummary>();
   for (const record of records) {

@@ -28,10 +28,7 @@ export type Failure = {
   readonly isStillRunning?: true;
 };
 
-/**
- * A wait or a child has started. A step has this record only if it has a single attempt, if it is slow, or if
- * its worker is closing.
- */
+/** A step, a wait or a child has started. A stored journal may lack this record for a step. */
 export type Started = OfStep & {
   readonly type: 'started';
   readonly untilMs?: number;

@@ -32,7 +32,7 @@ test('a failure compensates in reverse order, except for steps that deny an effe
 test.each([
   ['nothing', 0, [], []],
   ['another error', 1, [], ['undo a: undefined']],
-  ['a crash', 0, ['before write 1'], ['undo a: undefined']],
+  ['a crash', 0, ['before write 2'], ['undo a: undefined']],
 ] as const)(
   'a step that throws PermanentFailure after %s is compensated only if in doubt',
   async (_what, errors, crashes, effects) => {

@@ -46,7 +46,7 @@ describe('a deploy', () => {
     await journal.execute(old);
     expect(await journal.execute(changed)).toMatchObject({ type: 'paused', reason: expect.stringContaining(reason) });
     expect(await journal.execute(old)).toMatchObject({ type: 'suspended' });
-    expect([journal.records.length, work.mock.calls.length]).toEqual([2, 0]);
+    expect([journal.records.length, work.mock.calls.length]).toEqual([3, 0]);
   });
 
   test('with a patch applies only to runs that have not passed it', async () => {
@@ -228,7 +228,7 @@ test.each([
       return journal.appends.length > 0 ? { mustYield: true, childLength: 0 } : shortage;
     },
   });
-  expect([outcome.type, page.mock.calls.length, journal.records.length]).toEqual(['suspended', started, started]);
+  expect([outcome.type, page.mock.calls.length, journal.records.length]).toEqual(['suspended', started, 2 * started]);
 });
 
 test('steps that wait for each other all start', async () => {

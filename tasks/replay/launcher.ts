@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import type { Random } from '../../runtime/ports.js';
 import { DURABLE_LIMITS, untilRetryMs } from '../../scheduler/durable/index.js';
 import type { JournalWriter } from './journal-writer.js';
@@ -16,9 +15,6 @@ export const SHORT_BACKOFF_MS = 1_000;
 /** Enough to fill the next append while one is in flight. */
 const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
-/** A step that runs for this long gets a `started` record. One more append then costs little compared with the step. */
-const SLOW_STEP_MS = 100;
-
 export const OUTCOME_UNKNOWN = {
   name: 'OutcomeUnknown',
   message: 'its worker was lost during its only attempt, so it may have had its effect',
@@ -29,9 +25,8 @@ const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it start
  * Starts operations, and turns their progress into journal records. A step's function is called, and each attempt adds
  * a `retrying` or an `ended` record. A sleep, a `waitFor` or a child gets a `started` record, and `endWait` ends it.
  *
- * A quick step writes no `started` record, which saves an append. A step gets one in two cases. If it has only one
- * attempt, the record is written before it runs (`#attemptOnce`). If it is slow or the worker is closing, the record is
- * written while it runs (`recordRunning`).
+ * A step starts only after its `started` record is durable. If a deploy renames an interrupted step, the next worker
+ * then sees a mismatch, and does not run the step again under a new idempotency key.
  */
 export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
@@ -42,10 +37,9 @@ export class Launcher {
    * compensation.
    */
   recordsOrigins = false;
-  readonly #attempts = new Map<StepAttempt, Operation>();
-  /** The steps whose `started` record is being written. The value is set if the step waits for that record. */
-  readonly #starting = new Map<Operation, Work | undefined>();
-  #slowTimer: NodeJS.Timeout | undefined;
+  readonly #attempts = new Set<StepAttempt>();
+  /** The steps that wait for their `started` record to be written. */
+  readonly #starting = new Map<Operation, Work>();
   /**
    * The steps whose retry needs the consent of a circuit breaker or retry budget. The scheduler gives it by resuming
    * the run.
@@ -77,45 +71,31 @@ export class Launcher {
     const { request } = operation;
     switch (request.kind) {
       case 'step':
-        return request.policy.retry.maxAttempts === 1
-          ? this.#attemptOnce(operation, request)
-          : this.#attempt(operation, request);
+        return this.#launchStep(operation, request);
       case 'undo':
         return this.#attempt(operation, request);
       case 'sleep':
-        return this.recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
+        return this.#recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
       case 'signal': {
         const { timeoutMs } = request;
-        return this.recordStart(operation, timeoutMs === undefined ? {} : { untilMs: this.#nowMs() + timeoutMs });
+        return this.#recordStart(operation, timeoutMs === undefined ? {} : { untilMs: this.#nowMs() + timeoutMs });
       }
       case 'call':
         this.#lastChild = this.#createChild(operation, request, this.#lastChild);
     }
   }
 
-  recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
+  #recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
     this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), ...fields });
   }
 
-  /**
-   * Writes a `started` record for each running step that the journal does not mention yet. If a deploy renames such a
-   * step, the next worker then sees a mismatch, and does not run the step again under its new name.
-   */
-  recordRunning(): void {
-    for (const operation of this.#attempts.values()) {
-      const isKnown = operation.started !== undefined || operation.attempts > 0 || this.#starting.has(operation);
-      if (operation.kind !== 'step' || isKnown) continue;
-      this.#starting.set(operation, undefined);
-      this.recordStart(operation);
-    }
-  }
-
-  /** Called when a `started` record is durable. Returns true if this execution is running that step. */
+  /** Called when a `started` record is durable. Returns true if that has started a step. */
   startRecorded(operation: Operation, record: Started): boolean {
     const work = this.#starting.get(operation);
-    if (!this.#starting.delete(operation) || (work !== undefined && this.isStopping)) return false;
+    this.#starting.delete(operation);
+    if (work === undefined || this.isStopping) return false;
     operation.apply(record);
-    if (work !== undefined) this.#attempt(operation, work);
+    this.#attempt(operation, work);
     return true;
   }
 
@@ -133,13 +113,12 @@ export class Launcher {
   }
 
   abortAll(message: string): void {
-    for (const attempt of this.#attempts.keys()) attempt.abort(message);
+    for (const attempt of this.#attempts) attempt.abort(message);
   }
 
   abandonAll(message: string): void {
-    for (const attempt of this.#attempts.keys()) attempt.abandon(message);
+    for (const attempt of this.#attempts) attempt.abandon(message);
     this.#attempts.clear();
-    this.#cancelSlowTimer();
   }
 
   /** Rounds up, so that a wait is never shorter than the function asked for. */
@@ -182,24 +161,16 @@ export class Launcher {
     this.changed();
   }
 
-  /** A step with one attempt runs at most once. So it starts only when the journal says that it has. */
-  #attemptOnce(operation: Operation, work: Work): void {
-    if (operation.started !== undefined)
-      return this.writer.add(
-        this.#ended(operation, {
-          error: OUTCOME_UNKNOWN,
-          mayHaveHappened: true,
-          attempts: operation.attempts + 1,
-          startedMs: operation.started.atMs,
-        }),
-      );
-    this.#starting.set(operation, work);
-    this.recordStart(operation);
-  }
-
-  #cancelSlowTimer(): void {
-    clearTimeout(this.#slowTimer);
-    this.#slowTimer = undefined;
+  #launchStep(operation: Operation, work: Work): void {
+    const { started, attempts } = operation;
+    if (started === undefined && attempts === 0 && work.policy.timeoutMs !== 0) {
+      this.#starting.set(operation, work);
+      return this.#recordStart(operation);
+    }
+    // A step with one attempt runs at most once, and an earlier execution has started this one.
+    if (started === undefined || work.policy.retry.maxAttempts !== 1) return this.#attempt(operation, work);
+    const unknown = { error: OUTCOME_UNKNOWN, mayHaveHappened: true } as const;
+    this.writer.add(this.#ended(operation, { ...unknown, attempts: attempts + 1, startedMs: started.atMs }));
   }
 
   #attempt(operation: Operation, { call, policy }: Work): void {
@@ -215,16 +186,10 @@ export class Launcher {
     const context = { idempotencyKey, fencingToken, log, progress, attempt: attempts + 1 };
     const attempt = new StepAttempt(labelOf(operation), port, options, (end) => {
       this.#attempts.delete(attempt);
-      if (this.#attempts.size === 0) this.#cancelSlowTimer();
       this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
       this.changed();
     });
-    this.#attempts.set(attempt, operation);
-    this.#slowTimer ??= setTimeout(() => {
-      this.#slowTimer = undefined;
-      if (!this.isStopping) this.recordRunning();
-      this.changed();
-    }, SLOW_STEP_MS);
+    this.#attempts.add(attempt);
     const { aroundStep } = options;
     const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
     operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));

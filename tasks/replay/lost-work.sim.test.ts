@@ -42,7 +42,7 @@ describe('a wait that has lost a race', () => {
 
   test('leaves a signal that arrives while the outcome of the winner is being written', async () => {
     const body: Body = async (run) => [await Promise.race([run.waitFor('a'), slow(run, 'b')]), await run.waitFor('a')];
-    const { outcome } = await trialOf(body, { signals: [at('a', 70)], delayMs: () => 15 });
+    const { outcome } = await trialOf(body, { signals: [at('a', 85)], delayMs: () => 15 });
     expect(outcome.result).toEqual([undefined, 'a']);
   });
 
@@ -160,6 +160,19 @@ test('a step that is renamed while a crash interrupts it pauses the run', async 
   const { message } = await failureOf(checkDeploy({ from: named('pay'), to: named('charge'), point }));
   expect(message).toContain('the journal has step "pay" next');
 });
+
+test.each([0, 1])(
+  'a step that is renamed after a crash in its first moment pauses the run (step %i)',
+  async (index) => {
+    const [journal, crash, keys] = [new TestJournal(), new AbortController(), new Set<string>()];
+    const named = (name: string) => async (run: DurableContext) => {
+      if (index > 0) await run.step('quote', () => 1);
+      await run.step(name, ({ idempotencyKey }) => Promise.resolve(keys.add(idempotencyKey)).then(() => crash.abort()));
+    };
+    await journal.execute(named('pay'), { signal: crash.signal });
+    expect([(await journal.execute(named('charge'))).type, keys.size]).toEqual(['paused', 1]);
+  },
+);
 
 test('the retry of a run that ended before it could compensate only compensates', async () => {
   const [journal, undo, ship] = [new TestJournal(), vi.fn(), vi.fn()];

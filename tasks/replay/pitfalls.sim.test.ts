@@ -162,7 +162,7 @@ test('a run can have a step for each of 10,000 elements, and the last step write
     for (let index = 0; index < 10_000; index++) await run.step(`item ${10_000 + index}`, () => true);
     return run.shouldContinueAsNew;
   });
-  expect([outcome, journal.appends.length]).toEqual([{ type: 'returned', value: true }, 10_000]);
+  expect([outcome, journal.appends.length]).toEqual([{ type: 'returned', value: true }, 20_000]);
   expect(JSON.stringify(journal.appends.at(-1))).toHaveLength(JSON.stringify(journal.appends[99]).length);
 });
 
@@ -175,7 +175,7 @@ test('a worker that has lost the run cannot record its step, and does not start 
   };
   // The successor runs while the first worker is inside its step.
   const stale = await journal.execute(order(() => journal.execute(order(() => 'successor')).then(() => 'stale')));
-  expect([stale.type, shipped, journal.records.length]).toEqual(['interrupted', ['successor'], 2]);
+  expect([stale.type, shipped, journal.records.length]).toEqual(['interrupted', ['successor'], 4]);
 });
 
 test('a child gets its input as it was at the call, even if the function then changes the object', async () => {

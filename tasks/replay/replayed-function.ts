@@ -75,7 +75,7 @@ export class ReplayedFunction implements ContextHost {
   /** The number of records that have been applied, and their length as JSON. */
   #recordCount = 0;
   #journalLength = 0;
-  /** The same for the `started` records of steps. They depend on timing, so they do not count towards the limits. */
+  /** The same for the `started` records of steps. A stored journal may lack them, so they do not count towards the limits. */
   readonly #starts = { count: 0, length: 0 };
   /** How often the function has used each step name. */
   readonly #nameCounts = new Map<string, number>();
@@ -229,7 +229,7 @@ export class ReplayedFunction implements ContextHost {
     const known = this.#patches.get(name);
     if (known !== undefined) return known;
     const isStored = this.#storedPatches.has(name);
-    // `patched` needs a new turn, because old code that had this turn may have started a step and left no record of it.
+    // `patched` needs a new turn, because an older release that had this turn may have started a step without a record.
     // `deprecatePatch` has no old branch, so it only needs the replay to be over.
     const isPatched = isStored || (isDeprecated ? !this.isReplaying : this.#isTurnNew);
     this.#patches.set(name, isPatched);

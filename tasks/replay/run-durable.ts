@@ -329,7 +329,6 @@ class Execution {
       return nextTurn();
     }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
-    if (this.#port.closing?.aborted === true) this.#launcher.recordRunning();
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
@@ -396,7 +395,7 @@ class Execution {
       if (started?.taskId !== undefined && cause !== 'finished') continue;
       this.#runnable.delete(operation);
       this.#waits.remove(operation);
-      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || request.undo !== undefined))
+      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
         this.#launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
     }
   }

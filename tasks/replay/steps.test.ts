@@ -6,13 +6,15 @@ import type { DurableContext, StepContext } from './context.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
 
 describe('run.step', () => {
-  test('costs one write, and does not run again once it is recorded', async () => {
+  test('records its start and its outcome, and does not run again once it is recorded', async () => {
     const { outcome, writes } = await trialOf(
       async (run, effect) => [await run.step('a', () => effect('a')), await run.step('b', () => effect('b'))],
-      { crashes: ['after write 1'] },
+      { crashes: ['after write 2'] },
     );
     expect(outcome).toMatchObject({ state: 'SUCCEEDED', result: [true, true], effects: ['a', 'b'] });
-    expect(writes).toEqual(['the outcome of step "a"', 'the outcome of step "b"']);
+    expect(writes).toEqual(
+      ['a', 'b'].flatMap((name) => [`the start of step "${name}"`, `the outcome of step "${name}"`]),
+    );
   });
 
   test('keeps its key and gets a higher fencing token after a crash', async () => {
@@ -21,7 +23,7 @@ describe('run.step', () => {
       async (run) => {
         for (const name of ['a', 'a', 'a#2', 'a+undo']) await run.step(name, (context) => void seen.push(context));
       },
-      { crashes: ['before write 1'] },
+      { crashes: ['before write 2'] },
     );
     const keys = seen.map(({ idempotencyKey }) => idempotencyKey.slice('main=test+'.length));
     expect(keys).toEqual(['a', 'a', 'a%232', 'a%23%232', 'a%2Bundo']);
@@ -177,7 +179,11 @@ test('a step never sees a time, random number or id that a crash could lose', as
     const values = [run.uuid(), run.random(), run.now()];
     await run.step('use', () => values);
   });
-  expect(writes).toEqual(['the value of run.uuid() and 2 more', 'the outcome of step "use"']);
+  expect(writes).toEqual([
+    'the value of run.uuid() and 2 more',
+    'the start of step "use"',
+    'the outcome of step "use"',
+  ]);
 });
 
 describe('promises that are not steps', () => {

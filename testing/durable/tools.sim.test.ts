@@ -28,7 +28,7 @@ describe('checkCrashes', () => {
 
   test('passes a function whose effects are idempotent', async () => {
     const { points, undisturbed } = await checkCrashes({ define: ordering(true), signals, now: '2030-01-01' });
-    expect(points).toHaveLength(14);
+    expect(points).toHaveLength(16);
     expect(undisturbed).toMatchObject({
       result: [expect.stringMatching(/^[\da-f-]{36}$/), new Set([1n]), 'label', new Date('2030-01-02')],
       effects: ['charged', 'shipped'],
@@ -39,12 +39,12 @@ describe('checkCrashes', () => {
   test('finds an effect that a crash repeats, and the point repeats the failure', async () => {
     const { message, failures } = await failureOf(checkCrashes({ define: ordering(false), signals }));
     expect(message.split('\n').filter((line) => !line.includes('Run:'))).toEqual([
-      'checkCrashes: 1 of 14 crash points failed.',
+      'checkCrashes: 1 of 16 crash points failed.',
       '',
-      'Crash before write 6 (the outcome of child ship):',
+      'Crash before write 7 (the outcome of child ship):',
       "  The effect 'shipped' happened 2 times, but once in the undisturbed run.",
       "  Effects: [ 'charged', 'shipped', 'shipped' ]",
-      "  To repeat only this trial, pass point: 'before write 6'.",
+      "  To repeat only this trial, pass point: 'before write 7'.",
     ]);
     const again = await failureOf(checkCrashes({ define: ordering(false), signals, ...failures[0]!.repeat }));
     expect([again.message.split('\n')[0], again.failures]).toEqual([
@@ -67,7 +67,7 @@ describe('checkCrashes', () => {
     await checkCrashes({ define, compare: ({ state }, undisturbed) => state === undisturbed.state });
     const check = ({ effects }: TrialOutcome) => effects.length === 1;
     const { failures } = await failureOf(checkCrashes({ define, compare: () => true, check }));
-    expect(failures).toMatchObject([{ repeat: { point: 'before write 1' }, problems: ['check returned false.'] }]);
+    expect(failures).toMatchObject([{ repeat: { point: 'before write 2' }, problems: ['check returned false.'] }]);
   });
 
   test.each<[string, Body]>([
@@ -175,22 +175,24 @@ describe('checkDeploy', () => {
       await run.step('thank', () => effect('thanked'));
     });
     const { points, undisturbed } = await checkDeploy({ from, to });
-    expect([points.length, undisturbed.effects]).toEqual([6, ['screened', 'charged', 'thanked']]);
+    expect([points.length, undisturbed.effects]).toEqual([8, ['screened', 'charged', 'thanked']]);
   });
 
   test('reports each point at which a new step without a patch pauses the run', async () => {
     const to = versionWith((run, effect) => screen(run, effect).then(() => charge(run, effect)));
     const { message, failures } = await failureOf(checkDeploy({ from, to }));
-    expect(message).toContain('checkDeploy: a deploy at 5 of 6 points failed.');
+    expect(message).toContain('checkDeploy: a deploy at 7 of 8 points failed.');
     expect(message).toContain('the journal has step "charge" next, but the function is at step "screen"');
-    expect(failures[0]).toMatchObject({ repeat: { point: 'after write 1' }, outcome: { effects: ['charged'] } });
+    expect(failures[0]).toMatchObject({ repeat: { point: 'after write 1' }, outcome: { effects: [] } });
   });
 
-  test('reports a step in flight that runs again under a new name, unless a patch guards it', async () => {
+  test('reports that a renamed step in flight pauses the run, unless a patch guards it', async () => {
     const { failures } = await failureOf(
-      checkDeploy({ from, to: versionWith((run, effect) => charge(run, effect, 'pay')), point: 'before write 1' }),
+      checkDeploy({ from, to: versionWith((run, effect) => charge(run, effect, 'pay')), point: 'before write 2' }),
     );
-    expect(failures).toMatchObject([{ problems: [expect.stringContaining("'charged' happened 2 times")] }]);
+    expect(failures).toMatchObject([
+      { problems: [expect.stringContaining('the journal has step "charge" next')], outcome: { effects: ['charged'] } },
+    ]);
     await checkDeploy({
       from,
       to: versionWith((run, effect) => charge(run, effect, run.patched('rename') ? 'pay' : 'charge')),
@@ -206,7 +208,7 @@ describe('checkDeploy', () => {
     const deploy = {
       from: refunding('a', String),
       to: refunding({ id: 'a' }, ({ id }) => id),
-      point: 'after write 1',
+      point: 'after write 2',
     } as const;
     expect((await failureOf(checkDeploy(deploy))).message).toMatch(
       /has the effect 'refunded undefined'[^]*lacks the effect 'refunded a'[^]*has its result/,
@@ -237,7 +239,7 @@ test.each<[object, string]>([
   [{ define: () => undefined }, 'must return the result of scheduler.durable()'],
   [{ signal: [] }, 'signal: there is no such option; the options are define, input, signals'],
   [{ signals: [{ name: 'a', atMs: -1 }] }, 'signals[0].atMs must be a whole number of at least 0, got -1'],
-  [{ point: 'after write 2' }, "with N from 1 to 1, got 'after write 2'"],
+  [{ point: 'after write 3' }, "with N from 1 to 2, got 'after write 3'"],
   [
     { define: defining((run) => run.call('a', defineTask('ship'), null).catch(() => 1)) },
     'the task "ship" has no handler',
