@@ -28,10 +28,7 @@ export type Failure = {
   readonly isStillRunning?: true;
 };
 
-/**
- * A wait or a child has started. A step has this record only if it has a single attempt, if it is slow, or if
- * its worker is closing.
- */
+/** A step, a wait or a child has started. A stored journal may lack this record for a step. */
 export type Started = OfStep & {
   readonly type: 'started';
   readonly untilMs?: number;
@@ -62,6 +59,8 @@ export type Ended = OfStep &
     readonly after?: string;
     /** The step must be compensated if the run does not succeed. */
     readonly owesUndo?: true;
+    /** The child's own compensation has failed. */
+    readonly isUndoFailed?: true;
     /** The step has succeeded, but the store had no room for its result. */
     readonly isResultOmitted?: true;
   };
@@ -76,6 +75,8 @@ export type Stopped = {
   readonly handled?: readonly number[];
   /** The failures that no code awaited when they came: their turns, and the turns that first read them, if any. */
   readonly awaitedLater?: readonly { readonly turn: number; readonly readIn?: number }[];
+  /** For a cancellation: whether a step had to be compensated. A stored record may not say. */
+  readonly owesUndo?: boolean;
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
 };

@@ -329,7 +329,6 @@ class Execution {
       return nextTurn();
     }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
-    if (this.#port.closing?.aborted === true) this.#launcher.recordRunning();
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
@@ -376,6 +375,7 @@ class Execution {
     const { awaitedLater } = this.#function;
     const forRetry = {
       handled,
+      ...(cause === 'cancelled' && { owesUndo: !this.#compensations.isEmpty }),
       ...(awaitedLater.length > 0 && { awaitedLater }),
       ...(this.#deliveries.retried && { order: [...this.#deliveries.delivered] }),
     };
@@ -395,7 +395,7 @@ class Execution {
       if (started?.taskId !== undefined && cause !== 'finished') continue;
       this.#runnable.delete(operation);
       this.#waits.remove(operation);
-      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || request.undo !== undefined))
+      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
         this.#launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
     }
   }
