@@ -5,6 +5,7 @@ import type { RunRecord, RunState } from '../scheduler/model/index.js';
 import { settledWithin } from '../service/client/settled-within.js';
 import { inCleanContext } from '../service/process/async-context.js';
 import type { TaskFunction } from '../service/executors/function/function-executor.js';
+import { ClassifiedFailure } from '../service/executors/function/function-result.js';
 import { isError, thrownText } from '../service/process/user-code.js';
 import { SchedulerUnavailable } from './errors.js';
 
@@ -88,7 +89,11 @@ export class AttemptEvents {
       const returned = new Promise((resolve) => resolve(work(input, context)));
       returned.then(
         (result) => this.#keep(context, { task, input, result }),
-        (thrown: unknown) => this.#keep(context, { task, input, error: errorOf(thrown) }),
+        (thrown: unknown) => {
+          // If the member refuses an amendment, the run has the reason.
+          if (ClassifiedFailure.resultIn(thrown)?.amendment === undefined)
+            this.#keep(context, { task, input, error: errorOf(thrown) });
+        },
       );
       return returned;
     };

@@ -5,22 +5,22 @@ import {
   handlerOptionsType,
   hasOptionsOf,
   missingOptions,
+  missingOrder,
   namespaceOf,
+  OF_KEY,
   OF_OTHER_WORK,
-  OF_SUBMISSION,
   optionsOf,
   type HandlerOptions,
   type Shard,
   type StoredValue,
   type WorkInput,
 } from '../scheduler/model/index.js';
-import { HANDLER, WORK } from '../service/executors/function/context-keys.js';
+import { HANDLER, STRIPPED, WORK } from '../service/executors/function/context-keys.js';
 import type { FunctionContext, TaskFunction } from '../service/executors/function/function-executor.js';
 import { withSignal } from '../service/executors/function/lazy-signal.js';
 import type { ProgressContext } from '../service/executors/progress.js';
 import type { RunLogger } from '../service/executors/run-logger.js';
-import type { LogFields } from '../service/log/log.js';
-import { amending } from '../service/executors/function/function-result.js';
+import { amending, ClassifiedFailure } from '../service/executors/function/function-result.js';
 import { thrownText } from '../service/process/user-code.js';
 import { PermanentFailure } from './errors.js';
 import { inputOfWork, invalidInput, parseInput, parserOf, settledInput, VARIES } from './input.js';
@@ -112,19 +112,10 @@ function handlerOptionsOf(name: string, options: TaskOptions): HandlerOptions {
   return optionsOf(definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any'));
 }
 
-/**
- * Wraps a handler, so that a run which lacks some of its options gets them before the first call. It is too late for
- * those that act on a submission, so `warn` is called once for each of them.
- */
-export function applyingOptions(
-  name: string,
-  options: TaskOptions,
-  work: TaskFunction,
-  warn: (fields: LogFields) => void,
-): TaskFunction {
+/** Wraps a handler, so that a run which lacks some of its options gets them before the first call, or fails. */
+export function applyingOptions(name: string, options: TaskOptions, work: TaskFunction): TaskFunction {
   if (Object.keys(options).length === 0) return work;
   let declared: HandlerOptions | undefined;
-  const reported = new Set<string>();
   return (input, context) => {
     const run = context[WORK];
     if (run?.options === undefined) return work(input, context);
@@ -133,19 +124,7 @@ export function applyingOptions(
     declared ??= validOptionsOf(name, options);
     if (hasOptionsOf(run.options, declared)) return work(input, context);
     const missing = missingIn(run, declared);
-    const amendable = optionsOf(missing, [...OF_SUBMISSION, 'outerLimit']);
-    if (Object.keys(amendable).length > 0) throw amending({ options: amendable });
-    const unreported = Object.keys(missing).filter((option) => !reported.has(option));
-    if (unreported.length > 0) {
-      for (const option of unreported) reported.add(option);
-      warn({
-        task: name,
-        execution: context.executionId,
-        options: unreported.join(', '),
-        reason: 'these options act on a submission, and the run was created without them',
-        remedy: 'share the options between producer and worker with defineTask()',
-      });
-    }
+    if (Object.keys(missing).length > 0) throw amending({ options: missing });
     return work(input, context);
   };
 }
@@ -158,16 +137,22 @@ function validOptionsOf(name: string, options: TaskOptions): HandlerOptions {
   }
 }
 
-function missingIn({ taskId, options, details, stepsBefore, failure }: WorkInput, all: HandlerOptions): HandlerOptions {
+function missingIn(work: WorkInput, all: HandlerOptions): HandlerOptions {
+  const { taskId, options = {}, details, stepsBefore, failure, nominalMs } = work;
   const named = details?.options ?? [];
   const omitted = [
     ...OF_OTHER_WORK.filter((option) => named.includes(option)),
     // A notification that fails must not start another one.
     ...(failure === undefined ? [] : ['onFailure']),
     ...(stepsBefore === undefined ? [] : Object.keys(all).filter((option) => !OF_STEP.includes(option))),
+    // The run exists, so its key has been looked up already.
+    ...OF_KEY,
   ];
   const run = { ...options, id: taskId, hasKey: named.includes('key') };
-  return missingOptions(run, optionsOf(all, omitted), namespaceOf(taskId));
+  const missing = missingOptions(run, optionsOf(all, [...omitted, 'orderKey']), namespaceOf(taskId));
+  // A step's workflow may have the order key, unless it is scheduled.
+  const order = stepsBefore === undefined || nominalMs !== 0 ? missingOrder(options, all) : undefined;
+  return order === undefined ? missing : { ...missing, [order]: all[order] };
 }
 
 /** How often a declaration is sent while the cluster does not respond. After that, only amendments apply its options. */
@@ -228,7 +213,7 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
     // A step's input is its workflow's, and a notification's input is not stored.
     const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
     const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
-    const parsed = isAmendable ? await pinnedOutput(schema, stored, isKeyNew) : await parseInput(schema, input, stored);
+    const parsed = isAmendable ? await pinnedOutput(schema, stored, isKeyNew, context) : await parseInput(schema, input, stored);
     if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
     return work(parsed.value as never, context);
   };
@@ -242,11 +227,41 @@ async function pinnedOutput(
   schema: StandardSchemaV1,
   stored: StoredValue,
   isKeyNew: boolean,
+  context: FunctionContext,
 ): Promise<StandardSchemaV1.Result<unknown>> {
+  const least = await settledInput(parserOf(schema), stored, 'drop');
+  if (least.issues !== undefined) return least;
+  if (least.pinned === stored) return { value: least.output };
+  // The fields that this schema strips stay until the run ends, because a later attempt may have a newer schema.
   const settled = await settledInput(parserOf(schema), stored, 'keep');
   if (settled.issues !== undefined) return settled;
   const { pinned, output } = settled;
   if (pinned === undefined && !isKeyNew) throw new PermanentFailure(VARIES);
   if (pinned !== undefined && pinned !== stored) throw amending({ input: pinned });
+  context[STRIPPED] = least.pinned;
   return { value: output };
+}
+
+/** Wraps a durable function, so that its finished run does not keep the fields that the schema strips. */
+export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
+  if (schema === undefined) return work;
+  const strip = async (context: FunctionContext): Promise<void> => {
+    if (context[WORK]?.options === undefined || context[WORK].stepsBefore !== undefined) return;
+    const stored = inputOfWork(context[WORK]);
+    // The function has done its work, so a schema that throws must not change the outcome.
+    const settled = await settledInput(parserOf(schema), stored, 'drop').catch(() => undefined);
+    if (settled !== undefined && settled.issues === undefined && settled.stripped !== stored)
+      context[STRIPPED] = settled.stripped;
+  };
+  return async (input, context) => {
+    let waits = false;
+    try {
+      return await work(input, context);
+    } catch (error) {
+      waits = 'seen' in (ClassifiedFailure.resultIn(error)?.durable ?? {});
+      throw error;
+    } finally {
+      if (!waits) await strip(context);
+    }
+  };
 }

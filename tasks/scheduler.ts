@@ -16,6 +16,7 @@ import { AttemptEvents, type AttemptEvent, type SchedulerEvents } from './events
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import {
   parsingInput,
+  strippingInput,
   applyingOptions,
   HandlerDeclarations,
   requireHandler,
@@ -195,7 +196,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       this.#events.emit('stepFailed', { task: name, ...event });
     // For a durable function, `retry` and `timeoutMs` apply to each step, so they are not declared for the run.
     const { retry: _retry, timeoutMs: _timeoutMs, ...ofRun } = options;
-    this.#register(name, durableFunctionOf(options, this.#submitter, { durable, schema, stepFailed }), ofRun);
+    const work = durableFunctionOf(options, this.#submitter, { durable, schema, stepFailed });
+    this.#register(name, strippingInput(schema, work), ofRun);
     return new Task(name, options, this.#submitter, schema, undefined, 'durable');
   }
 
@@ -345,8 +347,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
 
   #register(name: string, work: TaskFunction, declared?: TaskOptions): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
-    const warn = (fields: LogFields): void => this.#log?.('warn', 'options-ignored', fields);
-    const watched = this.#events.watching(name, declared ? applyingOptions(name, declared, work, warn) : work);
+    const watched = this.#events.watching(name, declared ? applyingOptions(name, declared, work) : work);
     this.#functions.set(name, (input, context) => {
       context[CLOSING] = this.#closeStarted.signal;
       return watched(input, context);

@@ -220,6 +220,8 @@ export type CreateContinuation = Submitter & {
   readonly inOrder?: { readonly fromMs: number; readonly isAlone: boolean; readonly further?: FurtherWrites };
   /** Set if the other submissions with the same debounce key wait for this write. */
   readonly isDebounced?: true;
+  /** Set if the record of the run's dedupe key has been read, and holds the key no more. */
+  readonly isKeyFree?: true;
   /** Set for a retry, and for a schedule's task that is run once on request. It is added to the transaction. */
   readonly manual?: FurtherWrites;
   /** Set if the namespace's quota had no room for the run. */

@@ -13,13 +13,19 @@ import {
   handlerOptionsType,
   hasOptionsOf,
   missingOptions,
+  missingOrder,
+  notForSchedules,
   OF_KEY,
   OF_OTHER_WORK,
+  OF_SUBMISSION,
   optionsOf,
+  type HandlerOptions,
 } from '../model/handler-options.js';
 import { LIMITS } from '../model/limits.js';
 import { namespaceOf } from '../model/namespaces/names.js';
-import type { TaskDefinition } from '../model/task.js';
+import type { Executor, TaskDefinition } from '../model/task.js';
+import { fannedStepOf } from '../model/workflow/fan-out.js';
+import { allSteps, stepsIn } from '../model/workflow/sub-workflows.js';
 import { jsonLength } from '../model/values/value-types.js';
 import { DECLARED_MAX, type RequestOf } from '../requests/messages.js';
 import { put } from '../store/operations.js';
@@ -55,18 +61,41 @@ export function knowsHandlers({ options, store }: ApiState): boolean {
   return !options.assigns || isFilled(store, MIRROR);
 }
 
-/** Adds the options of the task's handler. A schedule is stored as it was given, so its runs are amended instead. */
-export function withDeclaredOptions({ store, clusterVersion }: ApiState, task: TaskDefinition): TaskDefinition {
-  const { id, executor, schedule, dedupeKey } = task;
+function declaredFor({ store }: ApiState, namespace: string, executor: Executor): HandlerOptions | undefined {
   const declared = entriesOf(store, MIRROR);
-  if (declared.size === 0 || executor.kind !== 'function' || schedule.kind === 'cron') return task;
-  const namespace = namespaceOf(id);
+  if (declared.size === 0 || executor.kind !== 'function') return undefined;
   const entry = declared.get(handlerKey(namespace, executor.name)) ?? declared.get(handlerKey('', executor.name));
-  const handler = entry && decode(handlerOptionsType, entry)?.value;
-  if (handler === undefined || hasOptionsOf(task, handler)) return task;
+  return entry && decode(handlerOptionsType, entry)?.value;
+}
+
+/** Adds the options of the task's handler. A schedule is stored as it was given, so its runs are amended instead. */
+export function withDeclaredOptions(state: ApiState, task: TaskDefinition): TaskDefinition {
+  const { id, schedule, dedupeKey } = task;
+  const { clusterVersion } = state;
+  const namespace = namespaceOf(id);
+  const fanned = fannedStepOf(task);
+  const declared = schedule.kind === 'cron' ? undefined : declaredFor(state, namespace, (fanned ?? task).executor);
+  if (declared === undefined || hasOptionsOf(task, declared)) return task;
+  // Each shard gets the other options by an amendment.
+  const ofShards = fanned && Object.keys(declared).filter((name) => !OF_SUBMISSION.some((one) => one === name));
+  const handler = ofShards === undefined ? declared : optionsOf(declared, ofShards);
   const missing = missingOptions({ ...task, hasKey: dedupeKey !== '' }, handler, namespace);
   // An older member cannot read a second limit. It adds no key option, so one key would be stored in two ways.
   return { ...task, ...optionsOf(missing, clusterVersion > OLDEST_VERSION ? [] : ['outerLimit', ...OF_KEY]) };
+}
+
+/** Rejects a schedule or a workflow that would call a handler without the order that the handler has declared. */
+export function validateDeclaredOrder(state: ApiState, task: TaskDefinition): string | undefined {
+  const isSchedule = task.schedule.kind === 'cron';
+  if (!isSchedule && (task.executor.kind !== 'workflow' || fannedStepOf(task) !== undefined)) return undefined;
+  const steps = allSteps(stepsIn(task));
+  for (const { executor } of [task, ...steps, ...steps.flatMap(({ undo }) => undo ?? [])]) {
+    const option = missingOrder(task, declaredFor(state, namespaceOf(task.id), executor) ?? {});
+    if (option === undefined || executor.kind !== 'function') continue;
+    const ofStep = `the handler has ${option}, which a step cannot have; give it to the workflow, or submit the task from a step`;
+    return `${executor.name}: ${isSchedule ? notForSchedules(option) : ofStep}`;
+  }
+  return undefined;
 }
 
 export function declareHandlers(context: ApiContext, state: ApiState, request: RequestOf<'declare-handlers'>): void {

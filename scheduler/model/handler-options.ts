@@ -15,10 +15,12 @@ export const handlerOptionsType = t.object(optionFields);
 export type HandlerOptions = Infer<typeof handlerOptionsType>;
 export type OptionName = keyof HandlerOptions;
 
+export const inputType = t.object({ value: t.plain, types: t.optional(t.plain) });
+
 /** What a worker wants changed in a run before it calls the handler. */
 export const amendmentType = t.object({
   options: t.optional(handlerOptionsType),
-  input: t.optional(t.object({ value: t.plain, types: t.optional(t.plain) })),
+  input: t.optional(inputType),
 });
 export type Amendment = Infer<typeof amendmentType>;
 
@@ -36,7 +38,7 @@ export const OF_KEY = Object.freeze<OptionName[]>([
   'dedupeForMs',
   'dedupeWhileOpen',
 ]);
-/** They have an effect only while the run is being created. */
+/** They say how a run is submitted. A sharded task has them as a whole, and no step has them. */
 export const OF_SUBMISSION = Object.freeze<OptionName[]>([...OF_KEY, 'orderKey']);
 /** They name other work, and can hold its secrets. They are never declared, and never sent to a worker. */
 export const OF_OTHER_WORK = Object.freeze<OptionName[]>(['onFailure', 'rollout']);
@@ -81,6 +83,17 @@ export function missingOptions(run: Run, handler: HandlerOptions, namespace: str
   };
   const unchanged = NAMES.filter((name) => plainEqual(merged[name] ?? null, own[name] ?? null));
   return optionsOf(merged, unchanged);
+}
+
+/** The option with which a handler asks that its runs take turns, if the run has no order key. */
+export function missingOrder(run: HandlerOptions, handler: HandlerOptions): 'orderKey' | 'debounceMs' | undefined {
+  if ((run.orderKey ?? run.debounceMs) !== undefined) return undefined;
+  if (handler.orderKey !== undefined) return 'orderKey';
+  return handler.debounceMs === undefined ? undefined : 'debounceMs';
+}
+
+export function notForSchedules(option: string): string {
+  return `the handler has ${option}, which a scheduled run cannot have; schedule a task that submits this one`;
 }
 
 function mergedRetry(own: Retry, handler: Retry): Retry {

@@ -151,6 +151,8 @@ export {
   handlerOptionsType,
   hasOptionsOf,
   missingOptions,
+  missingOrder,
+  OF_KEY,
   OF_OTHER_WORK,
   OF_SUBMISSION,
   optionsOf,

@@ -1,4 +1,5 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
+import { inputType } from '../model/handler-options.js';
 import { attemptOutcomeType, runStateType } from '../model/run/records.js';
 import { runDetailsType, workInputType } from '../model/executors/work.js';
 import { handlerOptionsType } from '../model/handler-options.js';
@@ -36,6 +37,8 @@ const resultType = t.object({
   /** With `snoozeMs`, this is an `Amendment`. Send one only if the `start` command had `options`. */
   value: t.optional(t.plain),
   types: t.optional(t.plain),
+  /** Replaces the input if the run ends. Send it only if the `start` command had `options`. */
+  strippedInput: t.optional(inputType),
   error: t.optional(t.string),
   /** Default true. */
   mayHaveHappened: t.optional(t.bool),

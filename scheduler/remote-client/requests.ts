@@ -50,9 +50,9 @@ export function sendReport(port: RemoteWorkerPort, worker: RemoteWorker, handle:
     worker.unsent.delete(workId);
     const attempt = worker.attempts.get(workId);
     if (attempt?.result) {
-      const { value = null, types, progress: last = null, error = '' } = attempt.result;
+      const { value = null, types, progress: last = null, error = '', strippedInput } = attempt.result;
       length += formOf(types) === 'json' ? (value as string).length : jsonLength(value);
-      length += jsonLength(last) + error.length;
+      length += jsonLength(last) + error.length + (strippedInput === undefined ? 0 : jsonLength(strippedInput));
       results.push(attempt.result);
       workIds.push(workId);
     } else if (attempt?.progress) {

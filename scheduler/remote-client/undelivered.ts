@@ -43,7 +43,11 @@ function sendLess(port: RemoteWorkerPort, worker: RemoteWorker, request: Pending
     attempt.tooLargeCount = ((attempt.tooLargeCount ?? 0) + 1) % TOO_LARGE_TRIES;
     if (attempt.tooLargeCount > 0) return false;
   }
-  if (type === 'report' && attempt?.result?.ok === true) {
+  if (type === 'report' && attempt?.result?.strippedInput !== undefined) {
+    const { strippedInput: _left, ...outcome } = attempt.result;
+    attempt.result = outcome;
+    worker.unsent.add(attempt.workId);
+  } else if (type === 'report' && attempt?.result?.ok === true) {
     // The handler has succeeded, so its run must too.
     attempt.result = { ...attempt.id, ok: true, value: { notKept: message } };
     worker.unsent.add(attempt.workId);

@@ -112,6 +112,12 @@ export function isRecentReceipt(
   return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + EXPIRY_OFFSET_MS / 2;
 }
 
+/** When a finished run was created. A marker knows only when its run ended. */
+export function latestCreatedMs(record: RunRecord, options: SchedulerOptions): number {
+  if (!isRememberedKey(record)) return record.createdMs;
+  return forgottenMs(record) - rememberedForMs(record.executionId, options);
+}
+
 export function isRememberedKey({ createdMs }: RunRecord): boolean {
   return createdMs === 0;
 }

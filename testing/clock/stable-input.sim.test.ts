@@ -5,7 +5,7 @@ import { fail } from '../durable/trial.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
 
-/* A schema gives every attempt the same input, and a producer does not store the fields that it strips. */
+/* A schema gives every attempt the same input, and the fields that it strips are not kept. */
 
 class Money {
   readonly #text: string;
@@ -47,7 +47,7 @@ async function storedInputs(scheduler: TestScheduler): Promise<string> {
 }
 
 describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run that is submitted %s', (how) => {
-  test.each(Object.entries(CASES))('keeps %s', async (name, [schema, input, output]) => {
+  test.each(Object.entries(CASES))('keeps %s', async (_name, [schema, input, output]) => {
     const { scheduler } = await startedScheduler();
     const seen: unknown[] = [];
     const pay = scheduler.handle('pay', (given) => seen.push(given) < 3 && fail('socket hang up'), { schema });
@@ -57,12 +57,29 @@ describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run
     else await (how === 'by name' ? scheduler.task('pay') : pay).submit(input);
     await scheduler.advance('1m');
     expect(seen).toEqual([output, seen[0], seen[0]]);
-    // A worker removes nothing, because its schema may be older than the producer's.
-    // A random fallback hides which fields the output needs, so a schedule and a child keep them all.
-    const isStripped = how === 'by its task' || (how !== 'by name' && name !== 'a fallback');
-    const isKept = !isStripped && JSON.stringify(input ?? null).includes(password);
-    expect((await storedInputs(scheduler)).includes(password)).toBe(isKept);
+    expect(await storedInputs(scheduler)).not.toContain(password);
   });
+});
+
+test.each([1, 20_000])('a worker strips an input with %i characters only when its run ends', async (length) => {
+  const { scheduler } = await startedScheduler();
+  const text = 'x'.repeat(length);
+  const schema = z.object({ text: z.string() });
+  scheduler.handle('pay', (_input, { attempt }) => attempt < 2 && fail('down'), { schema, retry: { initialMs: 9_000 } });
+  await scheduler.task('pay').submit({ text, password });
+  await scheduler.task('pay').submit({ text, password: password.repeat(2_000) });
+  await scheduler.advance('1s');
+  // The next attempt may have a newer schema that needs the field.
+  expect(await storedInputs(scheduler)).toContain(password);
+  await scheduler.advance('1m');
+  expect(await storedInputs(scheduler)).toBe(JSON.stringify([{ text }, { text }]));
+});
+
+test('the input of a durable function is stripped when its run ends', async () => {
+  const { scheduler } = await startedScheduler();
+  scheduler.durable('pay', (_input, run) => run.sleep('wait', { ms: 60_000 }), { schema: z.object({ id }) });
+  await (await scheduler.task('pay').submit({ id: 'a', password })).result();
+  expect(await storedInputs(scheduler)).toBe('[{"id":"a"}]');
 });
 
 test('each tick draws its own default', async () => {

@@ -241,9 +241,7 @@ describe.each(Object.entries(ROWS))(
   (option, { observe, expected, reportedBy = [], withoutKey = expected, partOf = option }) => {
     test.each(Object.keys(KINDS) as Kind[])('on a %s', async (kind) => {
       const reports: string[] = [];
-      const { scheduler } = await startedScheduler({
-        log: (_level, event, fields) => void (event === 'options-ignored' && reports.push(String(fields?.options))),
-      });
+      const { scheduler } = await startedScheduler();
       scheduler.on(
         'failed',
         ({ error }) => void (error!.message.includes('a child cannot') && reports.push(error!.message)),

@@ -5,7 +5,7 @@ import { namespaceOf } from '../../model/namespaces/names.js';
 import { observe } from '../../observations.js';
 import { isToBeRemembered } from '../../retention/remembered-key.js';
 import { expiringKeyIn } from '../../store/expiring-key.js';
-import { idKeys, KEYS, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
+import { expiringKey, idKeys, KEYS, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
 import { createRun, foundIn, isAbsent, isUnchanged, readRun } from '../../store/operations.js';
 import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey } from '../../store/order-keys.js';
 import { placeNew } from '../../store/places.js';
@@ -66,7 +66,7 @@ function createAssigned(context: ApiContext, state: ApiState, submission: Create
   const { execution: run } = submission;
   const keys = idKeys(run.executionId);
   const { compare, then } = claimSlot(context, state, holdingOrderKey(run, run.notBeforeMs), slot, keys);
-  const transaction = withKeyGuards(run, {
+  const transaction = withKeyGuards(submission, {
     compare: [...compare, ...scheduleGuards(submission)],
     then,
     else: keyOnlyReads(keys, scheduleKey(run.task.id)),
@@ -92,11 +92,14 @@ function mergingOf({ execution, inOrder }: CreateContinuation): Merging | undefi
 
 /**
  * A new dedupe key needs room for its marker. And the retry of a durable run holds the key of the first run, also after
- * retention has forgotten that run.
+ * retention has forgotten that run. So may a run that was submitted with the same key and an option for it.
  */
-function withKeyGuards({ executionId, task }: RunRecord, creation: Transaction): Transaction {
+function withKeyGuards({ execution, row, isKeyFree }: CreateContinuation, creation: Transaction): Transaction {
+  const { executionId, task } = execution;
   if (!isToBeRemembered(executionId)) return creation;
   const keys = [successorKey(executionId), ...(task.dedupeKey === '' ? [] : [KEYS.keysFull])];
+  // The id of an outbox row's run is final, so the row cannot join another run.
+  if (task.dedupeKey !== '' && row === undefined && isKeyFree !== true) keys.push(expiringKey(executionId));
   return {
     compare: [...creation.compare, ...keys.map(isAbsent)],
     then: creation.then,
@@ -138,7 +141,7 @@ export function createQueued(
     then: [...then, ...schedule.then, ...(signal ? signalWrites(run, signal, run.createdMs) : [])],
     else: [...conflictReads(run, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
   };
-  const transaction = isPlaced ? withKeyGuards(run, creation) : creation;
+  const transaction = isPlaced ? withKeyGuards(submission, creation) : creation;
   const followsPrevious = inOrder !== undefined && run.notBeforeMs > inOrder.fromMs;
   const part = { transaction, continuation: submission, followsPrevious };
   if (namespaceOf(run.task.id) !== '') queueForAdmission(context, state, part);

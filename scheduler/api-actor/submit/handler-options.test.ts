@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Message } from '../../../runtime/schema/data.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
+import { workflowOf } from '../../model/workflow/fan-out.js';
 import { batchOf, createdAnswer, type Submit, type SubmittedMany } from '../../requests/batch.js';
 import { MAIL, Member } from '../member.fixture.js';
 
@@ -56,4 +57,27 @@ it('work that is still running when its worker stops is retried after the given 
   expect(member.running).toEqual([]);
   member.passMs(2_000, 100);
   expect(member.running).toEqual(['mail=s']);
+});
+
+const rowOf = (task: object) => ({ type: 'submit-row', submissionId: 's', outbox: 'o', epoch: 0, task }) as Message;
+
+it.each(KEY_OPTIONS)('an outbox row is rejected if the handler declares %j', (options) => {
+  expect(declaring(options).ask('n1/scheduler', rowOf(KEYED.task))).toMatchObject({ type: 'rejected' });
+});
+
+it("an outbox row is created with its handler's order key", () => {
+  const member = declaring({ orderKey: 'account' });
+  member.ask('n1/scheduler', rowOf(TASK));
+  member.passMs(100);
+  expect(member.node.works).toMatchObject([{ input: { options: { orderKey: 'account' } } }]);
+});
+
+it.each([{ orderKey: 'account' }, { debounceMs: 10 }])('a step of a handler with %j needs it on its workflow', (options) => {
+  const { executor, retry, timeoutMs, leaseMs, simulate } = TASK;
+  const step = { id: 'a', after: [], when: 'succeeded', executor, retry, timeoutMs, leaseMs, simulate } as const;
+  const task = { ...TASK, ...workflowOf([step], 60_000) };
+  const submit = (fields: object) =>
+    declaring(options).ask('n1/scheduler', { type: 'submit', submissionId: 's', task: { ...task, ...fields } });
+  expect(submit({})).toMatchObject({ type: 'rejected', reason: expect.stringContaining(Object.keys(options)[0]!) as string });
+  expect(submit(options)).toMatchObject({ type: 'accepted' });
 });

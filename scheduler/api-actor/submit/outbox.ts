@@ -35,7 +35,7 @@ export function isRowRefused(context: ApiContext, state: ApiState, { outbox, tas
   const isOneRun = task.schedule.kind !== 'cron' && !hasReusableKey(task);
   const error = isOneRun
     ? undefined
-    : 'an outbox row cannot have a cron schedule or a reusable key; use submit instead';
+    : 'an outbox row cannot have a cron schedule or a reusable key (debounceMs, dedupeForMs or dedupeWhileOpen, also from its handler); use submit instead';
   return isRefused(context, state, outbox, error);
 }
 

@@ -4,8 +4,11 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
 import { dedupedRunId } from '../../model/run/ids.js';
-import { expiringKey, openKey } from '../../store/keys.js';
+import { doneKey, expiringKey, openKey, successorKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
+import { hasReusableKey } from '../../model/task.js';
+import { latestCreatedMs } from '../../retention/remembered-key.js';
+import { runIn } from '../../store/stored-run.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { accept, createQueued, conflictReads, scheduleAllowing } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -21,11 +24,18 @@ export function createUnlessKeyIsHeld(
 ): void {
   const { execution, replyTo, triesLeft } = submission;
   // After a conflict, a run with an order key joins its line again.
-  const { inOrder: _formerPlace, ...again } = submission;
+  const { inOrder: _formerPlace, isKeyFree: _formerly, ...again } = submission;
   if (triesLeft === 0) return askToRetry(context, submission);
   const records = keysOf(execution).map((key): Operation => ({ kind: 'get', key }));
   const lookup: KeyContinuation = { kind: 'dedupe', replyTo, submission: { ...again, triesLeft: triesLeft - 1 } };
-  const reads = [...records, ...conflictReads(execution)];
+  const plainId = dedupedRunId(execution.task.id, execution.task.dedupeKey);
+  const reads: Operation[] = [
+    ...records,
+    ...conflictReads(execution),
+    { kind: 'get', key: openKey(plainId), keysOnly: true },
+    { kind: 'get', key: doneKey(plainId), keysOnly: execution.task.dedupeForMs === undefined },
+    { kind: 'get', key: successorKey(plainId) },
+  ];
   if (holderId === undefined) return readStore(context, store, reads, lookup);
   reads.push({ kind: 'get', key: openKey(holderId), keysOnly: true });
   readStore(context, store, reads, { ...lookup, holderId });
@@ -39,35 +49,53 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
   const { continuation, results } = settled;
   const { submission, duplicateOf } = continuation;
   if (settled.kind !== 'done') return createUnlessKeyIsHeld(context, state, submission);
-  const [key, noted, open, done, schedule, openHolder] = results.map(foundIn);
-  const own = (open ?? done) && submission.execution.executionId;
-  const known = duplicateOf ?? own ?? expiringKeyIn(noted)?.executionId;
+  const [key, noted, open, done, schedule, plainOpen, plainDone, plainRetry, openHolder] = results.map(foundIn);
+  const { executionId, task, createdMs } = submission.execution;
+  const isReusable = hasReusableKey(task);
+  const own = (open ?? done) && executionId;
+  const known = duplicateOf ?? own ?? expiringKeyIn(isReusable ? noted : undefined)?.executionId;
   if (known !== undefined) return accept(context, state, submission, known, true);
-  const holder = expiringKeyIn(key);
-  if (holder?.whileOpen === true && holder.executionId !== continuation.holderId) {
-    return createUnlessKeyIsHeld(context, state, submission, holder.executionId);
+  const last = expiringKeyIn(key ?? plainRetry);
+  if (last?.whileOpen === true && last.executionId !== continuation.holderId) {
+    return createUnlessKeyIsHeld(context, state, submission, last.executionId);
   }
-  const { createdMs } = submission.execution;
-  const isHeld =
-    holder?.whileOpen === true ? openHolder !== undefined : holder !== undefined && createdMs < holder.untilMs;
-  takeOrJoin(context, state, continuation, { key, schedule, holder: isHeld ? holder : undefined });
+  const isHeld = last?.whileOpen === true ? openHolder !== undefined : last !== undefined && createdMs < last.untilMs;
+  const holderId = isHeld ? last?.executionId : plainHolder(state, submission.execution, plainOpen, plainDone);
+  if (isReusable) return takeOrJoin(context, state, continuation, { key, schedule, holderId });
+  if (holderId !== undefined) return accept(context, state, submission, holderId, true);
+  const noSchedule = scheduleAllowing(submission, schedule);
+  if (typeof noSchedule === 'string') return rejectSubmission(context, submission, noSchedule);
+  const compare = [...noSchedule, isUnchanged(expiringKey(executionId), key?.modRevision ?? 0)];
+  createQueued(context, state, { ...submission, isKeyFree: true, slotFrom: null }, { compare, then: [] });
+}
+
+/** A run that was submitted with the same key but no option for it holds the key while it is open, and for `dedupeForMs`. */
+function plainHolder(
+  { options }: ApiState,
+  { task, createdMs }: RunRecord,
+  open: KeyValue | undefined,
+  done: KeyValue | undefined,
+): string | undefined {
+  if (open !== undefined) return dedupedRunId(task.id, task.dedupeKey);
+  if (done === undefined || task.dedupeForMs === undefined) return undefined;
+  const ended = runIn(done)?.value;
+  return ended && createdMs < latestCreatedMs(ended, options) + task.dedupeForMs ? ended.executionId : undefined;
 }
 
 interface Found {
   readonly key: KeyValue | undefined;
   readonly schedule: KeyValue | undefined;
   /** The run that owns the dedupe key, or undefined if the key is free. */
-  readonly holder: ExpiringKey | undefined;
+  readonly holderId: string | undefined;
 }
 
 function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuation, found: Found): void {
-  const { key, schedule, holder } = found;
+  const { key, schedule, holderId: duplicateOf } = found;
   const { submission } = lookup;
   const { executionId, task, createdMs, notBeforeMs } = submission.execution;
   const [ofKey, ofSubmission] = keysOf(submission.execution);
   const compare = [isUnchanged(ofKey, key?.modRevision ?? 0), isAbsent(ofSubmission)];
-  if (holder !== undefined) {
-    const duplicateOf = holder.executionId;
+  if (duplicateOf !== undefined) {
     const note: ExpiringKey = { executionId: duplicateOf, untilMs: clusterMs(context, state) + RETRY_WINDOW_MS };
     const transaction: Transaction = { compare, then: [put(ofSubmission, note)], else: [] };
     return transactTogether(context, state.store, 'duplicates', transaction, { ...lookup, duplicateOf });
@@ -79,7 +107,7 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
       ? { executionId, untilMs: notBeforeMs, whileOpen: true }
       : { executionId, untilMs: createdMs + task.dedupeForMs };
   createQueued(context, state, submission, {
-    compare: [...noSchedule, ...compare],
+    compare: [...noSchedule, ...compare, isAbsent(openKey(dedupedRunId(task.id, task.dedupeKey)))],
     then: [put(ofKey, taken)],
   });
 }

@@ -4,13 +4,13 @@ import { runIdOfSubmission, hasReusableKey, type TaskDefinition } from '../../mo
 import { withStableKeys } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
 import { keysAreFull } from '../../retention/key-space.js';
-import { KEYS } from '../../store/keys.js';
+import { expiringKey, KEYS } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
 import { accept, createInOrder, createQueued, retryAmong, validateSubmissionId, scheduleAllowing } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
-import { knowsHandlers, withDeclaredOptions } from '../workers.js';
+import { knowsHandlers, validateDeclaredOrder, withDeclaredOptions } from '../workers.js';
 import { debouncedRunSettled } from './debounce.js';
 import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
@@ -35,11 +35,11 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
     ...(keepsSchedule === true && { keepsSchedule }),
     ...(signal && { signal }),
   };
-  // An outbox row was accepted when it was written, so its handler's options must not make it invalid.
-  const task = storableTask(state, row ? request.task : withDeclaredOptions(state, request.task));
+  const task = storableTask(state, withDeclaredOptions(state, request.task));
   const reason =
     validateSubmissionId(submissionId) ??
     findDefinitionFault(task, context.calendar) ??
+    validateDeclaredOrder(state, task) ??
     validateDispatcherFields(state, task);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
   if (state.epochMs === null || !knowsHandlers(state)) return askToRetry(context, submitter);
@@ -52,7 +52,7 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
 
 export function submitRow(context: ApiContext, state: ApiState, request: RequestOf<'submit-row'>): void {
   const { submissionId, task, outbox, epoch } = request;
-  if (isRowRefused(context, state, request)) return;
+  if (isRowRefused(context, state, { ...request, task: withDeclaredOptions(state, task) })) return;
   submit(context, state, { submissionId, task, keepsSchedule: true }, { outbox, epoch });
 }
 
@@ -139,7 +139,8 @@ function finishSubmission(
   if (keysFull !== undefined) return rejectSubmission(context, submission, keysAreFull(keysFull));
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
   if (isDone || hasRun) return accept(context, state, submission, retryId ?? run.executionId, !isDone);
-  if (hasReusableKey(run.task)) return createUnlessKeyIsHeld(context, state, submission);
+  const isKeyTaken = settled.results.some((result) => foundIn(result)?.key === expiringKey(run.executionId));
+  if (isKeyTaken || hasReusableKey(run.task)) return createUnlessKeyIsHeld(context, state, submission);
   const compare = scheduleAllowing(submission, schedule);
   if (typeof compare === 'string') return rejectSubmission(context, submission, compare);
   if (triesLeft === 0) return askToRetry(context, submission);

@@ -40,6 +40,8 @@ export type AttemptResult = WorkResult &
     readonly snoozeMs?: number;
     /** Goes with a snooze: the handler was not called, and the run must first get these options or this input. */
     readonly amendment?: Amendment;
+    /** The input without the fields that the handler's schema strips. It replaces the input if the run ends. */
+    readonly strippedInput?: NonNullable<Amendment['input']>;
     /** Set if a durable function has not returned. */
     readonly durable?: DurableEnd;
     /** The last progress that the attempt reported. */

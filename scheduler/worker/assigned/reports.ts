@@ -8,6 +8,7 @@ import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
 import { hasRequiredSignal, unlessSignalIsRequired } from '../../store/inbox.js';
+import { detachInput } from '../../store/inputs.js';
 import { lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf } from '../../store/places.js';
@@ -42,7 +43,9 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     return 'released';
   },
   sendReport(context, state, attempt, ended, continuation) {
-    const after = withGrowth(state.store, attempt, ended);
+    // A stripped input can still be large. The index of finished runs must list it as detached.
+    const detached = attempt.strippedInput && isTerminal(ended.state) ? detachInput(ended) : undefined;
+    const after = withGrowth(state.store, attempt, detached?.run ?? ended);
     const move = listingEnd(after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
@@ -51,7 +54,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
       after.task.durable === true ? [...then, ...operationsOnReport(execution, after, seenSequence, token)] : then;
     const always = fenced(state, {
       compare,
-      then: writes.concat(settleLoans(state.store, attempt, after)),
+      then: writes.concat(settleLoans(state.store, attempt, after), detached?.write ?? []),
       else: otherwise,
     });
     const mayBeSignalled = after.state === 'SUCCEEDED' && after.task.durable === true && after.task.dedupeKey !== '';

@@ -6,7 +6,7 @@ import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
 import { withoutLastStep, requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
-import { attemptFailed, givenBack, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
+import { attemptFailed, givenBack, isSameEnd, isTerminal, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
 import { withLastAttempt, type RunRecord, type Stored } from '../../model/run/records.js';
 import { isSnoozing, snoozed } from '../../model/run/snooze.js';
 import {
@@ -30,13 +30,15 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from './state.js';
-import { OF_OTHER_WORK, optionsOf, amendmentType, OF_SUBMISSION, type Amendment } from '../../model/handler-options.js';
+import { OF_OTHER_WORK, optionsOf, amendmentType, missingOrder, notForSchedules, OF_KEY, type Amendment, type HandlerOptions } from '../../model/handler-options.js';
 import { afterDurableEnd, NEEDS_DISPATCHER, withHints } from '../../durable/attempt-end.js';
 import type { DurableEnd } from '../../model/durable/protocol.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
-import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
+import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
 import { findFieldNeedingDispatcher } from '../../definitions/dispatcher-fields.js';
 import { namespaceOf, qualified } from '../../model/namespaces/names.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
+import { debounceOrderKey } from '../../model/task.js';
 import { formOf, functionCall, withOpaqueInput } from '../../model/values/opaque.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
@@ -78,7 +80,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
     const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
-    const options = task.executor.kind === 'function' ? optionsOf(attempt.execution.task, OF_OTHER_WORK) : undefined;
+    const options = task.executor.kind === 'function' ? optionsForWorker(state, attempt.execution) : undefined;
     const input = workInput(run, token, startedMs, options);
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
@@ -117,6 +119,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     // An aborted handler may return without an error even though it did not finish.
     if ((result.ok || result.snoozeMs !== undefined) && attempt.abortedMs !== undefined) result = timedOut(attempt);
     if (isStorable(result.progress)) recordProgress(context, state, attempt, result.progress, result.progressTypes);
+    if (result.strippedInput !== undefined) attempt.strippedInput = result.strippedInput;
     const { execution } = attempt;
     const atMs = attemptTimeMs(context, state, attempt);
     if (result.amendment !== undefined) this.#amend(context, state, attempt, result.amendment);
@@ -167,7 +170,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     assert(after.state !== 'RUNNING', 'a report must end the attempt');
     setPhase(state, attempt, 'reporting');
     if (!isSnoozing(after)) reportOutcome(context, after, context.nowMs() - attempt.startedMs);
-    attempt.after = withProgress(withJournalBytes(after, attempt), attempt.progress);
+    const stripped = withStrippedInput(after, attempt, state.options.assigns);
+    attempt.after = withProgress(withJournalBytes(stripped, attempt), attempt.progress);
     this.report(context, state, attempt);
   }
 
@@ -298,6 +302,32 @@ function reportStored(after: RunRecord, token: number, revision: number): Schedu
   return { type: 'attempt-reported', ...(outcome === 'lost' ? { ...report, ...lostAttemptOf(after) } : report) };
 }
 
+function optionsForWorker({ clusterVersion }: BaseWorkerState, { task }: RunRecord): HandlerOptions {
+  const options = optionsOf(task, OF_OTHER_WORK);
+  // An older member cannot read a second limit. A worker asks for none if the run seems to have two.
+  return clusterVersion === OLDEST_VERSION && task.limit ? { outerLimit: task.limit, ...options } : options;
+}
+
+function withStrippedInput(after: RunRecord, { execution, strippedInput }: Attempt, assigns: boolean): RunRecord {
+  if (strippedInput === undefined || !isTerminal(after.state) || formOf(strippedInput.types) !== undefined) return after;
+  if (validateInput({ ...after.task, executor: functionCall('task', strippedInput) }) !== undefined) return after;
+  const task = withInputOfVersion(after.task, versionOf(execution), strippedInput);
+  return { ...after, task: assigns ? withOpaqueInput(task) : task };
+}
+
+/** The order key that a run must get, or the reason why it cannot get one. */
+function orderOf(run: RunRecord, handler: HandlerOptions): Pick<HandlerOptions, 'orderKey'> | string {
+  const option = missingOrder(run.task, handler);
+  if (option === undefined) return {};
+  if (run.nominalMs !== 0) return notForSchedules(option);
+  // Its owner may hold the same key, and the order of the calls is no longer known.
+  if ((run.parent ?? run.stepsBefore) !== undefined)
+    return option === 'orderKey'
+      ? 'a child cannot get an orderKey later; pass it to run.call, or share the options with defineTask'
+      : 'a child cannot have debounceMs; submit the task from a step instead';
+  return { orderKey: handler.orderKey ?? debounceOrderKey(run.task) };
+}
+
 /**
  * Requeues a run with the options or the input that its worker asks for. The handler has not been called, so the run
  * keeps its attempt and its due time. Returns the reason if the amendment is invalid.
@@ -306,17 +336,18 @@ function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: bo
   const malformed = amendmentType.check(amendment, 'amendment');
   if (malformed !== undefined) return malformed;
   const { input } = amendment;
-  const options = optionsOf(amendment.options ?? {}, [...OF_SUBMISSION, 'outerLimit']);
+  const order = orderOf(run, amendment.options ?? {});
+  if (typeof order === 'string') return order;
+  const options = { ...optionsOf(amendment.options ?? {}, [...OF_KEY, 'orderKey']), ...order };
   if (input === undefined && Object.keys(options).length === 0) return 'the amendment is empty';
   if (formOf(input?.types) !== undefined) return 'input: must not be opaque';
   if (options.rollout?.versions.some(({ executor }) => executor.kind !== 'function') === true)
     return 'rollout: a version must be a function';
   const task = { ...run.task, ...options };
   // The other fields are valid, but a step's id and a tick's schedule would not pass as those of a submission.
-  const { orderKey: _orderKey, ...changed } = task;
   const error = findDefinitionFault(
     {
-      ...changed,
+      ...task,
       id: qualified(namespaceOf(task.id), 'task'),
       schedule: { kind: 'now' },
       executor: functionCall('task', input ?? { value: null }),

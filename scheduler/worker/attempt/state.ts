@@ -5,7 +5,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import type { KnowsTime } from '../../clock/cluster-time-user.js';
 import type { RunRecord, Progress } from '../../model/run/records.js';
-import type { TypedResult } from '../../model/values/value-types.js';
+import type { StoredValue, TypedResult } from '../../model/values/value-types.js';
 import type { Offer } from '../../model/routing/offer.js';
 import type { SchedulerOptions } from '../../options.js';
 import type { HoldsLeases } from './leases.js';
@@ -71,6 +71,8 @@ export interface Attempt {
   seenSequence?: number;
   /** For a durable run: the size of the records that this attempt has read and appended. */
   journalBytes?: number;
+  /** See `AttemptResult`. */
+  strippedInput?: StoredValue;
   /** The large result of the step that the run compensates, from when it was read until the attempt starts. */
   stepResult?: TypedResult | undefined;
 }
@@ -83,6 +85,8 @@ export function newAttempt(execution: RunRecord, token: number): Attempt {
 /** The state that both worker actors have in common. */
 export interface BaseWorkerState<A extends Attempt = Attempt> extends KnowsTime, HoldsLeases {
   readonly store: StoreClient;
+  /** Set by `afterUpgrade`. A remote session has none. */
+  readonly clusterVersion?: number;
   /** A session id that changes whenever the worker actor restarts. */
   session: string;
   offer: Offer;

@@ -7,6 +7,7 @@ import {
   findNotKept,
   requireKept,
   whyNotKept,
+  type StoredValue,
   type AttemptResult,
   type Shard,
   type StepEnd,
@@ -14,7 +15,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import type { DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
-import { CLOSING, DURABLE, HANDLER, WORK } from './context-keys.js';
+import { CLOSING, DURABLE, HANDLER, STRIPPED, WORK } from './context-keys.js';
 import { ClassifiedFailure, failure, resultOfError, resultOfReturnValue, withinShortLimit } from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
@@ -73,6 +74,8 @@ export interface FunctionContext extends ProgressContext {
   [CLOSING]?: AbortSignal;
   /** @internal */
   [HANDLER]?: unknown;
+  /** @internal */
+  [STRIPPED]?: StoredValue | undefined;
 }
 
 /**
@@ -135,9 +138,13 @@ export class FunctionExecutor implements Executor {
       const error = `no function ${JSON.stringify(name)} is registered on this node (it has: ${known})`;
       return rejectWork(error, done);
     }
-    const ended = (result: AttemptResult): void => done(this.#warnIfNotKept(input, result));
+    let context: FunctionContext | undefined;
+    const ended = (result: AttemptResult): void => {
+      const strippedInput = result.snoozeMs === undefined ? context?.[STRIPPED] : undefined;
+      done(this.#warnIfNotKept(input, strippedInput === undefined ? result : { ...result, strippedInput }));
+    };
     const attempt = new FunctionAttempt(name, input, this.#encode, ended, this.#abandon);
-    const call = (): unknown => found(given, withSignal(this.#contextOf(input, beat, output), attempt));
+    const call = (): unknown => found(given, (context = withSignal(this.#contextOf(input, beat, output), attempt)));
     const earlier = this.#abandoned.get(input.executionId);
     attempt.call(earlier === undefined ? call : () => earlier.then(() => (attempt.signal.aborted ? null : call())));
     return attempt;
