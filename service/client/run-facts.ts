@@ -1,8 +1,11 @@
 import {
+  findNotKept,
   isTerminal,
   mapBranches,
   notStarted,
   stepsIn,
+  whyNotKept,
+  withInput,
   type RunRecord,
   type StepRun,
 } from '../../scheduler/model/index.js';
@@ -21,6 +24,28 @@ export function durationOf({ state, history }: RunRecord): number | null {
   const last = history.at(-1);
   // The two times may come from different clocks.
   return last === undefined || !isTerminal(state) ? null : Math.max(0, last.endedMs - last.startedMs);
+}
+
+/** Says why `result` is null although the work returned a value. */
+export type NotKept = { readonly resultNotKept?: string };
+
+/** A run as users see it. A value that was not kept is null, and a field beside it has the reason. */
+export function withoutPlaceholders(run: RunRecord): RunRecord & NotKept {
+  const { executionId, task, steps, stepsBefore } = run;
+  const inputNotKept = task.executor.kind === 'function' ? whyNotKept(task.executor.input) : undefined;
+  const before = stepsBefore && Object.entries(stepsBefore).map(([id, end]) => [id, resultOrReason(end)] as const);
+  return {
+    ...resultOrReason(run, whyNotKept),
+    ...(inputNotKept !== undefined && { task: withInput(task, { value: null }), inputNotKept }),
+    ...(steps && { steps: mapBranches(executionId, steps, (branch) => resultOrReason(branch)) }),
+    ...(before && { stepsBefore: Object.fromEntries(before) }),
+  };
+}
+
+/** The result of a step can be made of the results of its elements, so by default any missing part counts. */
+function resultOrReason<Ended extends Pick<RunRecord, 'result'>>(ended: Ended, why = findNotKept): Ended & NotKept {
+  const resultNotKept = why(ended.result);
+  return resultNotKept === undefined ? ended : { ...ended, result: null, resultNotKept };
 }
 
 /**

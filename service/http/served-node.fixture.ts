@@ -22,10 +22,11 @@ export function grantRoles(file: string, roles: readonly Role[] = ROLES): void {
 
 const FUNCTIONS = new Map<string, TaskFunction>([
   ['count', async () => ({ shops: ['Wien', null], sold: 2.5, isOpen: false })],
+  ['large', () => 'x'.repeat(500_000)],
   ['fail', () => Promise.reject(new Error('out of stock'))],
 ]);
 
-/** An in-process single-node cluster with an HTTP server, a token per role, and the functions `count` and `fail`. */
+/** An in-process single-node cluster with an HTTP server, a token per role, and the functions `count`, `large` and `fail`. */
 export class ServedNode {
   readonly folder = mkdtempSync(join(tmpdir(), 'orrery-served-'));
   readonly logged: Readonly<Record<string, unknown>>[] = [];

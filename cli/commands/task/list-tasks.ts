@@ -6,6 +6,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import { placeInList, type PlaceInList } from '../../../scheduler/requests/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
+import { withoutPlaceholders } from '../../../service/client/run-facts.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { noteGaps } from '../../client/missing-history.js';
 import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
@@ -16,10 +17,14 @@ import { stripControls } from '../../client/format.js';
 import { filterOf, pastTimeMs } from '../../client/search-options.js';
 import { withNode, type NodeClient, type Result } from '../../client/with-node.js';
 
+export function runsAsShown({ open, done }: Pick<Result<'listed'>, 'open' | 'done'>): object {
+  return { open: open.map(withoutPlaceholders), done: done.map(withoutPlaceholders) };
+}
+
 export async function listTasks(flags: ListFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
     const listed = await fetchList(client, flags);
-    if (flags.json === true) output.print(JSON.stringify(listed, null, 2));
+    if (flags.json === true) output.print(JSON.stringify({ ...listed, ...runsAsShown(listed) }, null, 2));
     else printList(output, listed, await heldBackReasons(client, listed.open));
     noteGaps(output, listed.gaps);
     if (listed.schedules.length === flags.limit)

@@ -2,6 +2,7 @@ import { isFullTaskId, reasonOf, waitOf, type RunRecord } from '../../../schedul
 import type { Attempt } from '../../../scheduler/index.js';
 import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
+import { withoutPlaceholders } from '../../../service/client/run-facts.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
@@ -26,7 +27,7 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<E
     if (flags.json === true) {
       const durable = run && steps && { wait: waitOf(run) ?? null, ...steps };
       output.print(
-        JSON.stringify(run && { ...run, ...(durable && { durable }), retriedBy: retry?.executionId }, null, 2),
+        JSON.stringify(run && { ...withoutPlaceholders(run), ...(durable && { durable }), retriedBy: retry?.executionId }, null, 2),
       );
     } else if (run !== null) {
       const heldBack = await heldBackReasons(client, [run]);
@@ -43,7 +44,7 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<E
 }
 
 function printRun(output: Output, run: RunRecord, heldBack: string | undefined): void {
-  const { executionId, task, history, result } = run;
+  const { executionId, task, history, result, resultNotKept } = withoutPlaceholders(run);
   output.print(`${executionId}  ${colouredState(output, run)}`);
   if (isRememberedKey(run)) {
     if (run.reason !== undefined) output.print(`  reason: ${stripControls(run.reason)}`);
@@ -81,4 +82,5 @@ function printRun(output: Output, run: RunRecord, heldBack: string | undefined):
     if (written.length > 0) output.print([`  output of attempt ${attempt}:`, ...written].join('\n    '));
   }
   if (result !== null) output.print(`  result: ${JSON.stringify(result)}`);
+  if (resultNotKept !== undefined) output.print(`  the result was not kept: ${stripControls(resultNotKept)}`);
 }

@@ -3,7 +3,7 @@ import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { printTable } from '../../../terminal/output.js';
 import type { ListFlags } from '../../client/flags.js';
 import { noteGaps } from '../../client/missing-history.js';
-import { fetchList, colouredState, formatPlace, formatTime } from '../task/list-tasks.js';
+import { fetchList, runsAsShown, colouredState, formatPlace, formatTime } from '../task/list-tasks.js';
 import { stripControls } from '../../client/format.js';
 import { withNode } from '../../client/with-node.js';
 
@@ -12,7 +12,7 @@ export async function listWorkflows(flags: ListFlags): Promise<ExitCode> {
     const { open, done, next, gaps } = await fetchList(client, flags, { workflows: true });
     noteGaps(output, gaps);
     if (flags.json === true) {
-      output.print(JSON.stringify({ open, done, next, gaps }, null, 2));
+      output.print(JSON.stringify({ ...runsAsShown({ open, done }), next, gaps }, null, 2));
       return EXIT.fine;
     }
     const rows = [...open, ...done].map((run) => [

@@ -1,5 +1,5 @@
 import { reasonOf, stepsIn, type RunRecord } from '../../../scheduler/model/index.js';
-import { stepsOf } from '../../../service/client/run-facts.js';
+import { stepsOf, withoutPlaceholders } from '../../../service/client/run-facts.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { printTable, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
@@ -29,7 +29,7 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<Exi
     if (run !== null && isRun) {
       const retry = await fetchRetry(client, run);
       if (flags.json === true)
-        output.print(JSON.stringify({ ...run, steps: stepsOf(run), retriedBy: retry?.executionId }, null, 2));
+        output.print(JSON.stringify({ ...withoutPlaceholders({ ...run, steps: stepsOf(run) }), retriedBy: retry?.executionId }, null, 2));
       else printRun(output, run, await readRows(client, run), retry);
       return EXIT.fine;
     }

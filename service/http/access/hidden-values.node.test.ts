@@ -8,6 +8,13 @@ const WAIT = { timeout: 60_000, interval: 20 };
 const COMMAND = 'run: { shell: x }, env: { PASSWORD: hunter2 }';
 const FILE = `tasks:
   - { id: by-hand, schedule: manual, steps: [{ id: s, ${COMMAND} }] }
+  - id: call
+    schedule: manual
+    run: { http: { url: 'http://127.0.0.1:1/jobs?key=hunter2', headers: { authorization: hunter2 } } }
+    onFailure: { run: { http: 'http://127.0.0.1:1/services/hunter2' } }
+  - id: rpc
+    schedule: manual
+    run: { grpc: { target: 'grpc://127.0.0.1:1', method: a.B/C, request: {}, metadata: { authorization: hunter2 } } }
   - { id: off, schedule: { every: 1s }, enabled: false, ${COMMAND} }`;
 let runId = '';
 
@@ -31,7 +38,9 @@ afterAll(() => node.remove());
 it('a manual and a disabled schedule are stored, and have no next tick', async () => {
   expect(JSON.parse(await get('reader', 'schedules')).schedules).toMatchObject([
     { task: 'by-hand', when: '@manual', isDisabled: false, nextMs: null },
+    { task: 'call' },
     { task: 'off', when: '@every 1s', isDisabled: true, nextMs: null },
+    { task: 'rpc' },
   ]);
 });
 
@@ -40,6 +49,13 @@ it('the HTTP API hides the values of env from every role', async () => {
     expect(await get('admin', path), path).toContain('"env":{"PASSWORD":"***"}');
   }
   expect(JSON.stringify(node.logged)).not.toContain('hunter2');
+});
+
+it('a reader sees no credentials of a request', async () => {
+  const seen = [await get('reader', 'schedules/call'), await get('reader', 'schedules/rpc')];
+  for (const text of seen) expect(text).toContain('"authorization":"***"');
+  expect(seen[0]).toContain('http://127.0.0.1:1/jobs?***');
+  expect(seen.join()).not.toContain('hunter2');
 });
 
 it('control requests show the values of env only to an operator', async () => {

@@ -2,7 +2,7 @@ import type { TaskDefinition } from '../../../scheduler/model/index.js';
 import { rowOf } from '../../client/request-table.js';
 import type { StreamRequestBody } from '../../control/control-protocol.js';
 import { describeRole, includesRole, type Caller } from '../../client/roles.js';
-import { withoutEnvValues } from './hidden-values.js';
+import { withoutSecretValues } from './hidden-values.js';
 import { confineControlRequest, outsideOf } from './namespace-scope.js';
 
 /** Restricts a control request to the caller's role and namespace. Returns the reason if the request is forbidden. */
@@ -23,10 +23,10 @@ export function authorizeRequest<Request extends StreamRequestBody>(
 }
 
 /**
- * Hides the values of `env` in a control response. An operator sees them, because `schedule diff` compares them.
+ * Hides the secrets of definitions in a control response. An operator sees them, because `schedule diff` compares them.
  */
 export function visibleReply<Reply>(reply: Reply, { role }: Caller): Reply {
-  return includesRole(role, 'operator') ? reply : withoutEnvValues(reply);
+  return includesRole(role, 'operator') ? reply : withoutSecretValues(reply);
 }
 
 /** A producer cannot create or replace a schedule. Returns the reason if one of the tasks would. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { jsonOf } from '../../values/json.js';
-import { withoutEnvValues } from '../access/hidden-values.js';
+import { withoutSecretValues } from '../access/hidden-values.js';
 import { jsonReply, type Reply } from '../route.js';
 
 const BRIEF_LENGTH = 2_000;
@@ -40,5 +40,5 @@ export function briefReply(document: object): Reply {
     if (Array.isArray(value)) return value.map((item, index) => shorten(item, [...path, String(index)]));
     return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, shorten(field, [...path, name])]));
   };
-  return jsonReply({ ...(shorten(withoutEnvValues(document), []) as object), omitted });
+  return jsonReply({ ...(shorten(withoutSecretValues(document), []) as object), omitted });
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { findLostDigitsInJson } from '../../../runtime/parsing/decimal.js';
 import { issueMessage } from '../../parsing/issue-message.js';
-import { bodyWithoutEnvValues } from '../access/hidden-values.js';
+import { bodyWithoutSecretValues } from '../access/hidden-values.js';
 import { plainText, type RouteRequest, type Reply, type Purpose, type Route } from '../route.js';
 
 /** Describes an API route. Request validation, the OpenAPI document and the gRPC service are derived from it. */
@@ -67,7 +67,7 @@ function describedRoute<Query extends z.ZodObject, Body>(
       if (typeof json === 'string') return plainText(400, json);
       const reply = await handle(asked, read.data, json?.data as Body);
       // A worker needs the values to run the command.
-      const body = description.remote === undefined ? bodyWithoutEnvValues(reply) : reply.body;
+      const body = description.remote === undefined ? bodyWithoutSecretValues(reply) : reply.body;
       return { ...reply, body, about: { ...given, ...reply.about } };
     },
   };

@@ -1,5 +1,5 @@
 import type { RunRecord } from '../../../scheduler/model/index.js';
-import { stepsOf } from '../../client/run-facts.js';
+import { stepsOf, withoutPlaceholders } from '../../client/run-facts.js';
 import { findRetry } from '../../client/find-retry.js';
 import { orFailure, runFinder } from '../../client/replies.js';
 import type { SchedulerClient } from '../../client/scheduler-client.js';
@@ -100,8 +100,7 @@ function shownRun(
     );
     if (retry !== null && 'ok' in retry) return failureReply(retry);
     return (isBrief ? briefReply : jsonReply)({
-      ...run,
-      ...(run.task.executor.kind === 'workflow' && { steps: stepsOf(run) }),
+      ...withoutPlaceholders(run.task.executor.kind === 'workflow' ? { ...run, steps: stepsOf(run) } : run),
       ...(retry && { retriedBy: retry.executionId }),
     });
   });

@@ -98,6 +98,7 @@ export const runRecordResponse = z.looseObject({
   finishedMs: ms,
   result: z.unknown().describe('The value that the task returned, or null.'),
   retriedBy: z.string().exactOptional().describe('The id of the run that retries this one.'),
+  resultNotKept: z.string().exactOptional().describe('Why the result is null although the task returned a value.'),
   history: z.array(
     z.looseObject({
       attempt: count,

@@ -1,5 +1,5 @@
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
-import { withInput, type RunRecord } from '../../../scheduler/model/index.js';
+import { whyNotKept, withInput, type RunRecord } from '../../../scheduler/model/index.js';
 import { RELEASE } from '../../../runtime/node/transport/handshake.js';
 import { parseStreamRequest, type ControlReply, type StreamRequest } from '../../control/control-protocol.js';
 import type { ControlVerbs } from '../../control/control-verbs.js';
@@ -223,6 +223,6 @@ function isSubmission(request: StreamRequest): request is RequestOf<'submit' | '
 /** A run that succeeded and has no steps is reported without its record. No caller needs the input. */
 function resultOf(run: RunRecord | null): object {
   if (run?.state === 'SUCCEEDED' && run.steps === undefined)
-    return { type: 'succeeded', result: run.result, resultTypes: run.resultTypes };
+    return { type: 'succeeded', result: run.result, resultTypes: run.resultTypes, resultNotKept: whyNotKept(run.result) };
   return { type: 'shown', execution: run && { ...run, task: withInput(run.task, { value: null }) } };
 }

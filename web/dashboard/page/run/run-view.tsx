@@ -1,6 +1,7 @@
 import { Ban } from 'lucide-preact';
 import type { ComponentChildren, VNode } from 'preact';
 import type { RunRecord } from '../../../../scheduler/model/index.js';
+import type { NotKept } from '../../../../service/client/run-facts.js';
 import { currentData, path, post } from '../api/client.js';
 import { isOpen, useRun, type ShownRun } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
@@ -127,7 +128,16 @@ function Input({ run: { task, element } }: Props): VNode {
   );
 }
 
-function Result({ run: { task, state, result, progress } }: Props): VNode {
+function Result({ run }: Props): VNode {
+  const { task, state, result, progress } = run;
+  const { resultNotKept } = run as NotKept;
+  if (resultNotKept !== undefined) {
+    return (
+      <Card title="Result">
+        <Empty>The result was not kept: {resultNotKept}.</Empty>
+      </Card>
+    );
+  }
   const { exitCode, output } = (result ?? {}) as { readonly exitCode?: number; readonly output?: unknown };
   if (['shell', 'script'].includes(task.executor.kind) && typeof output === 'string') {
     return (

@@ -1,4 +1,5 @@
 import type { VNode } from 'preact';
+import type { NotKept } from '../../../../service/client/run-facts.js';
 import { Card, Code, Json } from '../components/layout.js';
 import { Badge, ResultGrid } from '../components/state.js';
 import { labelOf } from '../format.js';
@@ -31,6 +32,7 @@ function StepDetails({
 }: Pick<Props, 'trail'> & { readonly node: StepNode; readonly title: string }): VNode {
   const { branch, executionId, steps, elements } = node;
   const { state, reason, result, undo } = branch;
+  const { resultNotKept } = branch as NotKept;
   const isSelected = node === trail.at(-1);
   const results = elements.map(({ path, label, branch: { state: own } }) => {
     return { key: path, state: own, title: `${label}: ${labelOf(own)}`, href: hrefWith({ step: path }) };
@@ -47,6 +49,7 @@ function StepDetails({
       {steps.length > 0 && <WorkflowGraph nodes={steps} trail={trail} />}
       {isSelected && reason !== '' && <Code text={reason} />}
       {isSelected && undo?.reason && <Code text={`Compensation: ${undo.reason}`} />}
+      {isSelected && resultNotKept !== undefined && <Code text={`The result was not kept: ${resultNotKept}`} />}
       {isSelected && result !== null && <Json value={result} />}
     </section>
   );
