@@ -1,5 +1,7 @@
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { compileFunction } from 'node:vm';
@@ -47,20 +49,32 @@ function runExample(marker: string, scope: Readonly<Record<string, unknown>>, re
   return compileFunction(`${code}\nreturn ${result};`, Object.keys(scope))(...Object.values(scope));
 }
 
-// The module name is in a variable, because the import checker cannot resolve `node:sqlite` on Node 20.
-const SQLITE: string = 'node:sqlite';
-const nodeSqlite = process.getBuiltinModule(SQLITE) as
-  | { DatabaseSync: new (path: string) => { exec(text: string): void } }
-  | undefined;
-
-it.skipIf(nodeSqlite === undefined)('the SQLite example in the manual works with node:sqlite', async () => {
-  const db = new nodeSqlite!.DatabaseSync(':memory:');
-  db.exec(SQL_GUARD_TABLES);
+it('the SQLite example in the manual works with node:sqlite', async () => {
+  const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(':memory:');
+  db.exec(`${SQL_GUARD_TABLES} BEGIN`);
   const guard = runExample("SqlGuard('sqlite'", { SqlGuard, db }, 'guard') as SqlGuard;
   const isFirst = (idempotencyKey: string) => guard.isFirst({ idempotencyKey });
   const isNewest = (fencingToken: number) => guard.isNewest('r', { fencingToken });
   expect([await isFirst('a'), await isFirst('a'), await isFirst('b')]).toEqual([true, false, true]);
   expect([await isNewest(2 ** 53 - 2), await isNewest(2 ** 53 - 1), await isNewest(9)]).toEqual([true, true, false]);
+});
+
+it.each(['DELETE', 'WAL'])('in SQLite with the journal mode %s, a guard needs a transaction', async (mode) => {
+  const folder = mkdtempSync(join(tmpdir(), 'orrery-guard-'));
+  const db = new (process.getBuiltinModule('node:sqlite').DatabaseSync)(join(folder, 'data.db'));
+  onTestFinished(() => (db.close(), rmSync(folder, { recursive: true })));
+  db.exec(`PRAGMA journal_mode = ${mode}; ${SQL_GUARD_TABLES}`);
+  const guard = new SqlGuard('sqlite', (text, values) => {
+    const statement = db.prepare(text);
+    // better-sqlite3 refuses `all` for a statement that returns no data.
+    expect(statement.columns()).not.toEqual([]);
+    return statement.all(...values);
+  });
+  await expect(guard.isFirst({ idempotencyKey: 'a' })).rejects.toThrow('is not in a transaction');
+  await expect(guard.isNewest('r', { fencingToken: 9 })).rejects.toThrow('is not in a transaction');
+  db.exec('BEGIN');
+  expect([await guard.isFirst({ idempotencyKey: 'a' }), await guard.isNewest('r', { fencingToken: 1 })]).toEqual([true, true]);
+  db.exec('COMMIT');
 });
 
 it('in SQLite, a guard decides by committed transactions only', async () => {

@@ -14,8 +14,7 @@ const NO_TRANSACTION = '25P01';
 /**
  * Guards side effects in PostgreSQL or SQLite (3.35 or later). `query` must run **in the same transaction as the
  * effect**, so that both commit or neither does, and a concurrent attempt waits for the outcome. Methods reject with
- * any error from `query`, and with a TypeError if the attempt has no valid key or token, or if PostgreSQL has no open
- * transaction.
+ * any error from `query`, and with a TypeError if the attempt has no valid key or token, or if no transaction is open.
  *
  * @example
  * ```ts
@@ -52,7 +51,9 @@ export class SqlGuard {
   }
 
   async #writes(table: string, statement: string, ...values: (string | number)[]): Promise<boolean> {
-    if (this.dialect === 'postgresql') await this.#requireTransaction(table);
+    // Outside a transaction, the guard's row would commit without the effect, and a retry would skip the effect.
+    if (!(await (this.dialect === 'sqlite' ? this.#isOpenInSqlite(table) : this.#isOpenInPostgresql(table))))
+      throw new TypeError('query: is not in a transaction; use the client that ran BEGIN and writes the effect, not a pool');
     const text = this.dialect === 'sqlite' ? statement.replace(/\$\d/g, '?') : statement;
     const rows: unknown = await this.query(`${text} RETURNING 1`, values);
     // Treating a non-array as "no rows" would silently skip every side effect.
@@ -60,18 +61,35 @@ export class SqlGuard {
     return rows.length > 0;
   }
 
-  /**
-   * Outside a transaction, the guard's row would commit without the effect, and a retry would skip the effect.
-   * PostgreSQL allows LOCK only in a transaction, and the INSERT takes this lock anyway.
-   */
-  async #requireTransaction(table: string): Promise<void> {
+  /** PostgreSQL allows LOCK only in a transaction, and the INSERT takes this lock anyway. */
+  async #isOpenInPostgresql(table: string): Promise<boolean> {
     try {
       await this.query(`LOCK TABLE ${table} IN ROW EXCLUSIVE MODE`, []);
+      return true;
     } catch (error) {
       if ((error as { readonly code?: unknown } | null)?.code !== NO_TRANSACTION) throw error;
-      throw new TypeError(
-        'query: is not in a transaction; use the client that ran BEGIN and writes the effect, not a pool',
-      );
+      return false;
     }
   }
+
+  /**
+   * In any journal mode, SQLite refuses a checkpoint on a connection that holds a lock. The lock of the DELETE outlasts
+   * it only in a transaction. Trying BEGIN would be simpler, but better-sqlite3 refuses `all` for a statement without columns.
+   */
+  async #isOpenInSqlite(table: string): Promise<boolean> {
+    await this.query(`DELETE FROM ${table} WHERE 0 RETURNING 1`, []);
+    try {
+      await this.query('PRAGMA wal_checkpoint(PASSIVE)', []);
+      return false;
+    } catch (error) {
+      if (!isTableLocked(error)) throw error;
+      return true;
+    }
+  }
+}
+
+/** The drivers name SQLITE_LOCKED differently, and query builders wrap it, but all keep its message. */
+function isTableLocked(error: unknown): boolean {
+  const { message, cause } = (error ?? {}) as { readonly message?: unknown; readonly cause?: { message?: unknown } };
+  return [message, cause?.message].some((text) => String(text).includes('table is locked'));
 }

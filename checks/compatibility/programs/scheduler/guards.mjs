@@ -32,6 +32,7 @@ for (const [name, migration] of [
   database.exec(migration);
   const guard = new SqlGuard('sqlite', (text, values) => database.all(text, values));
   const answers = [];
+  database.exec('BEGIN');
   for (const idempotencyKey of ['old', 'new', 'new']) answers.push(await guard.isFirst({ idempotencyKey }));
   for (const fencingToken of [4, 5, 7, 6]) answers.push(await guard.isNewest('row', { fencingToken }));
   say(name, answers, await thrown(() => guard.isFirst({})), await thrown(() => guard.isNewest('row', {})));
