@@ -111,7 +111,7 @@ export type SchedulerObservation =
    */
   | { readonly type: 'schedule-not-understood'; readonly taskId: string; readonly reason: string }
   /** The whole cluster has reached this version and can use its features. A member also emits this when its scheduler starts. */
-  | { readonly type: 'version-reached'; readonly version: number }
+  | { readonly type: 'version-reached'; readonly version: number; readonly revisionBase?: number }
   /** A migration has scanned the store. It scans again for the `left` records that it could not convert yet. */
   | { readonly type: 'records-migrated'; readonly migration: string; readonly converted: number; readonly left: number }
   /** The upgrade to `version` is waiting for `nodes` (comma-separated), which are down or do not support it yet. */

@@ -13,8 +13,6 @@ export interface HistorySettings {
   readonly megabytes?: number;
   /** How many days a finished run's `key` is remembered for deduplication. 1 to 3,650. Default 30. */
   readonly dedupeKeyDays?: number;
-  /** @deprecated Has no effect, because a key is never dropped before its time. */
-  readonly dedupeKeyCount?: number;
 }
 
 /** Where finished runs are archived, and for how long. `hours`, `count` and `megabytes` of `history` also apply, if set. */

@@ -139,8 +139,8 @@ export function sleepsWhenIdle(parameters: RaftParameters): boolean {
 }
 
 /**
- * The optional parameter `witnesses`: the other nodes that a group's only initial member knows of. On an empty disk,
- * that member leads only after each witness has confirmed that it has no data of an earlier group. Default: none.
+ * The optional parameter `witnesses`: the nodes that an initial member knows of, other than the initial members. On
+ * empty disks, those members found a group only after each witness has confirmed that it has no data of an earlier group. Default: none.
  */
 export function witnessesOf(parameters: RaftParameters): readonly NodeId[] {
   return (parameters['witnesses'] ?? []) as readonly NodeId[];

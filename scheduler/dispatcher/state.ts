@@ -1,4 +1,5 @@
 import { newStoreClient } from '../../protocols/recipes/client/client.js';
+import type { Assigns } from '../store/places.js';
 import type { Leadership } from '../election/leadership.js';
 import type { SchedulerOptions } from '../options.js';
 import type { KnownRollbacks } from '../rollouts/choice.js';
@@ -40,12 +41,10 @@ export interface DispatcherLeadership extends Leadership {
 }
 
 /** All fields except `leadership` are kept when a leadership term ends. */
-export interface DispatcherState extends BaseState {
+export interface DispatcherState extends BaseState, Assigns {
   leadership: DispatcherLeadership | null;
   /** The lowest clock offset (`epochMs`) that the clock actor has reported. */
   lowestEpochMs: number;
-  /** A counter of assignments, modulo `POSITIONS`. It becomes part of each fencing token; see `Placed.position`. */
-  position: number;
   /** A cache of the task versions that were rolled back. Owned by `assign/`. */
   readonly rollbacks: KnownRollbacks;
   readonly lastRequests: LastRequests;

@@ -47,7 +47,7 @@ export const placedType = t.object({
   execution: runRecordType,
   /** Counts the run's states so far, including the current one. It starts at 2 if the run was assigned on creation. */
   writes: t.int,
-  /** This write's index in its batch. A batch shares one revision, so the index keeps fencing tokens distinct. */
+  /** This write's index in its batch. A batch shares one revision, so the index keeps fencing tokens distinct. See `positionOf`. */
   position: t.int,
 });
 export type Placed = Infer<typeof placedType>;
@@ -73,9 +73,22 @@ export function tokenOf({ value, revision }: Stored<Placed>): number {
   return revision * POSITIONS + value.position;
 }
 
+/** The state of an actor that assigns attempts. */
+export interface Assigns {
+  /** A counter of assignments, modulo `POSITIONS`. It becomes part of each fencing token. */
+  position: number;
+  /** Set by `afterUpgrade`. Tokens are as high as if the store had this many more revisions. */
+  readonly revisionBase?: number;
+}
+
+/** The `position` to store with the latest assignment. */
+export function positionOf({ position, revisionBase = 0 }: Assigns): number {
+  return revisionBase * POSITIONS + position;
+}
+
 /** The revision at which the attempt with this fencing token was assigned. */
-export function revisionOfToken(token: number): number {
-  return Math.floor(token / POSITIONS);
+export function revisionOfToken(token: number, revisionBase = 0): number {
+  return Math.floor(token / POSITIONS) - revisionBase;
 }
 
 /** Builds a claim, which names the attempt's worker. A retry budget counts only the claims of the current dispatcher. */

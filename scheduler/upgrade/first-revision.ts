@@ -34,6 +34,12 @@ export function firstRevisionWrites(
   return [put(FIRST_REVISION_KEY, { revision })];
 }
 
+/** How far the store's revisions are behind its first revision. Only etcd cannot skip, so tokens add this instead. */
+export function revisionsNotSkipped(clusterKeys: ReadonlyMap<string, KeyValue>): number {
+  const first = clusterKeys.get(FIRST_REVISION_KEY);
+  return first === undefined ? 0 : Math.max(0, (first.value as { revision: number }).revision - first.modRevision);
+}
+
 /** The entry of a restore after which the store has not skipped. A restore cannot read the clock: all members must get equal stores. */
 export function newRestoreIn(clusterKeys: ReadonlyMap<string, KeyValue>): KeyValue | undefined {
   const restored = clusterKeys.get(KEYS.restored);

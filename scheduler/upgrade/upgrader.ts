@@ -18,7 +18,7 @@ import { isUnchanged, put } from '../store/operations.js';
 import { entriesIn } from '../store/pages.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-import { firstRevisionWrites, newRestoreIn } from './first-revision.js';
+import { firstRevisionWrites, newRestoreIn, revisionsNotSkipped } from './first-revision.js';
 import { readinessRequests, UPGRADER_ACTOR, type StoreReady } from './after-upgrade.js';
 import {
   isMigrated,
@@ -133,8 +133,8 @@ export const upgrader: Actor<UpgraderState, UpgraderMessage, UpgraderParams> = a
   },
   on: {
     ...storeHandlers<UpgraderState, UpgraderContext>(onStore, (context) => reviewLater(context)),
-    'await-store'(context, { phase, reached: version }) {
-      if (phase === 'ready') context.send(context.sender as Address<StoreReady>, { type: 'store-ready', version });
+    'await-store'(context, state) {
+      if (state.phase === 'ready') context.send(context.sender as Address<StoreReady>, storeReady(state));
     },
     'migrate-now': migrate,
     'tell-version': (context, { params }) => context.reply({ type: 'newest-version', version: params.newest }),
@@ -261,8 +261,8 @@ function adopt(context: UpgraderContext, state: UpgraderState, version: number):
   if (version <= state.reached) return;
   state.reached = version;
   for (const name of state.phase === 'ready' ? actors : [])
-    context.send(addressOf<StoreReady>(context.node, name), { type: 'store-ready', version });
-  observe(context, { type: 'version-reached', version });
+    context.send(addressOf<StoreReady>(context.node, name), storeReady(state));
+  observe(context, { ...storeReady(state), type: 'version-reached' });
 }
 
 function announce(context: UpgraderContext, state: UpgraderState, before: readonly Operation[] = []): void {
@@ -323,6 +323,11 @@ function writeVersion(
   const first = kind === 'found' ? firstRevisionWrites(context, state.params, version) : [];
   const then = [...first, put(KEYS.clusterVersion, { version })];
   transact(context, state.store, { compare, then, else: [] }, { kind });
+}
+
+function storeReady({ store, reached: version }: UpgraderState): StoreReady {
+  const revisionBase = revisionsNotSkipped(entriesOf(store, MIRROR));
+  return { type: 'store-ready', version, ...(revisionBase > 0 && { revisionBase }) };
 }
 
 function versionAt({ store }: UpgraderState, key: string): number | undefined {

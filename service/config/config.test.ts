@@ -240,6 +240,7 @@ describe('the configuration of a node', () => {
     [VALID.replace('blue', '04711'), 'COLOUR: YAML would read this as a number and change it'],
     [VALID.replace('{ COLOUR: blue }', 'PIN=4711'), 'expected a map of fields, found a value of type string'],
     [`${VALID}etcd: { endpoints: ["https://root:4711@db:2379"] }`, 'found "https://***@db:2379"'],
+    [`${VALID}history: { dedupeKeyCount: 4711 }`, 'has been removed, because a key stays for dedupeKeyDays'],
     [`${VALID}etcd: { endpoints: "root:47@11?4711@db:2379" }`, 'found "***"'],
     [`${VALID}sink: ftp://me:4711@db/effects?token=4711`, '"ftp://***@db/effects?***" is not valid'],
     [`${VALID}  http: { allow: ["https://me:4711@db"] }`, '"https://***@db" is not an origin; write it as https://db,'],

@@ -61,8 +61,6 @@ const historySchema = z.strictObject({
   megabytes: z.int().min(1).max(10_000).optional(),
   /** How many days to remember a finished run's deduplication key, even if the run itself is deleted. */
   dedupeKeyDays: z.int().min(1).max(3650).default(30),
-  /** Has no effect, because a key is never dropped before its time. */
-  dedupeKeyCount: z.int().min(0).max(1_000_000).optional(),
 });
 
 const limitsSchema = z.strictObject({
@@ -250,6 +248,12 @@ export function singleNodeConfig(folder: string, slots: number): NodeConfig {
   return withAbsolutePaths(configSchema.parse(values), process.cwd());
 }
 
+/** What replaces a setting of an earlier release. Undefined for any other name. */
+export function whyRemoved(setting: string): string | undefined {
+  if (setting !== 'history.dedupeKeyCount') return undefined;
+  return 'has been removed, because a key stays for dedupeKeyDays however many there are; delete it, and raise coordinatorOptions.maxStateBytes if more keys must fit';
+}
+
 type ErrorAt = (path: Path, message: string) => FileFaultsError['faults'][number];
 
 /** A zod error hook that lists the valid names for an unknown field. The final zod issue does not include them. */
@@ -261,7 +265,8 @@ function errorsOf(errorAt: ErrorAt, issue: z.core.$ZodIssue): ReturnType<ErrorAt
   const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
   const field = path.join('.').replace(/^healing\.[^.]+$/, 'healing');
   if (issue.code === 'unrecognized_keys') {
-    return issue.keys.map((key) => errorAt([...path, key], unknownFieldMessage(key, issue.message.split(' '))));
+    const known = issue.message.split(' ');
+    return issue.keys.map((key) => errorAt([...path, key], whyRemoved(`${field}.${key}`) ?? unknownFieldMessage(key, known)));
   }
   const form = FORMS[field] ?? (path.length === 2 && path[0] === 'peers' ? ENDPOINT_FORM : undefined);
   return [errorAt(path, issueMessage(issue, { found: issue.input, form, isSecret: mayHoldSecret(field) }))];

@@ -41,3 +41,9 @@ export function membersOf({ node, peers, members, stores }: Topology): readonly 
   // If every node is listed in `stores`, those nodes also run the scheduler.
   return noStores.length > 0 ? noStores : all;
 }
+
+/** For a founder, the peers that are not founders. They would have the data if all founders lost their disks. */
+export function witnessesOf(config: Topology): readonly string[] {
+  const founders = membersOf(config);
+  return founders.includes(config.node) ? Object.keys(config.peers).filter((peer) => !founders.includes(peer)) : [];
+}

@@ -25,7 +25,7 @@ describe.skipIf(!hasPrograms('a node on etcd', 'etcd'))('a node on etcd', () => 
     folder = mkdtempSync(join(tmpdir(), 'orrery-etcd-node-'));
     logged.length = 0;
     etcd = await startEtcd({ folder: join(folder, 'etcd') });
-    writeFileSync(join(folder, 'functions.mjs'), 'export const greet = () => "hello";\n');
+    writeFileSync(join(folder, 'functions.mjs'), 'export const greet = () => "hello", token = (_, { fencingToken }) => fencingToken;\n');
     writeFileSync(
       join(folder, 'tasks.yaml'),
       'version: 1\ntasks: [{ id: a, schedule: now, run: { function: greet } }]\n',
@@ -65,6 +65,20 @@ describe.skipIf(!hasPrograms('a node on etcd', 'etcd'))('a node on etcd', () => 
     };
     await vi.waitFor(runOnce, { timeout: WAIT_MS, interval: 100 });
   }
+
+  it('starts its fencing tokens from the time, for reserved slots and for queued runs', async () => {
+    await run('first');
+    // A Raft cluster that was founded a minute ago has started at this token.
+    const earlier = (Date.now() - 60_000 - Date.UTC(2026, 0)) * 10 * 128;
+    for (const schedule of [{ kind: 'now' }, { kind: 'delay', delayMs: 10 }] as const) {
+      const executor = { kind: 'function', name: 'token', input: null } as const;
+      await client.ask({ verb: 'submit', submissionId: schedule.kind, task: { ...task, schedule, executor } });
+      const show = async () =>
+        ((await client.ask({ verb: 'show', executionId: `a=${schedule.kind}` })) as { execution: { result: unknown } })
+          .execution.result;
+      expect(await vi.waitUntil(show, WAIT_MS)).toBeGreaterThan(earlier);
+    }
+  });
 
   it(
     'runs tasks, rejects them with the reason while etcd is down, and resumes when it is back',

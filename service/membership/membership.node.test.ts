@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { createCalendar } from '../../runtime/node/index.js';
@@ -23,8 +24,9 @@ const [quick] = readDefinitions('tasks.yaml', parseSource('tasks.yaml', TEXT), c
 
 it('a member that has lost its disk reports it and stops voting, and is replaced while the others serve', async () => {
   await nodes.configure('shop', ALL, { members: FOUNDERS });
-  nodes.start(...FOUNDERS);
+  nodes.start(...ALL);
   await nodes.ask('n1', { verb: 'submit', submissionId: 'before', task: quick });
+  await nodes.end('n4');
   await expect.poll(() => FOUNDERS.every((node) => nodes.said(node).includes('peer-connected'))).toBe(true);
   await expect.poll(() => nodes.ask('n1', { verb: 'status' }), WAIT).toMatchObject({ version: NEWEST_VERSION });
   await nodes.end('n3');
@@ -114,6 +116,24 @@ it('an only founder with an empty disk waits for its peers, and does not found a
   await expect.poll(status, WAIT).toContain('waits until all its peers');
   nodes.start('n2');
   await expect.poll(status, WAIT).toContain('n1 has lost its disk');
+}, 200_000);
+
+it('founders that have all lost their disks do not found a second cluster', async () => {
+  await nodes.configure('shop', ['n1', 'n2', 'n3'], { members: ['n1', 'n2'] });
+  nodes.start('n1', 'n2', 'n3');
+  await nodes.ask('n2', { verb: 'submit', submissionId: 'before', task: quick });
+  await expect
+    .poll(async () => (await runHere(nodes.folder, 'member', 'add', 'n3', '--config', 'n1.json')).code, WAIT)
+    .toBe(0);
+  for (const node of ['n1', 'n2']) {
+    await nodes.end(node);
+    rmSync(join(nodes.folder, node), { recursive: true });
+  }
+  nodes.start('n1', 'n2');
+  const status = async (): Promise<string> => (await runHere(nodes.folder, 'status', '--config', 'n1.json')).stderr;
+  await expect.poll(status, WAIT).toContain('waits until all its peers');
+  await sleep(3_000);
+  expect(await status()).toContain('waits until all its peers');
 }, 200_000);
 
 it('a node does not start if its configured founders have changed', async () => {

@@ -5,7 +5,7 @@ import type { RunningNode } from '../../runtime/node/index.js';
 import { NodeSetupError } from '../../runtime/node/setup-error.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { NodeConfig } from '../config/config.js';
-import { MEMBERS_FILE, membersOf } from '../config/topology.js';
+import { MEMBERS_FILE, membersOf, witnessesOf } from '../config/topology.js';
 import type { Log } from '../log/log.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 
@@ -24,7 +24,7 @@ export class Membership implements NodePart {
   #members: readonly string[];
   #learners: readonly string[] = [];
   #node: RunningNode | undefined;
-  /** Whether this node is the only founder, and its peers have yet to confirm that the cluster is new. */
+  /** Whether this node is a founder, and its peers that are not founders have yet to confirm that the cluster is new. */
   #awaitsPeers: boolean;
 
   /** Throws NodeSetupError if the configured founding members have changed since the first start. */
@@ -39,7 +39,7 @@ export class Membership implements NodePart {
     this.#membersAtStart = recorded?.members ?? this.#founders;
     this.#members = this.#membersAtStart;
     this.#voters = this.#founders;
-    this.#awaitsPeers = this.#founders.join() === config.node && Object.keys(config.peers).length > 0;
+    this.#awaitsPeers = witnessesOf(config).length > 0;
   }
 
   /** The members as recorded before the last shutdown. */
@@ -70,17 +70,17 @@ export class Membership implements NodePart {
     throw new NodeSetupError(`peers: ${member} is still a member; run "orrery member remove ${member}" first`);
   }
 
-  readonly observedTypes = ['raft-configured', 'raft-recovered', 'raft-became-leader'];
+  readonly observedTypes = ['raft-configured', 'raft-recovered', 'raft-disk-known', 'raft-became-leader'];
 
   observed({ observation }: ObservedRecord): void {
     if (observation.type === 'raft-configured') this.#configured(observation as unknown as Configured);
-    else if (observation.type !== 'raft-recovered' || observation['term'] !== 0) this.#awaitsPeers = false;
+    else if (observation.type === 'raft-disk-known' || observation['term'] !== 0) this.#awaitsPeers = false;
   }
 
   outage(): string | undefined {
-    const { node, peers } = this.config;
+    const { node } = this.config;
     if (this.#awaitsPeers)
-      return `${node} has an empty data directory, and waits until all its peers confirm that the cluster is new; start ${Object.keys(peers).join(', ')} with this release, or restart ${node} without the peers that never joined`;
+      return `${node} has an empty data directory, and waits until all its peers confirm that the cluster is new; start ${Object.keys(this.config.peers).join(', ')} with this release, or restart ${node} without the peers that never joined; if the founders have lost their disks, restore a backup`;
     if (this.#members.includes(node)) return undefined;
     return `${node} is not a member of its cluster; on a member, run "orrery member add ${node}" or "orrery member replace OLD ${node}"`;
   }

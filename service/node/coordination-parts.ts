@@ -5,7 +5,7 @@ import type { Plain, PlainObject } from '../../runtime/schema/data.js';
 import { NodeSetupError } from '../../runtime/node/setup-error.js';
 import { changeRelayActor } from '../backup/change-relay.js';
 import type { NodeConfig } from '../config/config.js';
-import { etcdPrefixOf, membersOf } from '../config/topology.js';
+import { etcdPrefixOf, membersOf, witnessesOf } from '../config/topology.js';
 import type { NodePart } from '../lifecycle/node-part.js';
 import { sleepsWhenIdle } from './sole-node.js';
 
@@ -47,7 +47,8 @@ export function coordinationOf(config: NodeConfig): Parameters<Coordinator['memb
   const maxStateBytes = Math.floor(getHeapStatistics().heap_size_limit / HEAP_PER_STATE);
   if (config.coordinator === 'raft') {
     const sleep = sleepsWhenIdle(config) && { sleepsWhenIdle: true };
-    const witnesses = cluster.members.length === 1 && { witnesses: Object.keys(config.peers) };
+    const others = witnessesOf(config);
+    const witnesses = (cluster.members.length === 1 || others.length > 0) && { witnesses: others };
     return [
       config.node,
       cluster,

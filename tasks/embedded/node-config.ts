@@ -5,7 +5,7 @@ import { withoutUndefined } from '../../service/client/without-undefined.js';
 import { assert } from '../../runtime/assert.js';
 import { archiveSchema } from '../../service/config/archive-config.js';
 import {
-  configSchema,
+  configSchema, whyRemoved,
   findExposure,
   readConfig,
   singleNodeConfig,
@@ -47,6 +47,10 @@ function parsed<Value>(setting: string, schema: ZodType<Value>, value: unknown):
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const [issue] = result.error.issues;
+  for (const key of issue?.code === 'unrecognized_keys' ? issue.keys : []) {
+    const reason = whyRemoved(`${setting}.${key}`);
+    if (reason !== undefined) throw new TypeError(`${setting}.${key}: ${reason}`);
+  }
   throw new TypeError(`${[setting, ...(issue?.path ?? [])].join('.')}: ${issue?.message ?? ''}`);
 }
 

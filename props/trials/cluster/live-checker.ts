@@ -21,6 +21,7 @@ export class LiveChecker {
   readonly #setup: Setup;
   readonly #checker: Judge;
   readonly #violated = new Set<string>();
+  #revisionBase = 0;
 
   /** @param fail Called immediately on the first violation of each property. */
   constructor(
@@ -52,8 +53,17 @@ export class LiveChecker {
 
   observe(record: ObservedRecord): void {
     this.observationCount++;
-    this.#checker.observe(record);
+    this.#checker.observe(this.#inRevisionsOfTokens(record));
     this.#reportViolations();
+  }
+
+  /** Properties compare revisions with fencing tokens. On etcd, tokens are ahead by a constant. */
+  #inRevisionsOfTokens(record: ObservedRecord): ObservedRecord {
+    const { observation } = record;
+    const { revision, revisionBase } = observation;
+    if (typeof revisionBase === 'number') this.#revisionBase = revisionBase;
+    if (this.#revisionBase === 0 || typeof revision !== 'number') return record;
+    return { ...record, observation: { ...observation, revision: revision + this.#revisionBase } };
   }
 
   /**

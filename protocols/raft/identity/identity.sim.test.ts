@@ -272,7 +272,7 @@ describe('an empty founder that meets a bootstrapped one', () => {
   });
 });
 
-describe('the only founder, on an empty disk', () => {
+describe('a founder, on an empty disk', () => {
   /** Returns the reply of a node that was configured to join the founder `n9`. */
   const replyOf = (witness: BlankMember, founder: BlankMember): RaftMessage => {
     witness.from('n9', { type: 'introduce', disk: founder.state.identity.disk });
@@ -294,6 +294,20 @@ describe('the only founder, on an empty disk', () => {
     witness.from('n9', append);
     founder.from('n2', replyOf(witness, founder));
     expect(founder.state.identity).toMatchObject({ isKnown: false, isDisowned: true });
+  });
+
+  it.each([true, false])('one of several founders confirms the others only if the group is new: %s', (isNew) => {
+    const founder = new BlankMember(['n1', 'n2', 'n3'], undefined, ['n4']);
+    const witness = new BlankMember(['n7', 'n8', 'n9']);
+    if (!isNew) witness.from('n9', append);
+    founder.from('n2', { type: 'introduce', disk: 'second' });
+    expect(founder.sentTo('n2', 'introduced')).toEqual([]);
+    founder.from('n4', replyOf(witness, founder));
+    founder.from('n2', { type: 'introduce', disk: 'second' });
+    expect(founder.sentTo('n2', 'introduced')).toHaveLength(isNew ? 1 : 0);
+    // A founder may start late, when the group has a history.
+    for (const other of ['n2', 'n3']) founder.from(other, { type: 'introduced', disk: founder.state.identity.disk });
+    expect(founder.state.identity.isKnown).toBe(true);
   });
 
   it('stops waiting when it restarts without witnesses', () => {

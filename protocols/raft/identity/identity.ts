@@ -62,6 +62,9 @@ export function introduce(turn: RaftTurn): void {
   // observation.
   for (const [member, disk] of identity.acquaintances) observeRaft(context, { type: 'raft-disk-noted', member, disk });
   if (!identity.isKnown) askForRecognition(turn);
+  // Without a term, nothing else shows that this founder no longer waits for its witnesses.
+  else if (state.term === 0 && witnessesOf(state.parameters).length > 0)
+    observeRaft(context, { type: 'raft-disk-known', disk: identity.disk });
 }
 
 /**
@@ -80,11 +83,23 @@ function isSoleFounder({ parameters: { members } }: RaftState, node: NodeId): bo
   return members.length === 1 && members[0] === node;
 }
 
+function isWitnessOf({ parameters: { members } }: RaftState, witness: NodeId, founder: NodeId): boolean {
+  return members.includes(founder) && !members.includes(witness);
+}
+
+/**
+ * Founders that have all lost their disks would confirm each other. So a founder confirms no disk until its own is
+ * known, or all its witnesses have replied that they have never seen a term.
+ */
+function awaitsWitnesses({ parameters, identity }: RaftState): boolean {
+  return !identity.isKnown && witnessesOf(parameters).some((node) => !identity.knownBy.has(node));
+}
+
 /** Announces the disk id to the peers that have not responded, and retries every heartbeat interval. */
 export function askForRecognition({ context, state }: RaftTurn): void {
   const { disk, isKnown, isDisowned, knownBy } = state.identity;
   if (isKnown || isDisowned) return;
-  for (const node of introducesTo(state)) {
+  for (const node of new Set([...introducesTo(state), ...witnessesOf(state.parameters)])) {
     if (!knownBy.has(node)) context.send(memberAddress(state, node), { type: 'introduce', disk });
   }
   context.setTimer(INTRODUCTIONS_TIMER, state.parameters.heartbeatMs, { type: 'introductions-due' });
@@ -106,14 +121,15 @@ export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>
   const { context, state } = turn;
   const node = sendingMember(context, state);
   if (node === '' || disk.length > DISK_NAME_LENGTH_MAX) return;
-  if (isSoleFounder(state, node)) {
-    // The only founder starts the first term, so any term proves that it has had another disk.
+  if (isWitnessOf(state, state.self, node)) {
+    // The founders start the first term, so any term proves that the group is not new.
     const known = state.term === 0 ? `${NO_HISTORY}${disk}` : EARLIER_DISK;
     return context.send(memberAddress(state, node), { type: 'introduced', disk: known });
   }
   const { acquaintances } = state.identity;
   if (startedEmptyUnlike(state, node, disk)) return meetOrigin(turn, node);
   if (!acquaintances.has(node)) {
+    if (awaitsWitnesses(state)) return;
     if (isOfOtherOrigin(state, node, disk)) {
       return context.send(memberAddress(state, node), { type: 'introduced', disk: '' });
     }
@@ -174,10 +190,13 @@ export function onIntroduced(turn: RaftTurn, { disk }: RaftMessageOf<'introduced
   const { identity } = state;
   const node = sendingMember(context, state);
   if (node === '' || identity.isKnown || identity.isDisowned) return;
-  const confirmation = isSoleFounder(state, state.self) ? `${NO_HISTORY}${identity.disk}` : identity.disk;
-  if (disk !== confirmation) return disk === identity.disk ? undefined : disown(turn, disk, node);
-  identity.knownBy.add(node);
-  noteMajority(turn);
+  const isWitness = isWitnessOf(state, node, state.self);
+  if (disk === (isWitness ? `${NO_HISTORY}${identity.disk}` : identity.disk)) {
+    identity.knownBy.add(node);
+    return noteMajority(turn);
+  }
+  // One of several founders may start late. The group then has a history, and the other founders confirm the disk.
+  if (!isWitness || (isSoleFounder(state, state.self) && disk !== identity.disk)) disown(turn, disk, node);
 }
 
 /**

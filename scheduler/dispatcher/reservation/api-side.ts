@@ -15,7 +15,7 @@ import { observe } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
 import { type IdKeys } from '../../store/keys.js';
 import { isNotPaused } from '../../store/paused-tasks.js';
-import { claimOf, placeClaimed, POSITIONS } from '../../store/places.js';
+import { claimOf, placeClaimed, positionOf, POSITIONS, type Assigns } from '../../store/places.js';
 import {
   ASK_AGAIN,
   dispatcherNode,
@@ -74,11 +74,10 @@ type ApiContext = Pick<
 >;
 
 /** The fields of the API actor's state that this module uses. */
-interface ApiState<S extends Submission = Submission> extends KnowsTime {
+interface ApiState<S extends Submission = Submission> extends KnowsTime, Assigns {
   readonly options: SchedulerOptions;
   readonly store: StoreClient;
   readonly slotLines: Map<number, SlotLine<S>>;
-  position: number;
   readonly given: { count: number; token: number };
 }
 
@@ -240,7 +239,7 @@ export function claimSlot(
   }
   // Runs in one batch share a revision, so consecutive positions keep their fencing tokens distinct.
   state.position = (state.position + 1) % POSITIONS;
-  const { compare, then } = placeClaimed(run, claimOf(slots, clusterMs(context, state)), state.position, keys);
+  const { compare, then } = placeClaimed(run, claimOf(slots, clusterMs(context, state)), positionOf(state), keys);
   return { compare: [...compare, ...guards], then };
 }
 

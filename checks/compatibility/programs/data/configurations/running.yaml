@@ -80,7 +80,7 @@ healing:
   - { when: memoryPercent, above: 99, forSeconds: 3600, do: degrade }
   - { when: diskPercent, above: 99, forSeconds: 3600, do: migrate }
   - { when: heapPercent, above: 99, forSeconds: 3600, do: restart }
-history: { hours: 24, count: 10000, megabytes: 128, dedupeKeyDays: 30, dedupeKeyCount: 50000 }
+history: { hours: 24, count: 10000, megabytes: 128, dedupeKeyDays: 30 }
 limits:
   {
     maxFrameBytes: 8388608,
