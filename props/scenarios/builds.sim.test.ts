@@ -2,7 +2,7 @@ import { sized } from '../../test-support/long-run.fixture.js';
 import { actor, type Program } from '../../runtime/actor/actor.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
 import { messages, t } from '../../runtime/schema/schema.js';
-import type { Lookout, Scenario } from '../../sim/index.js';
+import type { Lookout, PlannedFault, Scenario, Setup } from '../../sim/index.js';
 import { simulate } from '../../testing/vitest.js';
 import { raftScenario } from './raft.js';
 import { schedulerRaftScenario } from './scheduler/basic.js';
@@ -85,6 +85,18 @@ function wentBack(): Lookout {
   };
 }
 
+/** Random faults can miss a downgrade for several seeds. So one member runs the new build for a while in every run. */
+function upgradeAndDowngrade({ nodes }: Setup): PlannedFault {
+  return {
+    name: 'upgrade-and-downgrade',
+    fault: 'switch-program',
+    at: { ms: 1_000 },
+    target: { kind: 'node', node: nodes.find(({ program }) => program === 'member')!.id },
+    forMs: 2_000,
+    params: { program: 'member-next', from: 'member', downMs: 200 },
+  };
+}
+
 /** Adds a second build of the members to a scenario. `change` derives the new build's parameters from the old ones. */
 function withNextBuild(scenario: Scenario, change: (params: PlainObject) => PlainObject): Scenario {
   const member = scenario.programs['member']!;
@@ -100,6 +112,7 @@ function withNextBuild(scenario: Scenario, change: (params: PlainObject) => Plai
     faults: {
       ...swarm,
       faults: FAULTS,
+      scripted: (setup, random) => [...(swarm.scripted?.(setup, random) ?? []), upgradeAndDowngrade(setup)],
       builds: { member: ['member-next'] },
       reactTo: [...(swarm.reactTo ?? []), 'next-build-started'],
     },
@@ -131,6 +144,6 @@ simulate(
   'the scheduler on raft keeps its guarantees in a cluster with two builds',
   withNextBuild(schedulerRaftScenario, withOtherSettings),
   {
-    seeds: 8,
+    seeds: sized(2, 8),
   },
 );
