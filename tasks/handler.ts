@@ -213,7 +213,9 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
     // A step's input is its workflow's, and a notification's input is not stored.
     const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
     const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
-    const parsed = isAmendable ? await pinnedOutput(schema, stored, isKeyNew, context) : await parseInput(schema, input, stored);
+    const parsed = isAmendable
+      ? await pinnedOutput(schema, stored, isKeyNew, context)
+      : await parseInput(schema, input, stored);
     if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
     return work(parsed.value as never, context);
   };

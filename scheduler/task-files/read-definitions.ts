@@ -1,10 +1,9 @@
-import { formatDuration } from '../../runtime/parsing/duration.js';
 import type { Calendar } from '../../runtime/ports.js';
 import { fieldValues, fileNameOf, fileNames } from '../model/field-spec.js';
-import { DEFAULT_TIMEOUT_MS, FIELDS } from '../model/fields.js';
+import { FIELDS } from '../model/fields.js';
 import { ID_FORM, isTaskId, LIMITS } from '../model/limits.js';
 import { inNamespace, isFullTaskId, isNamespace, NAMESPACE_FORM, namespaceOf } from '../model/namespaces/names.js';
-import { DEFAULT_RETRY, type Schedule, type TaskDefinition } from '../model/task.js';
+import { type Schedule, type TaskDefinition } from '../model/task.js';
 import {
   TTL_NEEDS_KEY,
   WHILE_OPEN_EXCLUDES_TTL,
@@ -12,7 +11,7 @@ import {
 } from '../definitions/validate/validate-definition.js';
 import { validateFlow } from '../definitions/validate/validate-flow.js';
 import { validateOverlap } from '../definitions/validate/validate-steps.js';
-import { childOf, describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
+import { describe, FieldReader, itemsOf, scalarOf, type Field, type Fields } from './field-reader.js';
 import { COMMAND_FIELDS, withCommandOptions } from './read-executor.js';
 import { readNotification, WORK_FIELDS } from './read-work.js';
 import { readVersioning } from './read-rollout.js';
@@ -37,8 +36,6 @@ export interface DefinitionsRead {
 export interface ReadOptions {
   /** Accepts `tasks: []`. Default false. */
   readonly mayBeEmpty?: boolean;
-  /** Called for each valid task that may not behave as its author expects. */
-  readonly warn?: ((taskId: string, message: string) => void) | undefined;
 }
 
 export const FILE_FIELDS = ['version', 'namespace', 'days', 'tasks'] as const;
@@ -69,7 +66,7 @@ export function readDefinitions(
   file: string,
   document: SourceNode,
   calendar: Calendar,
-  { mayBeEmpty = false, warn }: ReadOptions = {},
+  { mayBeEmpty = false }: ReadOptions = {},
 ): DefinitionsRead {
   const reader = new FieldReader(file);
   const root: Field = { node: document, path: '' };
@@ -87,23 +84,7 @@ export function readDefinitions(
   const tasks = list === undefined ? [] : readTasks({ reader, calendar, namedDays }, list, namespace);
   const faults = reader.errors.toSorted((left, right) => left.line - right.line);
   if (faults.length > 0) return { tasks: [], faults };
-  if (warn !== undefined && list !== undefined) {
-    for (const [index, { node }] of itemsOf(list).entries()) {
-      const message = crontabWarning(node);
-      if (message !== undefined) warn(tasks[index]!.id, message);
-    }
-  }
   return { tasks, faults };
-}
-
-/** Cron runs a command once and without a time limit, so the defaults surprise the author of a `crontab` task. */
-function crontabWarning(task: SourceNode): string | undefined {
-  if (!childOf(childOf(task, 'schedule'), 'crontab') || !childOf(task, 'run') || childOf(task, 'retry'))
-    return undefined;
-  const limit = childOf(task, 'timeout')
-    ? ''
-    : ` Each attempt is killed after ${formatDuration(DEFAULT_TIMEOUT_MS)}, unless you set "timeout".`;
-  return `a failing run gets ${DEFAULT_RETRY.maxAttempts} attempts, unlike under cron. For one attempt, add "retry: { maxAttempts: 1 }".${limit}`;
 }
 
 /** Reads named sets of days, such as public holidays, that schedules can use in `only` and `except`. */

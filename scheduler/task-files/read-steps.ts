@@ -7,7 +7,7 @@ import { ONE_OPERATOR, OPERATORS, type Comparison, type Condition } from '../mod
 import { fannedOut, workflowOf, type FanOut } from '../model/workflow/fan-out.js';
 import { enclosingOf, stepsIn, type Enclosing } from '../model/workflow/sub-workflows.js';
 import { validateStepsSize, validateSteps, type StepError } from '../definitions/validate/validate-steps.js';
-import { describe, itemsOf, type Field, type FieldReader, type Fields } from './field-reader.js';
+import { childOf, describe, itemsOf, type Field, type FieldReader, type Fields } from './field-reader.js';
 import { COMMAND_FIELDS, withCommandOptions } from './read-executor.js';
 import { readRoute } from './read-routing.js';
 import { readWork, RUN_FORM, WORK_FIELDS } from './read-work.js';
@@ -48,11 +48,21 @@ export function readTaskWork(reader: FieldReader, task: Field, fields: Fields): 
     : { reader, depth: 1, outer: undefined };
   const work =
     readWorkflow(level, fields, DEFAULT_WORKFLOW_TIMEOUT_MS) ??
-    readWork(reader, task, fields, `${RUN_FORM}, or define a workflow with "steps"`);
+    withCronDefaults(readWork(reader, task, fields, `${RUN_FORM}, or define a workflow with "steps"`), fields);
   if (!fansOut) return work;
   const workflow = fannedOut(work, fanOut);
   for (const error of validateSteps(stepsIn(workflow))) reportAtStep(reader, task, fields, error);
   return workflow;
+}
+
+/** Cron runs a command once and without a time limit, so a `crontab` task does too, unless it says otherwise. */
+function withCronDefaults(work: AnyWork, fields: Fields): AnyWork {
+  if (childOf(fields.get('schedule')?.node, 'crontab') === undefined) return work;
+  return {
+    ...work,
+    ...(!fields.has('retry') && { retry: { ...work.retry, maxAttempts: 1 } }),
+    ...(!fields.has('timeout') && { timeoutMs: LIMITS.timeoutMs }),
+  };
 }
 
 function readWorkflow(level: Level, fields: Fields, defaultTimeoutMs: number): AnyWork | undefined {

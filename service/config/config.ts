@@ -20,7 +20,7 @@ import { endpoint, ENDPOINT_FORM } from './endpoint.js';
 import { ENVIRONMENT } from './environment-source.js';
 import { EnvironmentSettings } from './environment.js';
 import { httpServerSchema } from './http-config.js';
-import { MEMBERS_FILE, membersOf } from './topology.js';
+import { isMember, MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
 import { DEFAULT_ABORT_GRACE_MS } from './defaults.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';
@@ -266,7 +266,9 @@ function errorsOf(errorAt: ErrorAt, issue: z.core.$ZodIssue): ReturnType<ErrorAt
   const field = path.join('.').replace(/^healing\.[^.]+$/, 'healing');
   if (issue.code === 'unrecognized_keys') {
     const known = issue.message.split(' ');
-    return issue.keys.map((key) => errorAt([...path, key], whyRemoved(`${field}.${key}`) ?? unknownFieldMessage(key, known)));
+    return issue.keys.map((key) =>
+      errorAt([...path, key], whyRemoved(`${field}.${key}`) ?? unknownFieldMessage(key, known)),
+    );
   }
   const form = FORMS[field] ?? (path.length === 2 && path[0] === 'peers' ? ENDPOINT_FORM : undefined);
   return [errorAt(path, issueMessage(issue, { found: issue.input, form, isSecret: mayHoldSecret(field) }))];
@@ -340,6 +342,10 @@ function findContradictions(config: NodeConfig): ConfigError[] {
     config[list]?.forEach((id, i) => {
       if (!known.has(id)) found.push({ path: [list, i], message: `${id} is neither this node nor under "peers"` });
     });
+  }
+  if (config.tasks !== undefined && stores.includes(node) && !isMember(config)) {
+    const message = `${node} only holds the store; move "tasks" to a member, or list this node under "members"`;
+    found.push({ path: ['tasks'], message });
   }
   // With Raft, a node that is not listed in `members` may still join later.
   if (coordinator !== 'raft' && !members.includes(node) && !stores.includes(node)) {

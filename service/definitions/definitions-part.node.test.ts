@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { NodeProcesses } from '../../props/trials/cluster/node-processes.fixture.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 
 const WAIT = { timeout: 120_000, interval: 200 };
 
@@ -33,11 +34,20 @@ it('SIGHUP applies a changed definitions file, and an invalid file changes nothi
   nodes.signal('n1', 'SIGHUP');
   await expect.poll(applied, WAIT).toMatchObject({ schedules: [{ task: { id: 'other' } }] });
 
-  for (const shell of ['true', 'false']) {
+  const waiting = async (): Promise<unknown> => {
+    const { open } = (await nodes.ask('n1', { verb: 'list', task: 'later', limit: 10 })) as { open: RunRecord[] };
+    return open.map(({ task }) => task.executor);
+  };
+  // An edit replaces the waiting run, also across a restart, and also if it reverts an earlier edit.
+  for (const [index, shell] of ['true', 'false', 'true', 'false'].entries()) {
     const tasks = [{ id: 'later', schedule: { delay: '1h' }, run: { shell } }];
     writeFileSync(join(nodes.folder, 'tasks.json'), JSON.stringify({ tasks }));
-    nodes.signal('n1', 'SIGHUP');
+    if (index === 1) await nodes.end('n1').then(() => nodes.start('n1'));
+    else nodes.signal('n1', 'SIGHUP');
+    await expect.poll(waiting, { ...WAIT, timeout: 30_000 }).toMatchObject([{ command: shell }]);
     await expect.poll(applied, WAIT).toMatchObject({ schedules: [] });
   }
+  write('other', '0 0 2 1 *');
+  nodes.signal('n1', 'SIGHUP');
   await expect.poll(() => nodes.said('n1'), WAIT).toMatch(/earlier-definition-waits.*task cancel later=definition-/);
 });

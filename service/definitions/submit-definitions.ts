@@ -1,7 +1,8 @@
+import { hash } from 'node:crypto';
 import { sleep as wait } from '../../runtime/node/real-time.js';
-import { isDeclared } from '../../scheduler/model/index.js';
+import { declaredId, hasStarted, isDeclared, submittedRunId } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
-import type { ReadOptions } from '../../scheduler/task-files/index.js';
+import { mapInBatches } from '../client/map-in-batches.js';
 import { resultOf } from '../client/replies.js';
 import type { Log } from '../log/log.js';
 import { allSchedules, orphans, submissionIdOf } from './declared-schedules.js';
@@ -14,6 +15,8 @@ import { readDefinitionsFile } from './definitions-file.js';
 
 /** The delay before resubmitting a definition that the cluster did not accept. */
 const RESUBMIT_MS = 1000;
+/** The largest page of a list. */
+const WAITING_MAX = 1000;
 
 /**
  * The last accepted submission of each task in the definitions file, by task id. A reload skips unchanged tasks. An
@@ -47,10 +50,15 @@ async function declareDefinitions(
   const defined = new Set(tasks.map(({ id }) => id));
   const earlier = [...accepted.values()];
   for (const id of accepted.keys()) if (!defined.has(id)) accepted.delete(id);
+  const changedOneOffs = tasks.filter(
+    (task) => task.schedule.kind !== 'cron' && accepted.get(task.id)?.submissionId !== submissionIdOf(task),
+  );
+  await mapInBatches(changedOneOffs, (task) => replaceEarlierRuns(client, task, log));
   await submitDefinitions(client, tasks, log, accepted);
-  for (const { taskId, executionId } of earlier) {
-    if (executionId !== '' && executionId !== accepted.get(taskId)?.executionId)
-      await warnIfWaiting(client, executionId, log);
+  for (const { taskId } of earlier.filter((one) => one.executionId !== '' && !defined.has(one.taskId))) {
+    // Another node's file may still have the task, so its run stays, like a schedule that is not pruned.
+    for (const runId of await waitingRunsOf(client, taskId))
+      log('warn', 'earlier-definition-waits', { execution: runId, remedy: `orrery task cancel ${runId}` });
   }
   if (!prune) return;
   const schedules = await retried(client, () => allSchedules((request) => client.ask(request)));
@@ -61,15 +69,33 @@ async function declareDefinitions(
   }
 }
 
-/**
- * Warns if a one-off task is still pending after being edited or removed in the definitions file. The pending run is
- * not cancelled, because the user might revert the edit. The task would then count as a duplicate of the cancelled run
- * and never execute.
- */
-async function warnIfWaiting(client: SchedulerClient, executionId: string, log: Log): Promise<void> {
-  const shown = resultOf(await client.ask({ type: 'show', executionId }), 'shown');
-  if (shown?.execution?.state !== 'PENDING') return;
-  log('warn', 'earlier-definition-waits', { execution: executionId, remedy: `orrery task cancel ${executionId}` });
+/** The runs that the declarations of a one-off task have created, and that have not started. */
+async function waitingRunsOf(client: SchedulerClient, taskId: string): Promise<readonly string[]> {
+  const request = { type: 'list', task: taskId, state: 'PENDING', limit: WAITING_MAX } as const;
+  const { open = [] } = (await retried(client, async () => resultOf(await client.ask(request), 'listed'))) ?? {};
+  const prefix = submittedRunId(taskId, declaredId(''));
+  return open.flatMap((run) => (run.executionId.startsWith(prefix) && !hasStarted(run) ? run.executionId : []));
+}
+
+/** Cancels the waiting runs of a one-off task's other definitions. Otherwise an edit would make the task run twice. */
+async function replaceEarlierRuns(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
+  const ownId = submittedRunId(task.id, submissionIdOf(task));
+  const earlier = (await waitingRunsOf(client, task.id)).filter((runId) => !runId.startsWith(ownId));
+  if (earlier[0] === undefined) return;
+  const show = { type: 'show', executionId: ownId } as const;
+  const own = await retried(client, async () => resultOf(await client.ask(show), 'shown'));
+  // The edit was reverted, and this definition's own run has been replaced. Every node derives the same new id.
+  if (own?.execution?.state === 'CANCELLED') {
+    const submissionId = `${submissionIdOf(task)}-${hash('sha256', earlier[0]).slice(0, 8)}`;
+    await submitUntilAccepted(client, task, log, new Map(), submissionId);
+  }
+  for (const executionId of earlier) {
+    const reply = await retried(client, async () => {
+      const cancelled = await client.ask({ type: 'cancel', executionId });
+      return cancelled.ok ? cancelled.result : undefined;
+    });
+    if (reply?.type === 'cancelled') log('info', 'earlier-definition-cancelled', { execution: executionId });
+  }
 }
 
 /** Retries until `ask` returns a value. Undefined only if the client was closed. */
@@ -88,12 +114,13 @@ async function submitUntilAccepted(
   task: TaskDefinition,
   log: Log,
   accepted: AcceptedSubmissions,
+  submissionId = submissionIdOf(task),
 ): Promise<void> {
   // Forget the previous submission: if this one gets no response, either definition may be the stored one.
   accepted.delete(task.id);
   let hasWarned = false;
   while (!client.isClosed) {
-    const reply = await client.ask({ type: 'submit', submissionId: submissionIdOf(task), task });
+    const reply = await client.ask({ type: 'submit', submissionId, task });
     if (reply.ok) {
       const { result } = reply;
       if (result.type !== 'rejected') return void (result.type === 'accepted' && accepted.set(task.id, result));
@@ -118,7 +145,7 @@ interface Declared {
 
 /** Applies the `tasks` definitions file at startup, and on reload if it has changed. Throws FileFaultsError. */
 export function definitionsPart(config: NodeConfig, log: Log): NodePart {
-  let read = declaredBy(config, (task, reason) => log('warn', 'task-in-doubt', { task, reason }));
+  let read = declaredBy(config);
   const accepted: AcceptedSubmissions = new Map();
   let applied: string | undefined;
   let node: RunningNode | undefined;
@@ -149,10 +176,10 @@ export function definitionsPart(config: NodeConfig, log: Log): NodePart {
   };
 }
 
-function declaredBy({ tasks }: NodeConfig, warn?: ReadOptions['warn']): Declared | undefined {
+function declaredBy({ tasks }: NodeConfig): Declared | undefined {
   return (
     tasks && {
-      tasks: readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true, warn }),
+      tasks: readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true }),
       prune: tasks.prune,
     }
   );

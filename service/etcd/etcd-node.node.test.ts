@@ -25,7 +25,10 @@ describe.skipIf(!hasPrograms('a node on etcd', 'etcd'))('a node on etcd', () => 
     folder = mkdtempSync(join(tmpdir(), 'orrery-etcd-node-'));
     logged.length = 0;
     etcd = await startEtcd({ folder: join(folder, 'etcd') });
-    writeFileSync(join(folder, 'functions.mjs'), 'export const greet = () => "hello", token = (_, { fencingToken }) => fencingToken;\n');
+    writeFileSync(
+      join(folder, 'functions.mjs'),
+      'export const greet = () => "hello", token = (_, { fencingToken }) => fencingToken;\n',
+    );
     writeFileSync(
       join(folder, 'tasks.yaml'),
       'version: 1\ntasks: [{ id: a, schedule: now, run: { function: greet } }]\n',

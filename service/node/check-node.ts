@@ -46,7 +46,7 @@ export async function checkNode(configFile: string, log: Log): Promise<readonly 
     () => executors.grpc && new GrpcExecutor(executors.grpc),
     () => requireModule('executors.functions', executors.functions),
     () => requireModule('executors.threads', executors.threads?.module),
-    () => checkTasks(config, log),
+    () => checkTasks(config),
   ];
   return checks.flatMap((check) => {
     try {
@@ -59,10 +59,9 @@ export async function checkNode(configFile: string, log: Log): Promise<readonly 
   });
 }
 
-function checkTasks({ tasks }: NodeConfig, log: Log): void {
+function checkTasks({ tasks }: NodeConfig): void {
   if (tasks === undefined) return;
-  const warn = (task: string, reason: string): void => log('warn', 'task-in-doubt', { task, reason });
-  readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true, warn });
+  readDefinitionsFile(tasks.file, createCalendar(), { mayBeEmpty: true });
 }
 
 /** The node creates a missing directory, so this checks the nearest ancestor that exists. */

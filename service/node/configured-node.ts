@@ -245,9 +245,6 @@ async function clusterPartsOf(
     parts.push(member, soleNodeStartPart(config, hasHalted), ...definitions, scheduler);
     parts.push({ handOver: () => logs.flush() });
     if (etcd !== undefined) parts.push(etcd.rangeWarmUpPart());
-  } else if (config.tasks !== undefined) {
-    const reason = `${config.node} only holds the store; move "tasks" to a member, or list this node under "members"`;
-    log('warn', 'tasks-not-read', { file: config.tasks.file, reason });
   }
   return parts;
 }

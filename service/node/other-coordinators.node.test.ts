@@ -42,10 +42,11 @@ it('a gossip cluster reports the features that it does not support, also in a dr
 it('a store-only lease node reports its role, and the data of its cluster can be moved to raft', async () => {
   await nodes.configure('old', ['n1', 's1'], { coordinator: 'lease', stores: ['s1'], coordinatorOptions: undefined });
   nodes.amend('s1', { tasks: 'tasks.yaml', coordinatorOptions: undefined });
+  expect((await at('s1', 'node --check')).stderr).toContain('tasks: s1 only holds the store');
+  nodes.amend('s1', { tasks: undefined });
   nodes.start('n1', 's1');
   await nodes.ask('n1', { verb: 'list', limit: 1 });
   await nodes.ask('s1', { verb: 'status' });
-  await expect.poll(() => nodes.said('s1')).toContain('tasks-not-read');
   expect((await at('s1', 'task list')).stderr).toContain('store-only node');
 
   await expect.poll(() => at('n1', 'task submit tasks.yaml --only plain')).toMatchObject({ code: 0 });

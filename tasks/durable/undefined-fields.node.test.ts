@@ -42,3 +42,15 @@ test('an undefined field is dropped unless a schema requires it', async () => {
   const sparse = { mails: Array.from({ length: 30_000 }, () => ({ to: '', cc: undefined })) };
   expect(await resultOf(scheduler.task('plain').submit(sparse))).toBe('to');
 });
+
+test.each(BACKENDS)('a finished run lacks the fields that its schema strips: %s', async (_, cluster) => {
+  const { scheduler } = testScheduler(await cluster());
+  scheduler.handle('send', ({ text }) => text.length, { schema: z.object({ text: z.string() }) });
+  await scheduler.start();
+  for (const text of ['short', 'long'.repeat(10_000)]) {
+    const run = await scheduler.task('send').submit({ text, password: 'hunter2' });
+    expect(await run.result()).toBe(text.length);
+    const listed = await Array.fromAsync(scheduler.runs());
+    expect(listed.find(({ id }) => id === run.id)?.input).toEqual({ text });
+  }
+});

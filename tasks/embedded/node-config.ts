@@ -5,7 +5,8 @@ import { withoutUndefined } from '../../service/client/without-undefined.js';
 import { assert } from '../../runtime/assert.js';
 import { archiveSchema } from '../../service/config/archive-config.js';
 import {
-  configSchema, whyRemoved,
+  configSchema,
+  whyRemoved,
   findExposure,
   readConfig,
   singleNodeConfig,

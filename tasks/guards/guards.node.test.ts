@@ -73,7 +73,10 @@ it.each(['DELETE', 'WAL'])('in SQLite with the journal mode %s, a guard needs a 
   await expect(guard.isFirst({ idempotencyKey: 'a' })).rejects.toThrow('is not in a transaction');
   await expect(guard.isNewest('r', { fencingToken: 9 })).rejects.toThrow('is not in a transaction');
   db.exec('BEGIN');
-  expect([await guard.isFirst({ idempotencyKey: 'a' }), await guard.isNewest('r', { fencingToken: 1 })]).toEqual([true, true]);
+  expect([await guard.isFirst({ idempotencyKey: 'a' }), await guard.isNewest('r', { fencingToken: 1 })]).toEqual([
+    true,
+    true,
+  ]);
   db.exec('COMMIT');
 });
 

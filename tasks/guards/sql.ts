@@ -53,7 +53,9 @@ export class SqlGuard {
   async #writes(table: string, statement: string, ...values: (string | number)[]): Promise<boolean> {
     // Outside a transaction, the guard's row would commit without the effect, and a retry would skip the effect.
     if (!(await (this.dialect === 'sqlite' ? this.#isOpenInSqlite(table) : this.#isOpenInPostgresql(table))))
-      throw new TypeError('query: is not in a transaction; use the client that ran BEGIN and writes the effect, not a pool');
+      throw new TypeError(
+        'query: is not in a transaction; use the client that ran BEGIN and writes the effect, not a pool',
+      );
     const text = this.dialect === 'sqlite' ? statement.replace(/\$\d/g, '?') : statement;
     const rows: unknown = await this.query(`${text} RETURNING 1`, values);
     // Treating a non-array as "no rows" would silently skip every side effect.

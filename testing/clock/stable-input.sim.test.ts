@@ -65,7 +65,10 @@ test.each([1, 20_000])('a worker strips an input with %i characters only when it
   const { scheduler } = await startedScheduler();
   const text = 'x'.repeat(length);
   const schema = z.object({ text: z.string() });
-  scheduler.handle('pay', (_input, { attempt }) => attempt < 2 && fail('down'), { schema, retry: { initialMs: 9_000 } });
+  scheduler.handle('pay', (_input, { attempt }) => attempt < 2 && fail('down'), {
+    schema,
+    retry: { initialMs: 9_000 },
+  });
   await scheduler.task('pay').submit({ text, password });
   await scheduler.task('pay').submit({ text, password: password.repeat(2_000) });
   await scheduler.advance('1s');

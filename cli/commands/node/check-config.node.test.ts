@@ -18,7 +18,7 @@ async function check(files: Readonly<Record<string, string>>): Promise<EndedComm
   return ended;
 }
 
-it('accepts a valid configuration without running its functions, and warns of a crontab task without retry', async () => {
+it('accepts a valid configuration without running its functions', async () => {
   const { code, stdout, stderr } = await check({
     'orrery.yaml': `${NODE}tasks: tasks.yaml\nexecutors: { functions: f.mjs, shell: { enabled: true, directory: work } }`,
     'f.mjs': "throw new Error('loaded');",
@@ -27,8 +27,7 @@ it('accepts a valid configuration without running its functions, and warns of a 
       - { id: once, schedule: { crontab: '0 4 * * *' }, run: { shell: x }, retry: { maxAttempts: 1 } }
       - { id: other, schedule: { cron: '0 4 * * *' }, run: { shell: x } }`,
   });
-  expect([code, stdout]).toEqual([0, 'orrery.yaml is valid\n']);
-  expect(stderr).toMatch(/^warning: [^\n]*mail[^\n]*5 attempts, unlike under cron[^\n]*\n$/);
+  expect([code, stdout, stderr]).toEqual([0, 'orrery.yaml is valid\n', '']);
 });
 
 it('reports every unusable file that the configuration names', async () => {

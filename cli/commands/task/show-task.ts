@@ -27,7 +27,11 @@ export async function showTask(executionId: string, flags: ShowFlags): Promise<E
     if (flags.json === true) {
       const durable = run && steps && { wait: waitOf(run) ?? null, ...steps };
       output.print(
-        JSON.stringify(run && { ...withoutPlaceholders(run), ...(durable && { durable }), retriedBy: retry?.executionId }, null, 2),
+        JSON.stringify(
+          run && { ...withoutPlaceholders(run), ...(durable && { durable }), retriedBy: retry?.executionId },
+          null,
+          2,
+        ),
       );
     } else if (run !== null) {
       const heldBack = await heldBackReasons(client, [run]);

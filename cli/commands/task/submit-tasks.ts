@@ -19,11 +19,7 @@ import { asTasksOf } from '../../client/namespaced-tasks.js';
 import { REFUSED, withNode, type NodeClient } from '../../client/with-node.js';
 
 export async function submitTasks(file: string, flags: SubmitFlags): Promise<ExitCode> {
-  const fileWarnings: string[] = [];
-  const warn = (id: string, message: string): void => {
-    if (flags.only?.includes(id) ?? true) fileWarnings.push(`${id}: ${message}`);
-  };
-  const defined = chosen(readDefinitionsFile(file, createCalendar(), { warn }), file, flags.only);
+  const defined = chosen(readDefinitionsFile(file, createCalendar()), file, flags.only);
   const tasks = asTasksOf(flags.namespace, defined).map((task) =>
     withPriority(withAttributes(task, flags.attribute), flags.priority),
   );
@@ -39,7 +35,6 @@ export async function submitTasks(file: string, flags: SubmitFlags): Promise<Exi
       printTable(output, ['TASK', 'RESULT', 'EXECUTION'], rows);
       for (const warning of await readWarnings(client, results)) output.note(warning);
     }
-    for (const warning of fileWarnings) output.note(warning);
     return results.every(({ type }) => type === 'accepted') ? EXIT.fine : REFUSED;
   });
 }

@@ -29,7 +29,13 @@ export async function showWorkflow(runId: string, flags: TaskFlags): Promise<Exi
     if (run !== null && isRun) {
       const retry = await fetchRetry(client, run);
       if (flags.json === true)
-        output.print(JSON.stringify({ ...withoutPlaceholders({ ...run, steps: stepsOf(run) }), retriedBy: retry?.executionId }, null, 2));
+        output.print(
+          JSON.stringify(
+            { ...withoutPlaceholders({ ...run, steps: stepsOf(run) }), retriedBy: retry?.executionId },
+            null,
+            2,
+          ),
+        );
       else printRun(output, run, await readRows(client, run), retry);
       return EXIT.fine;
     }

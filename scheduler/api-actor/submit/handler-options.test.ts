@@ -72,12 +72,18 @@ it("an outbox row is created with its handler's order key", () => {
   expect(member.node.works).toMatchObject([{ input: { options: { orderKey: 'account' } } }]);
 });
 
-it.each([{ orderKey: 'account' }, { debounceMs: 10 }])('a step of a handler with %j needs it on its workflow', (options) => {
-  const { executor, retry, timeoutMs, leaseMs, simulate } = TASK;
-  const step = { id: 'a', after: [], when: 'succeeded', executor, retry, timeoutMs, leaseMs, simulate } as const;
-  const task = { ...TASK, ...workflowOf([step], 60_000) };
-  const submit = (fields: object) =>
-    declaring(options).ask('n1/scheduler', { type: 'submit', submissionId: 's', task: { ...task, ...fields } });
-  expect(submit({})).toMatchObject({ type: 'rejected', reason: expect.stringContaining(Object.keys(options)[0]!) as string });
-  expect(submit(options)).toMatchObject({ type: 'accepted' });
-});
+it.each([{ orderKey: 'account' }, { debounceMs: 10 }])(
+  'a step of a handler with %j needs it on its workflow',
+  (options) => {
+    const { executor, retry, timeoutMs, leaseMs, simulate } = TASK;
+    const step = { id: 'a', after: [], when: 'succeeded', executor, retry, timeoutMs, leaseMs, simulate } as const;
+    const task = { ...TASK, ...workflowOf([step], 60_000) };
+    const submit = (fields: object) =>
+      declaring(options).ask('n1/scheduler', { type: 'submit', submissionId: 's', task: { ...task, ...fields } });
+    expect(submit({})).toMatchObject({
+      type: 'rejected',
+      reason: expect.stringContaining(Object.keys(options)[0]!) as string,
+    });
+    expect(submit(options)).toMatchObject({ type: 'accepted' });
+  },
+);

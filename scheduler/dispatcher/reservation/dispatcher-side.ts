@@ -174,7 +174,10 @@ export function workEnded(context: DispatcherContext, state: LeaderState, messag
   const { reservations } = state.leadership;
   const { worker = nodeOf(context.sender) } = message;
   for (const { executionId, token } of message.attempts) {
-    reservations.ended.set(workPrefix(worker) + executionId, { worker, revision: revisionOfToken(token, state.revisionBase) });
+    reservations.ended.set(workPrefix(worker) + executionId, {
+      worker,
+      revision: revisionOfToken(token, state.revisionBase),
+    });
   }
   noteReturned(reservations, message.attempts, message.workMs, context.nowMs());
 }

@@ -6,7 +6,15 @@ import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
 import { withoutLastStep, requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
-import { attemptFailed, givenBack, isSameEnd, isTerminal, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
+import {
+  attemptFailed,
+  givenBack,
+  isSameEnd,
+  isTerminal,
+  lastOutcome,
+  succeeded,
+  withoutDetails,
+} from '../../model/run/run.js';
 import { withLastAttempt, type RunRecord, type Stored } from '../../model/run/records.js';
 import { isSnoozing, snoozed } from '../../model/run/snooze.js';
 import {
@@ -30,7 +38,16 @@ import {
   type BaseWorkerState,
   type MachineContext,
 } from './state.js';
-import { OF_OTHER_WORK, optionsOf, amendmentType, missingOrder, notForSchedules, OF_KEY, type Amendment, type HandlerOptions } from '../../model/handler-options.js';
+import {
+  OF_OTHER_WORK,
+  optionsOf,
+  amendmentType,
+  missingOrder,
+  notForSchedules,
+  OF_KEY,
+  type Amendment,
+  type HandlerOptions,
+} from '../../model/handler-options.js';
 import { afterDurableEnd, NEEDS_DISPATCHER, withHints } from '../../durable/attempt-end.js';
 import type { DurableEnd } from '../../model/durable/protocol.js';
 import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
@@ -309,7 +326,8 @@ function optionsForWorker({ clusterVersion }: BaseWorkerState, { task }: RunReco
 }
 
 function withStrippedInput(after: RunRecord, { execution, strippedInput }: Attempt, assigns: boolean): RunRecord {
-  if (strippedInput === undefined || !isTerminal(after.state) || formOf(strippedInput.types) !== undefined) return after;
+  if (strippedInput === undefined || !isTerminal(after.state) || formOf(strippedInput.types) !== undefined)
+    return after;
   if (validateInput({ ...after.task, executor: functionCall('task', strippedInput) }) !== undefined) return after;
   const task = withInputOfVersion(after.task, versionOf(execution), strippedInput);
   return { ...after, task: assigns ? withOpaqueInput(task) : task };

@@ -223,6 +223,11 @@ function isSubmission(request: StreamRequest): request is RequestOf<'submit' | '
 /** A run that succeeded and has no steps is reported without its record. No caller needs the input. */
 function resultOf(run: RunRecord | null): object {
   if (run?.state === 'SUCCEEDED' && run.steps === undefined)
-    return { type: 'succeeded', result: run.result, resultTypes: run.resultTypes, resultNotKept: whyNotKept(run.result) };
+    return {
+      type: 'succeeded',
+      result: run.result,
+      resultTypes: run.resultTypes,
+      resultNotKept: whyNotKept(run.result),
+    };
   return { type: 'shown', execution: run && { ...run, task: withInput(run.task, { value: null }) } };
 }
