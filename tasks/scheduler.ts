@@ -3,7 +3,7 @@ import { FIELDS, quotaType, type Quota } from '../scheduler/model/index.js';
 import type { AnySignals } from './replay/signal-types.js';
 import { CLOSING } from '../service/executors/function/context-keys.js';
 import { inCleanContext, inCleanContextOn } from '../service/process/async-context.js';
-import { lineLog, type Log, type LogFields } from '../service/log/log.js';
+import { lineLog, type Log } from '../service/log/log.js';
 import { pausingDurableRuns, type TaskFunction } from '../service/executors/function/function-executor.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
 import type { Backend } from './backend/backend.js';
