@@ -1,4 +1,6 @@
+import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { runHere } from '../../../cli/command-line.fixture.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 
 const node = new ServedNode();
@@ -23,4 +25,15 @@ it.each([
   await expect.poll(show, WAIT).toMatchObject({ state: 'SUCCEEDED' });
   expect(await show()).toMatchObject(expected);
   expect(JSON.stringify(await show())).not.toContain('"notKept"');
+});
+
+it('the command line does not show a placeholder as a result', async () => {
+  writeFileSync(node.file('token'), tokenOf('reader'));
+  const print = async (command: string): Promise<string> =>
+    (await runHere(node.folder, ...command.split(' '), '--url', node.url().origin, '--token-file', 'token')).stdout;
+  await expect.poll(() => print('task show plain~k'), WAIT).toContain('the result was not kept');
+  for (const command of ['task show plain~k', 'task list', 'workflow show flow~k', 'workflow list']) {
+    await expect.poll(() => print(`${command} --json`), WAIT).toContain('"resultNotKept"');
+    expect(await print(`${command} --json`)).not.toContain('"notKept"');
+  }
 });

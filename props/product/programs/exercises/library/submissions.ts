@@ -65,9 +65,11 @@ async function distinctKeys(scheduler: Scheduler): Promise<void> {
   const expiring = scheduler.task('keyed', { dedupeForMs: 300 });
   const keys = ['one', 'a b', 'a/b', `${'k'.repeat(128)}1`, `${'k'.repeat(128)}2`];
   const runs = await Promise.all(keys.map((key) => task.submit(null, { key, ...later })));
-  runs.push(await expiring.submit(null, { ...KEY, ...later }));
+  const joined = await expiring.submit(null, { key: itemAt(keys, 0), ...later });
+  expect('a key that was submitted without dedupeForMs', joined.id, itemAt(runs, 0).id);
+  runs.push(await expiring.submit(null, { key: 'expiring', ...later }));
   await sleep(400);
-  runs.push(await expiring.submit(null, { ...KEY, ...later }));
+  runs.push(await expiring.submit(null, { key: 'expiring', ...later }));
   expect('the runs of distinct or expired keys', new Set(runs.map(({ id }) => id)).size, runs.length);
   await Promise.all(runs.map((run) => run.cancel()));
   const again = await task.submit(null, { key: itemAt(keys, 1) });
