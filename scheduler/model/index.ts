@@ -154,7 +154,6 @@ export {
   missingOrder,
   OF_KEY,
   OF_OTHER_WORK,
-  OF_SUBMISSION,
   optionsOf,
   type Amendment,
   type HandlerOptions,
