@@ -6,6 +6,7 @@ import { assert } from '../../runtime/assert.js';
 import { archiveSchema } from '../../service/config/archive-config.js';
 import {
   configSchema,
+  whyRemoved,
   findExposure,
   readConfig,
   singleNodeConfig,
@@ -47,6 +48,10 @@ function parsed<Value>(setting: string, schema: ZodType<Value>, value: unknown):
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const [issue] = result.error.issues;
+  for (const key of issue?.code === 'unrecognized_keys' ? issue.keys : []) {
+    const reason = whyRemoved(`${setting}.${key}`);
+    if (reason !== undefined) throw new TypeError(`${setting}.${key}: ${reason}`);
+  }
   throw new TypeError(`${[setting, ...(issue?.path ?? [])].join('.')}: ${issue?.message ?? ''}`);
 }
 

@@ -96,7 +96,7 @@ export function compileNative(folder: string, moreFlags: readonly string[]): voi
     const { error, status, stderr } = spawnSync(compiler, args, { cwd: SOURCES, encoding: 'utf8' });
     if (status !== 0) {
       const problem = error === undefined ? `failed: ${stderr.trim()}` : 'was not found';
-      const message = `a small library must be compiled once for this machine, and the C compiler ${compiler} ${problem}; it needs C23, as in GCC 14 or later; run: sudo apt-get install gcc libc6-dev`;
+      const message = `a small library must be compiled once for this machine (as C23, which needs GCC 14), and the C compiler ${compiler} ${problem}; run: sudo apt-get install gcc libc6-dev`;
       throw Object.assign(new ServerUnavailable(message), error === undefined && { cause: stderr });
     }
     chmodSync(join(folder, name), 0o755);
