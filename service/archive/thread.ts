@@ -4,29 +4,14 @@ import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { findPackageFile, missingFilesMessage } from '../packaging/package-files.js';
 import type { Location } from './database/connection.js';
-import { NativeWork } from './database/native-work.js';
 import type { Call } from './database/operations.js';
-import type { ThreadData, ThreadRequest, ThreadResponse } from './database/worker.js';
+import type { ThreadRequest, ThreadResponse } from './database/worker.js';
 
 const ENTRY = 'dist/service/archive/database/worker.js';
 /** Further calls are rejected while this much is waiting, so a stalled database cannot exhaust the node's memory. */
 const WAITING_MAX = 256;
 const WAITING_BYTES_MAX = 64_000_000;
 const CLOSE_TIMEOUT_MS = 3_000;
-const EXIT_TIMEOUT_MS = 30_000;
-
-/** The threads that use SQLite. They share one listener, because Node warns about more than ten. */
-const sqliteThreads = new Map<Worker, NativeWork>();
-const stopSqliteThreads = (): void => sqliteThreads.forEach((work) => work.stop(EXIT_TIMEOUT_MS));
-
-function stopBeforeExit(worker: Worker, work: NativeWork): void {
-  if (sqliteThreads.size === 0) process.on('exit', stopSqliteThreads);
-  sqliteThreads.set(worker, work);
-  worker.on('exit', () => {
-    sqliteThreads.delete(worker);
-    if (sqliteThreads.size === 0) process.off('exit', stopSqliteThreads);
-  });
-}
 
 /** The archive cannot work in this process, so trying again is useless. */
 export class ArchiveNotLoaded extends Error {}
@@ -61,8 +46,7 @@ export class ArchiveThread {
     this.#refusal ??= new Error('the node is stopping');
     const worker = this.#worker;
     if (worker === undefined) return;
-    const work = sqliteThreads.get(worker);
-    const timer = setTimeout(() => (work === undefined ? void worker.terminate() : work.stop(0)), CLOSE_TIMEOUT_MS);
+    const timer = setTimeout(() => void worker.terminate(), CLOSE_TIMEOUT_MS);
     const exited = new Promise((resolve) => worker.once('exit', resolve));
     worker.postMessage(null satisfies ThreadRequest);
     await exited;
@@ -70,9 +54,7 @@ export class ArchiveThread {
   }
 
   #start(): Worker {
-    const work = new NativeWork();
-    const worker = this.#spawn({ location: this.location, memory: work.memory });
-    if (this.location.url === undefined) stopBeforeExit(worker, work);
+    const worker = this.#spawn();
     let crash = 'the thread has exited';
     worker.on('message', (response: ThreadResponse) => this.#receive(response));
     worker.on('error', ({ message }: Error) => (crash = `the thread has crashed: ${message}`));
@@ -84,13 +66,13 @@ export class ArchiveThread {
     return worker;
   }
 
-  #spawn(workerData: ThreadData): Worker {
+  #spawn(): Worker {
     try {
       const entry = findPackageFile(ENTRY);
       if (entry === undefined) throw new Error(missingFilesMessage('the archive'));
       // The thread must not inherit the application's flags, such as --input-type or a loader.
       const resourceLimits = { maxYoungGenerationSizeMb: 8 };
-      return new Worker(entry, { workerData, execArgv: [], resourceLimits });
+      return new Worker(entry, { workerData: this.location, execArgv: [], resourceLimits });
     } catch (error) {
       throw (this.#refusal = new ArchiveNotLoaded((error as Error).message));
     }

@@ -44,15 +44,18 @@ export function readRequest(call: Call, path: string, type: Type): Promise<Conte
 function decoded(path: string, type: Type, bytes: Buffer): Content | Reply {
   try {
     const request = type.toObject(type.decode(bytes), { longs: String });
-    if (hasReplacedBytes(request, bytes))
-      return plainText(400, 'a string in the request is not UTF-8; convert it to UTF-8');
-    return contentOf(path, request);
-  } catch {
+    return hasReplacedBytes(request, bytes) ? notUtf8() : contentOf(path, request);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_ENCODING_INVALID_ENCODED_DATA') return notUtf8();
     return plainText(400, `the request is not a valid ${type.name}; generate the client from /api/v1/orrery.proto`);
   }
 }
 
-/** Whether the decoder replaced invalid UTF-8 with U+FFFD. Compares the U+FFFD counts of the request and raw bytes. */
+function notUtf8(): Reply {
+  return plainText(400, 'a string in the request is not UTF-8; convert it to UTF-8');
+}
+
+/** Whether protobufjs 7 replaced invalid UTF-8 with U+FFFD. Compares the U+FFFD counts of the request and raw bytes. */
 function hasReplacedBytes(request: object, bytes: Buffer): boolean {
   const count = (text: string, part: string): number => text.split(part).length - 1;
   const decoded = count(Object.values(request).join(), '\ufffd');

@@ -34,7 +34,7 @@ describe.skipIf(!hasPrograms('the API by gRPC', 'openssl'))('a client generated 
   beforeAll(async () => {
     await node.start({ tls: node.certify(), grpcPort: 0 });
     writeFileSync(node.file('orrery.proto'), await download('orrery.proto'));
-    service = loadSync(node.file('orrery.proto'), { longs: Number, arrays: true })[
+    service = loadSync(node.file('orrery.proto'), { longs: Number, defaults: true })[
       'orrery.v1.Orrery'
     ] as ServiceDefinition;
     const options = { 'grpc.enable_http_proxy': 0, 'grpc.ssl_target_name_override': 'n1' };

@@ -2,7 +2,7 @@ import { OPERATIONS, type OperationName } from './operations.js';
 import { connectPostgresql, loadPostgresql } from './postgresql.js';
 import { prepareTables, requireOwner } from './schema.js';
 import type { Database } from './sql.js';
-import { SqliteDatabase } from './sqlite.js';
+import { loadSqlite, SqliteDatabase } from './sqlite.js';
 
 /** Where an archive is: in PostgreSQL if `url` is set, and otherwise in the SQLite `file`. */
 export type Location = {
@@ -26,6 +26,7 @@ export class Connection {
   constructor({ cluster, file, url, isRestore }: Location) {
     this.#cluster = cluster;
     if (url === undefined) {
+      loadSqlite();
       this.#connect = async () => new SqliteDatabase(file);
     } else {
       const library = loadPostgresql();

@@ -1,6 +1,7 @@
 import { closeSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
-import { DatabaseSync, type StatementSync } from 'node:sqlite';
+import type * as Sqlite from 'node:sqlite';
 import { diskSpaceOf } from '../../../runtime/node/directory/space.js';
 import { inTransaction, withoutNul, type Database, type SqlValue } from './sql.js';
 import { IS_WINDOWS, moveSync } from '../../../runtime/node/platform.js';
@@ -27,10 +28,15 @@ function primaryCodeOf(error: unknown): number {
   return ((error as { readonly errcode?: number }).errcode ?? 0) & 0xff;
 }
 
+/** Throws in a simulated process, and if Node was built without SQLite. The scheduler then runs without an archive. */
+export function loadSqlite(): typeof Sqlite {
+  return createRequire(import.meta.url)('node:sqlite') as typeof Sqlite;
+}
+
 export class SqliteDatabase implements Database {
   readonly dialect = 'sqlite';
-  readonly #connection: DatabaseSync;
-  readonly #statements = new Map<string, StatementSync>();
+  readonly #connection: Sqlite.DatabaseSync;
+  readonly #statements = new Map<string, Sqlite.StatementSync>();
   readonly #inode: number;
 
   constructor(private readonly file: string) {
@@ -38,7 +44,7 @@ export class SqliteDatabase implements Database {
     // Inputs may hold secrets. SQLite gives its other files the same mode.
     closeSync(openSync(file, 'a', 0o600));
     this.#inode = statSync(file).ino;
-    this.#connection = new DatabaseSync(file, { timeout: 5_000 });
+    this.#connection = new (loadSqlite().DatabaseSync)(file, { timeout: 5_000 });
     try {
       this.#connection.exec(SETTINGS);
     } catch (error) {
@@ -88,7 +94,7 @@ export class SqliteDatabase implements Database {
     return statSync(this.file, { throwIfNoEntry: false })?.ino === this.#inode;
   }
 
-  #prepared(sql: string): StatementSync {
+  #prepared(sql: string): Sqlite.StatementSync {
     const known = this.#statements.get(sql);
     if (known !== undefined) return known;
     if (this.#statements.size === STATEMENTS_MAX) this.#statements.clear();

@@ -1,9 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { Connection, type Location } from './connection.js';
-import { NativeWork } from './native-work.js';
 import type { OperationName } from './operations.js';
-
-export type ThreadData = { readonly location: Location; readonly memory: SharedArrayBuffer };
 
 /** Null asks the thread to close the database and exit. */
 export type ThreadRequest = {
@@ -19,20 +16,16 @@ export type ThreadResponse =
   | { readonly cannotLoad: string };
 
 const port = parentPort!;
-const { location, memory } = workerData as ThreadData;
-const nativeWork = new NativeWork(memory);
 const respond = (response: ThreadResponse): void => port.postMessage(response);
 
 function serve(): void {
   let connection: Connection;
   try {
-    connection = new Connection(location);
+    connection = new Connection(workerData as Location);
   } catch (error) {
     return respond({ cannotLoad: (error as Error).message });
   }
-  port.on('message', (request: ThreadRequest) => {
-    void nativeWork.run(() => handle(connection, request)).then((hasRun) => hasRun || port.close());
-  });
+  port.on('message', (request: ThreadRequest) => void handle(connection, request));
 }
 
 function handle(connection: Connection, request: ThreadRequest): Promise<void> {
@@ -44,4 +37,4 @@ function handle(connection: Connection, request: ThreadRequest): Promise<void> {
   );
 }
 
-void nativeWork.run(serve);
+serve();

@@ -77,39 +77,62 @@ function plpgsqlBody(definition: string, parameters: Body['parameters']): Body |
   let hasUnknownStatement = false;
   const assigned = new Set<string>();
   let returnsOther = false;
+  // A function's variables come before its statements in the tree.
   let datums: readonly Datum[] = [];
-  const nameOf = (number = 0): string => {
-    const { refname = '', fieldname, recparentno } = datums[number] ?? {};
-    return fieldname === undefined ? refname : `${nameOf(recparentno)}.${fieldname}`;
-  };
-  walk(tree, (name, value) => {
-    const fields = value as {
-      varno?: number;
-      query: string;
-      parseMode?: number;
-      expr?: { PLpgSQL_expr: { query: string } };
-    };
-    if (name === 'datums') datums = (value as Record<string, Datum>[]).flatMap(Object.values);
-    if (DYNAMIC.test(name)) hasUnknownStatement = true;
-    if (name === 'PLpgSQL_expr') {
-      const parsed = parseSql(asStatement(fields.query, fields.parseMode));
+  walk(tree, (kind, node) => {
+    if (kind === 'datums') datums = (node as Record<string, Datum>[]).flatMap(Object.values);
+    if (DYNAMIC.test(kind)) hasUnknownStatement = true;
+    if (kind === 'PLpgSQL_expr') {
+      const { query, parseMode } = node as { query: string; parseMode?: number };
+      const parsed = parseSql(asStatement(query, parseMode));
       if (parsed === undefined) hasUnknownStatement = true;
       else statements.push(...parsed);
     }
-    // A variable is assigned by `:=`, by `SELECT … INTO`, or by a loop.
-    if (name === 'PLpgSQL_stmt_assign' || name === 'PLpgSQL_stmt_foreach_a') assigned.add(nameOf(fields.varno));
-    if (name === 'fields') for (const { varno } of value as (typeof fields)[]) assigned.add(nameOf(varno));
-    if (name === 'target' && typeof value === 'number') assigned.add(nameOf(value));
-    else if (name === 'target' || name === 'var')
-      for (const { refname = '' } of Object.values(value as Datum[])) assigned.add(refname);
-    // A procedure can assign its arguments.
-    if (name === 'PLpgSQL_stmt_call') for (const number of datums.keys()) assigned.add(nameOf(number));
-    if (name === 'PLpgSQL_stmt_return' && !/^(new|null)$/i.test(fields.expr?.PLpgSQL_expr.query ?? 'new'))
-      returnsOther = true;
+    for (const name of variablesAssignedBy(kind, node, datums)) assigned.add(name);
+    if (kind === 'PLpgSQL_stmt_return' && !/^(new|null)$/i.test(returnedText(node, datums))) returnsOther = true;
   });
   // Local variables have a line number, and parameters have none.
   for (const { refname, lineno } of datums) if (refname !== undefined && lineno !== undefined) assigned.add(refname);
   return hasUnknownStatement ? undefined : { statements, parameters, assigned, returnsOther };
+}
+
+/** A node names a variable by its index in `datums`, or contains the variable's own node. */
+function variablesAssignedBy(kind: string, node: unknown, datums: readonly Datum[]): readonly string[] {
+  type Reference = { readonly varno?: number };
+  const contained = (): readonly string[] =>
+    Object.values(node as Record<string, Datum>).map(({ refname = '' }) => refname);
+  switch (kind) {
+    // `a := 1`, and `FOREACH a IN ARRAY …`
+    case 'PLpgSQL_stmt_assign':
+    case 'PLpgSQL_stmt_foreach_a':
+      return [variableName(datums, (node as Reference).varno)];
+    // The list in `SELECT … INTO a, b`
+    case 'fields':
+      return (node as readonly Reference[]).map(({ varno }) => variableName(datums, varno));
+    // `GET DIAGNOSTICS a = ROW_COUNT` has an index, and `SELECT … INTO record` has a node.
+    case 'target':
+      return typeof node === 'number' ? [variableName(datums, node)] : contained();
+    // `FOR a IN …`
+    case 'var':
+      return contained();
+    // A procedure can assign any of its arguments.
+    case 'PLpgSQL_stmt_call':
+      return datums.map((_, index) => variableName(datums, index));
+    default:
+      return [];
+  }
+}
+
+/** `RETURN a + 1` has an expression, and `RETURN old` has the index of a variable. */
+function returnedText(node: unknown, datums: readonly Datum[]): string {
+  const { expr, retvarno } = node as { expr?: { PLpgSQL_expr: { query: string } }; retvarno?: number };
+  return expr?.PLpgSQL_expr.query ?? variableName(datums, retvarno);
+}
+
+/** A name such as `total`, or `new.total` for a record's field. The parser omits an index that is 0. */
+function variableName(datums: readonly Datum[], index = 0): string {
+  const { refname = '', fieldname, recparentno } = datums[index] ?? {};
+  return fieldname === undefined ? refname : `${variableName(datums, recparentno)}.${fieldname}`;
 }
 
 /** Makes an expression parsable: `a + 1` becomes `SELECT a + 1`, and `a := b` becomes `SELECT a , b`. */

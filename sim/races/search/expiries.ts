@@ -27,15 +27,20 @@ function writesKey(statements: readonly Statement[], key: string): boolean {
   return statements.some((one) => isWrite(one) && usesKey(one, key));
 }
 
-/** A key with a lifetime counts as a lock if it is set with NX, or if the work writes it again from `held` on. */
+/**
+ * A key with a lifetime counts as a lock if it is set with NX, or if the work writes it again, to release it. `held` is
+ * the statement that the search wants to hold, and the release may be that one or a later one.
+ */
 function takesLock({ expiry, reply, shape }: Access, held: Statement): boolean {
-  if (expiry === undefined || reply?.isEmpty !== false) return false;
+  // `SET … NX` gets an empty reply if somebody else has the lock.
+  const isGranted = reply !== undefined && !reply.isEmpty;
+  if (expiry === undefined || !isGranted) return false;
   return /\bNX\b/i.test(shape) || writesKey(roundOf(held), expiry.key);
 }
 
 /** Holds work that has taken a lock until the lock has expired, and then lets its rivals run. */
 function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): readonly Candidate[] {
-  const { statement, workload, rivals } = place;
+  const { statement, workload } = place;
   const lock = earlierConflicts.flatMap(({ accesses }) => accesses).findLast((access) => takesLock(access, statement));
   if (lock?.expiry === undefined) return [];
   const { key, afterMs } = lock.expiry;
@@ -47,17 +52,29 @@ function lockExpiries(place: Place, earlierConflicts: readonly Statement[]): rea
   const elapsedMs = (place.messageToHold.atUs - lock.sent.atUs) / 1000;
   const aloneMs = Math.ceil(Math.max(0, afterMs - elapsedMs) + workload.options.settleMs);
   const how = `held before {statement} until a key has expired after ${afterMs} ms, and then`;
-  const isTooLong = afterMs > workload.options.expiryMaxMs;
-  const hold = isTooLong ? undefined : place.hold(place.messageToHold, { aloneMs });
-  const whole = place.candidate(`${how} while {rivals} can run`, TIER.first, hold);
+  const whileRivalsRun = `${how} while {rivals} can run`;
+  // A candidate without faults records an order that needs a longer wait than the scenario allows.
+  if (afterMs > workload.options.expiryMaxMs) return [place.candidate(whileRivalsRun, TIER.first, undefined)];
+  const whole = place.candidate(whileRivalsRun, TIER.first, place.hold(place.messageToHold, { aloneMs }));
+
   // If the held statement is the release, it comes late and can free the lock that the rival has taken since. So a
-  // second candidate also stops the rival between its first and last use of the key, preferably at a conflicting write.
-  const usesLock = (one: Statement): boolean => usesKey(one, key);
-  const locked = rivals.last.slice(rivals.last.findIndex(usesLock) + 1, rivals.last.findLastIndex(usesLock));
-  const inside = locked.find((one) => isWrite(one) && sinceLock.some((own) => conflicts(own, one))) ?? locked[0];
-  if (isTooLong || !usesLock(statement) || inside === undefined) return [whole];
-  const faults = place.handOver(lastOf(place.earlier), inside, { aloneMs });
+  // second candidate lets it arrive while the rival is under the lock.
+  const underLock = usesKey(statement, key) ? statementUnderLock(place.rivals.last, key, sinceLock) : undefined;
+  if (underLock === undefined) return [whole];
+  // The work stops at the reply before its release, so that it sends the release only when it continues.
+  const faults = place.handOver(lastOf(place.earlier), underLock, { aloneMs });
   return [whole, place.candidate(`${how} in the middle of {rivals}`, TIER.first, faults)];
+}
+
+/** One of a rival's statements between its first and last use of the lock, preferably a write that conflicts with `own`. */
+function statementUnderLock(
+  rival: readonly Statement[],
+  key: string,
+  own: readonly Statement[],
+): Statement | undefined {
+  const usesLock = (one: Statement): boolean => usesKey(one, key);
+  const locked = rival.slice(rival.findIndex(usesLock) + 1, rival.findLastIndex(usesLock));
+  return locked.find((one) => isWrite(one) && own.some((other) => conflicts(other, one))) ?? locked[0];
 }
 
 /**

@@ -59,7 +59,8 @@ function nestedSaga(scheduler: Scheduler): Promise<void> {
     [
       { broken: ['za', '-xa'], calls: 'a xa ya za -ya -xa' },
       { calls: '-xa -a', end: 'FAILED' },
-      { calls: 'a2 xa2 ya2 za2' },
+      { calls: '', end: 'refused' },
+      { options: { repeat: ['list'] }, calls: 'a2 xa2 ya2 za2' },
     ],
   );
 }
@@ -84,7 +85,7 @@ function retriedElements(scheduler: Scheduler): Promise<void> {
     .each('plain', 'more', work(''), { concurrency: 1 });
   return ledger.play(
     () => workflow.submit(''),
-    [{ broken: ['yb'], calls: 'xa xb ya yb' }, { broken: ['q'], calls: 'yb2 p q' }, { calls: 'p2 q2 r' }],
+    [{ broken: ['yb'], calls: 'xa xb ya yb' }, { broken: ['q'], calls: 'yb p q' }, { calls: 'q r' }],
   );
 }
 
