@@ -1,8 +1,7 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
-import { inputType } from '../model/handler-options.js';
 import { attemptOutcomeType, runStateType } from '../model/run/records.js';
 import { runDetailsType, workInputType } from '../model/executors/work.js';
-import { handlerOptionsType } from '../model/handler-options.js';
+import { handlerOptionsType, inputType } from '../model/handler-options.js';
 import { durableEndType, journalCallType, journalReplyType } from '../model/durable/protocol.js';
 
 /*

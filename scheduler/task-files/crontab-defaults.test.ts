@@ -15,3 +15,12 @@ it.each([
   const { tasks } = readDefinitions('tasks.yaml', source, createCalendar());
   expect(tasks).toMatchObject([{ retry: { maxAttempts }, timeoutMs }]);
 });
+
+it("a function keeps the defaults, which its handler's options replace", () => {
+  const source = parseSource(
+    'tasks.yaml',
+    "tasks: [{ id: job, run: { function: pay }, schedule: { crontab: '0 3 * * *' } }]",
+  );
+  const { tasks } = readDefinitions('tasks.yaml', source, createCalendar());
+  expect(tasks).toMatchObject([{ retry: { maxAttempts: 5 }, timeoutMs: 60_000 }]);
+});

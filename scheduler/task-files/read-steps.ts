@@ -55,9 +55,9 @@ export function readTaskWork(reader: FieldReader, task: Field, fields: Fields): 
   return workflow;
 }
 
-/** Cron runs a command once and without a time limit, so a `crontab` task does too, unless it says otherwise. */
+/** Cron runs a command once and without a time limit, so a `crontab` task does too, unless it says otherwise. A function has its handler's options instead. */
 function withCronDefaults(work: AnyWork, fields: Fields): AnyWork {
-  if (childOf(fields.get('schedule')?.node, 'crontab') === undefined) return work;
+  if (childOf(fields.get('schedule')?.node, 'crontab') === undefined || work.executor.kind === 'function') return work;
   return {
     ...work,
     ...(!fields.has('retry') && { retry: { ...work.retry, maxAttempts: 1 } }),

@@ -233,7 +233,7 @@ class JournalCopy {
     const run = await this.#afterCompensation(first);
     if (run.task.durable !== true) return !hadNoEffect && (hasStarted(run) || run.retryOf !== undefined);
     const { old, failed } = await this.#readFailed(run);
-    // Steps that are interrupted leave no record.
+    // In a journal that 0.5.0 stored, an interrupted step has no record.
     const isInterrupted = hasStarted(run) && run.history.at(-1)?.outcome !== 'failed';
     if (isInterrupted && !old.some((record) => record.type === 'stopped' && record.cause !== 'finished')) return true;
     for (const call of failed.calls)

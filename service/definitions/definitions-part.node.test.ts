@@ -51,3 +51,28 @@ it('SIGHUP applies a changed definitions file, and an invalid file changes nothi
   nodes.signal('n1', 'SIGHUP');
   await expect.poll(() => nodes.said('n1'), WAIT).toMatch(/earlier-definition-waits.*task cancel later=definition-/);
 });
+
+it('a node with an older definitions file does not cancel the run of a newer one', async () => {
+  const nodes = new NodeProcesses();
+  onTestFinished(() => nodes.remove());
+  const runs = async (): Promise<string[]> => {
+    const listed = await nodes.ask('n1', { verb: 'list', task: 'once', limit: 10 });
+    const { open, done } = listed as Record<'open' | 'done', RunRecord[]>;
+    return [...open, ...done].map(({ state }) => state);
+  };
+  const write = (schedule: unknown): void =>
+    writeFileSync(
+      join(nodes.folder, 'tasks.json'),
+      JSON.stringify({ tasks: [{ id: 'once', schedule, run: { shell: 'true' } }] }),
+    );
+  await nodes.configure('declared', ['n1'], { tasks: { file: 'tasks.json' } });
+  write('now');
+  nodes.start('n1');
+  await expect.poll(runs, WAIT).toEqual(['SUCCEEDED']);
+  for (const [index, schedule] of [{ delay: '1h' }, 'now', { delay: '1h' }].entries()) {
+    write(schedule);
+    nodes.signal('n1', 'SIGHUP');
+    await expect.poll(() => nodes.said('n1').split('definitions-submitted').length, WAIT).toBe(index + 3);
+    expect(await runs()).toEqual(['PENDING', 'SUCCEEDED']);
+  }
+});

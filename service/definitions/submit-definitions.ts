@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { sleep as wait } from '../../runtime/node/real-time.js';
-import { declaredId, hasStarted, isDeclared, submittedRunId } from '../../scheduler/model/index.js';
+import { declaredId, hasStarted, isDeclared, submittedRunId, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
 import { resultOf } from '../client/replies.js';
@@ -16,7 +16,7 @@ import { readDefinitionsFile } from './definitions-file.js';
 /** The delay before resubmitting a definition that the cluster did not accept. */
 const RESUBMIT_MS = 1000;
 /** The largest page of a list. */
-const WAITING_MAX = 1000;
+const RUNS_MAX = 1000;
 
 /**
  * The last accepted submission of each task in the definitions file, by task id. A reload skips unchanged tasks. An
@@ -53,11 +53,12 @@ async function declareDefinitions(
   const changedOneOffs = tasks.filter(
     (task) => task.schedule.kind !== 'cron' && accepted.get(task.id)?.submissionId !== submissionIdOf(task),
   );
-  await mapInBatches(changedOneOffs, (task) => replaceEarlierRuns(client, task, log));
+  await mapInBatches(changedOneOffs, (task) => reviveIfReplaced(client, task, log));
   await submitDefinitions(client, tasks, log, accepted);
+  await mapInBatches(changedOneOffs, (task) => cancelEarlierRuns(client, task, log));
   for (const { taskId } of earlier.filter((one) => one.executionId !== '' && !defined.has(one.taskId))) {
     // Another node's file may still have the task, so its run stays, like a schedule that is not pruned.
-    for (const runId of await waitingRunsOf(client, taskId))
+    for (const { executionId: runId } of (await declaredRunsOf(client, taskId)).filter(isWaiting))
       log('warn', 'earlier-definition-waits', { execution: runId, remedy: `orrery task cancel ${runId}` });
   }
   if (!prune) return;
@@ -69,27 +70,43 @@ async function declareDefinitions(
   }
 }
 
-/** The runs that the declarations of a one-off task have created, and that have not started. */
-async function waitingRunsOf(client: SchedulerClient, taskId: string): Promise<readonly string[]> {
-  const request = { type: 'list', task: taskId, state: 'PENDING', limit: WAITING_MAX } as const;
-  const { open = [] } = (await retried(client, async () => resultOf(await client.ask(request), 'listed'))) ?? {};
+/** The runs that the declarations of a one-off task have created, oldest first. */
+async function declaredRunsOf(client: SchedulerClient, taskId: string): Promise<readonly RunRecord[]> {
+  const request = { type: 'list', task: taskId, limit: RUNS_MAX } as const;
+  const listed = await retried(client, async () => resultOf(await client.ask(request), 'listed'));
   const prefix = submittedRunId(taskId, declaredId(''));
-  return open.flatMap((run) => (run.executionId.startsWith(prefix) && !hasStarted(run) ? run.executionId : []));
+  return [...(listed?.open ?? []), ...(listed?.done ?? [])]
+    .filter(({ executionId }) => executionId.startsWith(prefix))
+    .sort((a, b) => a.createdMs - b.createdMs);
 }
 
-/** Cancels the waiting runs of a one-off task's other definitions. Otherwise an edit would make the task run twice. */
-async function replaceEarlierRuns(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
-  const ownId = submittedRunId(task.id, submissionIdOf(task));
-  const earlier = (await waitingRunsOf(client, task.id)).filter((runId) => !runId.startsWith(ownId));
-  if (earlier[0] === undefined) return;
-  const show = { type: 'show', executionId: ownId } as const;
-  const own = await retried(client, async () => resultOf(await client.ask(show), 'shown'));
-  // The edit was reverted, and this definition's own run has been replaced. Every node derives the same new id.
-  if (own?.execution?.state === 'CANCELLED') {
-    const submissionId = `${submissionIdOf(task)}-${hash('sha256', earlier[0]).slice(0, 8)}`;
-    await submitUntilAccepted(client, task, log, new Map(), submissionId);
-  }
-  for (const executionId of earlier) {
+function isWaiting(run: RunRecord): boolean {
+  return run.state === 'PENDING' && !hasStarted(run);
+}
+
+function isRunOf(task: TaskDefinition, { executionId }: RunRecord): boolean {
+  return executionId.startsWith(submittedRunId(task.id, submissionIdOf(task)));
+}
+
+/** An edit that is reverted needs a new run, because the edit has cancelled the first. Every node derives the same id. */
+async function reviveIfReplaced(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
+  const runs = await declaredRunsOf(client, task.id);
+  const newest = runs.at(-1);
+  if (newest === undefined || isRunOf(task, newest)) return;
+  if (runs.findLast((run) => isRunOf(task, run))?.state !== 'CANCELLED') return;
+  const submissionId = `${submissionIdOf(task)}-${hash('sha256', newest.executionId).slice(0, 8)}`;
+  await submitUntilAccepted(client, task, log, new Map(), submissionId);
+}
+
+/**
+ * Cancels the waiting runs that are older than this definition's run. Otherwise an edit would make the task run twice.
+ * A newer run stays, because it comes from a node whose file is newer.
+ */
+async function cancelEarlierRuns(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
+  const runs = await declaredRunsOf(client, task.id);
+  const own = runs.findLast((run) => isRunOf(task, run));
+  if (own === undefined) return;
+  for (const { executionId } of runs.slice(0, runs.indexOf(own)).filter(isWaiting)) {
     const reply = await retried(client, async () => {
       const cancelled = await client.ask({ type: 'cancel', executionId });
       return cancelled.ok ? cancelled.result : undefined;

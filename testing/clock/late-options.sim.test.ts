@@ -121,3 +121,26 @@ test('a run that holds a key with an option also holds it against a submission w
   await scheduler.advance('20s');
   expect((await sync.submit(3, { key: 'k' })).id).toBe('sync~k');
 });
+
+test.each([
+  ['a new key', false, {}],
+  ['an expired key', true, {}],
+  ['a key in a namespace', false, { namespace: 'shop' }],
+])('%s that is submitted with and without an option at once starts one run', async (_, isExpired, options) => {
+  const { scheduler } = await startedScheduler();
+  const plain = scheduler.handle('sync', (_input: number) => delay(10_000));
+  const held = scheduler.task('sync', { dedupeForMs: 20_000 });
+  for (const [first, second] of [
+    [plain, held],
+    [held, plain],
+  ] as const) {
+    for (let turns = 0; turns < 8; turns++) {
+      const keyed = { ...options, key: `${first === plain}-${turns}` };
+      if (isExpired) await held.submit(1, keyed).then(() => scheduler.advance('30s'));
+      const submitting = first.submit(2, keyed);
+      for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+      const [one, other] = await Promise.all([submitting, second.submit(3, keyed)]);
+      expect(other.id).toBe(one.id);
+    }
+  }
+});

@@ -61,7 +61,7 @@ describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run
   });
 });
 
-test.each([1, 20_000])('a worker strips an input with %i characters only when its run ends', async (length) => {
+test.each([1, 20_000])('a worker strips an input with %i characters only when its run succeeds', async (length) => {
   const { scheduler } = await startedScheduler();
   const text = 'x'.repeat(length);
   const schema = z.object({ text: z.string() });
@@ -78,7 +78,7 @@ test.each([1, 20_000])('a worker strips an input with %i characters only when it
   expect(await storedInputs(scheduler)).toBe(JSON.stringify([{ text }, { text }]));
 });
 
-test('the input of a durable function is stripped when its run ends', async () => {
+test('the input of a durable function is stripped when its run succeeds', async () => {
   const { scheduler } = await startedScheduler();
   scheduler.durable('pay', (_input, run) => run.sleep('wait', { ms: 60_000 }), { schema: z.object({ id }) });
   await (await scheduler.task('pay').submit({ id: 'a', password })).result();
@@ -131,4 +131,12 @@ test('a sharded durable function may have a random transform, because it records
   const schema = z.object({}).transform(() => ({ id: randomUUID() }));
   const sharded = scheduler.durable('pay', async (given) => given.id, { schema }).sharded(2);
   expect(await (await sharded.submit({})).result()).toEqual([anyId, anyId]);
+});
+
+test('a failed run keeps the fields that were stripped, for a retry with a newer schema', async () => {
+  const { scheduler } = await startedScheduler();
+  scheduler.handle('pay', () => fail('down'), { schema: z.object({ order: z.number() }), retry: { maxAttempts: 1 } });
+  await scheduler.task('pay').submit({ order: 1, coupon: 'HALF' });
+  await scheduler.advance('1m');
+  expect(await storedInputs(scheduler)).toContain('HALF');
 });

@@ -106,8 +106,10 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
     task.dedupeForMs === undefined
       ? { executionId, untilMs: notBeforeMs, whileOpen: true }
       : { executionId, untilMs: createdMs + task.dedupeForMs };
+  const ofPlainRun = openKey(dedupedRunId(task.id, task.dedupeKey));
   createQueued(context, state, submission, {
-    compare: [...noSchedule, ...compare, isAbsent(openKey(dedupedRunId(task.id, task.dedupeKey)))],
-    then: [put(ofKey, taken)],
+    compare: [...noSchedule, ...compare, isAbsent(ofPlainRun)],
+    // A comparison does not see the writes of its own batch. Naming the key keeps that run's creation out of the batch.
+    then: [put(ofKey, taken), { kind: 'get', key: ofPlainRun, keysOnly: true }],
   });
 }

@@ -140,7 +140,9 @@ function finishSubmission(
   if (!isDone && submission.row) return rowConflicted(context, state, submission, submission.row, hasRun);
   if (isDone || hasRun) return accept(context, state, submission, retryId ?? run.executionId, !isDone);
   const isKeyTaken = settled.results.some((result) => foundIn(result)?.key === expiringKey(run.executionId));
-  if (isKeyTaken || hasReusableKey(run.task)) return createUnlessKeyIsHeld(context, state, submission);
+  // A key that was found free may have been taken since.
+  if (isKeyTaken || submission.isKeyFree === true || hasReusableKey(run.task))
+    return createUnlessKeyIsHeld(context, state, submission);
   const compare = scheduleAllowing(submission, schedule);
   if (typeof compare === 'string') return rejectSubmission(context, submission, compare);
   if (triesLeft === 0) return askToRetry(context, submission);

@@ -325,9 +325,10 @@ function optionsForWorker({ clusterVersion }: BaseWorkerState, { task }: RunReco
   return clusterVersion === OLDEST_VERSION && task.limit ? { outerLimit: task.limit, ...options } : options;
 }
 
+/** A retry needs the whole input, because it may have a newer schema. */
 function withStrippedInput(after: RunRecord, { execution, strippedInput }: Attempt, assigns: boolean): RunRecord {
-  if (strippedInput === undefined || !isTerminal(after.state) || formOf(strippedInput.types) !== undefined)
-    return after;
+  if (after.state !== 'SUCCEEDED') return after;
+  if (strippedInput === undefined || formOf(strippedInput.types) !== undefined) return after;
   if (validateInput({ ...after.task, executor: functionCall('task', strippedInput) }) !== undefined) return after;
   const task = withInputOfVersion(after.task, versionOf(execution), strippedInput);
   return { ...after, task: assigns ? withOpaqueInput(task) : task };

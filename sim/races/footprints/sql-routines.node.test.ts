@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import {  } from './sql-parser.js';
 import { bodyOf } from './sql-routines.js';
 
 test.each([
@@ -8,8 +7,7 @@ test.each([
   ['old', true],
   ['saved', true],
   ['coalesce(old, new)', true],
-])('a trigger that returns %s may replace the row: %s', async (returned, expected) => {
-  await ();
+])('a trigger that returns %s may replace the row: %s', (returned, expected) => {
   const definition = `create function f() returns trigger language plpgsql
     as $$ declare saved record; begin return ${returned}; end $$`;
   expect(bodyOf({ language: 'plpgsql', definition })?.returnsOther).toBe(expected);
