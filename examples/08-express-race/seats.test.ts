@@ -18,7 +18,8 @@ test('seats.spec.ts fails as the tutorial shows, and its artifact can be explain
   const cwd = writeProject({ 'server.ts': read('server.ts'), 'seats.spec.ts': read('seats.spec.ts') });
   const run = (program: string, ...args: string[]): string =>
     spawnSync(process.execPath, [resolve(program), ...args], { cwd, encoding: 'utf8', timeout: 300_000 }).stdout;
-  const report = JSON.parse(/^\{.*/m.exec(run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json'))![0]);
+  run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json', '--outputFile=report.json');
+  const report = JSON.parse(readFileSync(resolve(cwd, 'report.json'), 'utf8'));
   const [failure] = report.testResults[0].assertionResults[0].failureMessages;
 
   const excerpt = /```text\n([^]*?)```/.exec(read('../../docs/getting-started/express-race.md'))![1];

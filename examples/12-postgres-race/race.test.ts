@@ -21,7 +21,8 @@ describe.skipIf(!hasDatabases)('shop.spec.ts', () => {
   let failures: string[];
 
   beforeAll(() => {
-    const report = JSON.parse(/^\{.*/m.exec(run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json'))![0]);
+    run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json', '--outputFile=report.json');
+    const report = JSON.parse(readFileSync(resolve(cwd, 'report.json'), 'utf8'));
     failures = report.testResults[0].assertionResults.map(({ failureMessages }) => failureMessages.join());
   });
 

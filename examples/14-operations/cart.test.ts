@@ -13,9 +13,8 @@ test.skipIf(!hasDatabases)('cart.spec.ts prints the report of the guide, and its
   );
   const run = (program: string, ...args: string[]): string =>
     spawnSync(process.execPath, [resolve(program), ...args], { cwd, encoding: 'utf8', timeout: 300_000 }).stdout;
-  const { testResults } = JSON.parse(
-    /^\{.*/m.exec(run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json'))![0],
-  );
+  run('node_modules/vitest/vitest.mjs', 'run', '--reporter=json', '--outputFile=report.json');
+  const { testResults } = JSON.parse(readFileSync(resolve(cwd, 'report.json'), 'utf8'));
   const [report] = testResults[0].assertionResults[0].failureMessages;
   const shown = /```text\n([^]*?)\n```/.exec(read('../../docs/simulation/races.md'))![1]!;
   for (const part of shown.split(/\n *…\n/)) expect(report).toContain(part);

@@ -142,9 +142,11 @@ const NOWHERE: Endpoint = { host: HOST, port: await freePort() };
 
 describe('well-behaved peers', () => {
   it('get messages in order, each once, and count them', async () => {
+    // On a busy machine, the short keep-alive of the other tests would drop the connection.
+    const patient = { limits: { keepAliveMs: 10_000 } };
     const way = await relay();
-    const n1 = await open('n1', { n2: way.endpoint });
-    const n2 = await open('n2', { n1: { host: HOST, port: n1.transport.port } });
+    const n1 = await open('n1', { n2: way.endpoint }, patient);
+    const n2 = await open('n2', { n1: { host: HOST, port: n1.transport.port } }, patient);
     way.to.port = n2.transport.port;
     for (let i = 1; i <= 2000; i++) n1.transport.send(envelope('n1/a', 'n2/b', i));
     await until('all arrive', () => n2.received.length === 2000);
