@@ -78,8 +78,12 @@ export function quorumPart(
   const voters = (): readonly string[] => votersOf(config, membership);
   const silence = new LeaderSilence();
   let isNew = false;
-  // The quorum size. On its first start, a node needs a majority of the other members to register its disk id.
-  const needed = (): number => Math.floor((voters().length + Number(isNew)) / 2) + 1;
+  // The quorum size. On its first start, a founder needs all the other members to register its disk id, and a later
+  // member needs a majority of them.
+  const needed = (): number =>
+    isNew && config.members?.includes(config.node) !== false
+      ? voters().length
+      : Math.floor((voters().length + Number(isNew)) / 2) + 1;
   let running: RunningNode | undefined;
   let timer: NodeJS.Timeout | undefined;
   let missing: readonly string[] = [];

@@ -70,14 +70,14 @@ describe('a member with an empty disk', () => {
     expect(FIVE.slice(1).map((other) => member.sentTo(other, 'introduce').length)).toEqual([1, 2, 2, 2]);
   });
 
-  it('neither votes nor campaigns until a majority of peers recognises its disk', () => {
+  it('neither votes nor campaigns until the other founders recognise its disk', () => {
     const member = new BlankMember(FIVE);
     recognise(member, 'n2', 'n3');
     member.from('n2', ask);
     for (let n = 0; n < 30; n++) member.driven.advance(20_000);
     expect(member.sentTo('n2', 'vote')).toEqual([]);
     expect(member.state).toMatchObject({ role: 'follower', term: 0, votedFor: '' });
-    recognise(member, 'n4');
+    recognise(member, 'n4', 'n5');
     member.from('n2', ask);
     expect(member.sentTo('n2', 'vote')).toEqual([{ type: 'vote', term: 1, granted: true }]);
   });
@@ -118,7 +118,7 @@ describe('a member with an empty disk', () => {
     expect(member.sentTo('n2', 'append-accepted')).toEqual([
       { type: 'append-accepted', term: 1, index: 1, round: 7, unknown: true },
     ]);
-    recognise(member, 'n2', 'n3', 'n4');
+    recognise(member, 'n2', 'n3', 'n4', 'n5');
     member.from('n2', append);
     expect(member.sentTo('n2', 'append-accepted').at(-1)).toEqual({
       type: 'append-accepted',
@@ -137,7 +137,7 @@ describe('a member with an empty disk', () => {
     expect(member.sentTo('n2', 'read-index')).toEqual([]);
     expect(member.sentTo('n4', 'propose-failed')).toMatchObject([{ requestId: 'r', reason: 'disk-unknown' }]);
     expect(member.sentTo('n4', 'read-failed')).toMatchObject([{ reason: 'disk-unknown' }]);
-    recognise(member, 'n2', 'n3', 'n4');
+    recognise(member, 'n2', 'n3', 'n4', 'n5');
     member.from('n4', { type: 'propose', requestId: 'r', command: 'c' });
     member.from('n4', { type: 'read', query: null });
     expect(member.sentTo('n2', 'propose')).toHaveLength(1);
@@ -164,7 +164,7 @@ describe('a member with an empty disk', () => {
     const member = new BlankMember(FIVE);
     const other: RaftMessage = { type: 'introduced', disk: 'another' };
     member.driven.tell('n1/raft', other, { from: 'n2/client' });
-    recognise(member, 'n2', 'n3', 'n4');
+    recognise(member, 'n2', 'n3', 'n4', 'n5');
     member.from('n5', other);
     expect(member.state.identity).toMatchObject({ isKnown: true, isDisowned: false });
     expect(member.driven.types()).not.toContain('raft-disk-disowned');
@@ -259,13 +259,13 @@ describe('an empty founder that meets a bootstrapped one', () => {
     const member = new BlankMember(FIVE);
     member.from('n2', restored);
     expect(member.sentTo('n2', 'introduced')).toEqual([]);
-    recognise(member, 'n3', 'n4', 'n5');
+    recognise(member, 'n2', 'n3', 'n4', 'n5');
     expect(member.state.identity).toMatchObject({ isKnown: false, isDisowned: true });
   });
 
   it('rejects the other if an empty group has already formed', () => {
     const member = new BlankMember(FIVE);
-    recognise(member, 'n3', 'n4', 'n5');
+    recognise(member, 'n2', 'n3', 'n4', 'n5');
     member.from('n2', restored);
     expect(member.sentTo('n2', 'introduced')).toEqual([{ type: 'introduced', disk: '' }]);
     expect(member.state.identity).toMatchObject({ isKnown: true, isDisowned: false });
@@ -308,6 +308,15 @@ describe('a founder, on an empty disk', () => {
     // A founder may start late, when the group has a history.
     for (const other of ['n2', 'n3']) founder.from(other, { type: 'introduced', disk: founder.state.identity.disk });
     expect(founder.state.identity.isKnown).toBe(true);
+  });
+
+  it('needs every other founder, because the one that is down may have the only data', () => {
+    const founder = new BlankMember(['n1', 'n2', 'n3', 'n4', 'n5']);
+    const { identity } = founder.state;
+    for (const other of ['n2', 'n3', 'n4']) founder.from(other, { type: 'introduced', disk: identity.disk });
+    expect(identity.isKnown).toBe(false);
+    founder.from('n5', { type: 'introduced', disk: identity.disk });
+    expect(identity.isKnown).toBe(true);
   });
 
   it('stops waiting when it restarts without witnesses', () => {

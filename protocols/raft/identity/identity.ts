@@ -200,8 +200,8 @@ export function onIntroduced(turn: RaftTurn, { disk }: RaftMessageOf<'introduced
 }
 
 /**
- * Lets this member vote if a majority of its peers has recorded its disk id. The only founder needs all its witnesses,
- * because it cannot know which of them were members.
+ * Lets this member vote if a majority of its peers has recorded its disk id. A founder needs all of them, because the
+ * one that is down may be the only one that has kept its disk.
  */
 function noteMajority(turn: RaftTurn): void {
   const { context, state } = turn;
@@ -210,7 +210,7 @@ function noteMajority(turn: RaftTurn): void {
   const others = introducesTo(state);
   const known = others.filter((other) => identity.knownBy.has(other)).length;
   if (2 * known <= others.length) return;
-  if (isSoleFounder(state, state.self) && known < others.length) return;
+  if (state.parameters.members.includes(state.self) && known < others.length) return;
   identity.isKnown = true;
   context.cancelTimer(INTRODUCTIONS_TIMER);
   saveIdentity(turn);
