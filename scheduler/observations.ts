@@ -37,7 +37,8 @@ export type SchedulerObservation =
    * The task has no routing rule, and none of the workers listed in `among` supports its type. The dispatcher is about
    * to assign the attempt to an arbitrary worker, which will fail it with an explanation.
    */
-  | ({ readonly type: 'work-unoffered'; readonly among: readonly string[] } & AttemptId)
+  /** The scheduler has failed an attempt itself, so no executor logs the reason. */
+  | ({ readonly type: 'attempt-refused'; readonly taskId: string; readonly reason: string } & AttemptId)
   /** The labels, queues and task types that this worker accepts were stored at `revision`. */
   | { readonly type: 'work-offered'; readonly revision: number }
   /** This worker can reach the store but does not respond to the dispatcher's probes. It still gets work. */
@@ -47,7 +48,7 @@ export type SchedulerObservation =
   /** This member no longer holds the session at this epoch. It will not report the end of these runs' attempts. */
   | ({ readonly type: 'session-moved' | 'session-ended'; readonly executionIds: readonly string[] } & SessionEpoch)
   /** Runs have been waiting for a handler function that no worker has registered. */
-  | { readonly type: 'handler-missing'; readonly name: string }
+  | { readonly type: 'handler-missing' | 'executor-missing'; readonly name: string }
   /** A request to this node paused or resumed the task at `revision`. */
   | { readonly type: 'task-paused' | 'task-resumed'; readonly name: string; readonly revision: number }
   | BreakerChanged
@@ -111,7 +112,9 @@ export type SchedulerObservation =
    */
   | { readonly type: 'schedule-not-understood'; readonly taskId: string; readonly reason: string }
   /** The whole cluster has reached this version and can use its features. A member also emits this when its scheduler starts. */
-  | { readonly type: 'version-reached'; readonly version: number; readonly revisionBase?: number }
+  | { readonly type: 'version-reached'; readonly version: number }
+  /** On etcd: the attempts that are assigned after `baseRevision` have `revisionBase` in their tokens. */
+  | { readonly type: 'token-base-read'; readonly revisionBase: number; readonly baseRevision: number }
   /** A migration has scanned the store. It scans again for the `left` records that it could not convert yet. */
   | { readonly type: 'records-migrated'; readonly migration: string; readonly converted: number; readonly left: number }
   /** The upgrade to `version` is waiting for `nodes` (comma-separated), which are down or do not support it yet. */

@@ -10,6 +10,7 @@ import {
   OF_KEY,
   OF_OTHER_WORK,
   optionsOf,
+  validateLimitCount,
   type HandlerOptions,
   type Shard,
   type StoredValue,
@@ -149,6 +150,8 @@ function missingIn(work: WorkInput, all: HandlerOptions): HandlerOptions {
     ...OF_KEY,
   ];
   const run = { ...options, id: taskId, hasKey: named.includes('key') };
+  const error = validateLimitCount(run, all, namespaceOf(taskId));
+  if (error !== undefined) throw new PermanentFailure(`not started: ${error}`);
   const missing = missingOptions(run, optionsOf(all, [...omitted, 'orderKey']), namespaceOf(taskId));
   // A step's workflow may have the order key, unless it is scheduled.
   const order = stepsBefore === undefined || nominalMs !== 0 ? missingOrder(options, all) : undefined;
@@ -244,11 +247,11 @@ async function pinnedOutput(
   return { value: output };
 }
 
-/** Wraps a durable function, so that its finished run does not keep the fields that the schema strips. */
+/** Wraps a durable function or a step, so that its finished run does not keep the fields that the schema strips. */
 export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
   if (schema === undefined) return work;
   const strip = async (context: FunctionContext): Promise<void> => {
-    if (context[WORK]?.options === undefined || context[WORK].stepsBefore !== undefined) return;
+    if (context[WORK]?.options === undefined) return;
     const stored = inputOfWork(context[WORK]);
     // The function has done its work, so a schema that throws must not change the outcome.
     const settled = await settledInput(parserOf(schema), stored, 'drop').catch(() => undefined);
@@ -266,4 +269,12 @@ export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskF
       if (!waits) await strip(context);
     }
   };
+}
+
+/** Like `parsingInput`, for a handler. A handler can also be a step of a workflow, whose input is not amended. */
+export function withHandlerSchema(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
+  if (schema === undefined) return work;
+  const parsing = parsingInput(schema, work);
+  const asStep = strippingInput(schema, parsing);
+  return (input, context) => (context[WORK]?.stepsBefore === undefined ? parsing : asStep)(input, context);
 }

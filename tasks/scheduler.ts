@@ -15,7 +15,7 @@ import { sendRequest, pagesOf } from './requests.js';
 import { AttemptEvents, type AttemptEvent, type SchedulerEvents } from './events.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import {
-  parsingInput,
+  withHandlerSchema,
   strippingInput,
   applyingOptions,
   HandlerDeclarations,
@@ -154,7 +154,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Task<unknown, unknown> {
     const { name, options, schema } = readTask(task, given);
     requireHandler(name, handler);
-    this.#register(name, pausingDurableRuns(name, parsingInput(schema, taskFunctionOf(handler))), options);
+    this.#register(name, pausingDurableRuns(name, withHandlerSchema(schema, taskFunctionOf(handler))), options);
     return new Task(name, options, this.#submitter, schema, undefined, 'handler');
   }
 
@@ -272,7 +272,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       route: true,
       onFailure: true,
     };
-    const register = (step: string, work: TaskFunction): void => this.#register(step, work);
+    const register = (step: string, work: TaskFunction): void => this.#register(step, strippingInput(schema, work));
     return new Workflow(name, checkedOptions(options, known), register, this.#submitter, schema);
   }
 

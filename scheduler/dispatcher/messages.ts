@@ -1,3 +1,4 @@
+import type { Crash } from '../rollouts/choice.js';
 import { coordinatorAnswers } from '../../protocols/coordinator/index.js';
 import { storeTimers } from '../../protocols/recipes/client/client.js';
 import type { Context } from '../../runtime/actor/context.js';
@@ -53,7 +54,13 @@ export type AssignContinuation = {
 };
 
 /** `lost` describes the attempt of a missing worker. It is absent if that attempt was already cancelled. */
-export type ReclaimContinuation = { readonly kind: 'reclaim'; readonly key: string; readonly lost?: LostAttempt };
+export type ReclaimContinuation = {
+  readonly kind: 'reclaim';
+  readonly key: string;
+  readonly lost?: LostAttempt;
+  /** `id` names the worker's session and the version. */
+  readonly crash?: { readonly id: string; readonly message: Crash };
+};
 
 export type RoomContinuation = { readonly kind: 'room'; readonly step: 'measure' | 'write' | 'search' };
 

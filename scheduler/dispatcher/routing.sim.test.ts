@@ -6,10 +6,13 @@ import type { TaskDefinition } from '../model/task.js';
 import { exampleRun } from '../single-node.fixture.js';
 import { DEFAULT_SCHEDULER_OPTIONS as params } from '../options.js';
 import { ownerOf, ringOf } from '../model/routing/ring.js';
-import { succeeded } from '../model/run/run.js';
+import { cancelled, succeeded } from '../model/run/run.js';
+import { cancelInPlace, holdIn, releaseHold } from '../store/cancellation-hold.js';
 import { KEYS, quotaKey, workerKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace } from '../store/places.js';
+import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
+import { rolloutController } from '../rollouts/controller.js';
 import { dispatcher } from './dispatcher.js';
 import { WithWorkers } from './dispatching.fixture.js';
 
@@ -22,6 +25,7 @@ class Cluster extends WithWorkers {
       raftCoordinator,
       { name: CLOCK_ACTOR, definition: clock, params },
       { name: 'dispatcher', definition: dispatcher, params },
+      { name: ROLLOUT_CONTROLLER_ACTOR, definition: rolloutController, params },
     );
     this.passMs(2_000, 20);
   }
@@ -77,13 +81,15 @@ test.each([{}, { limit: { key: 'shared', atOnce: 3 } }])(
   },
 );
 
-test('a command that no worker allows waits if it has a route, and otherwise goes to a worker that will fail it', () => {
+test('a command that no worker allows waits for one that does, with or without a route', () => {
   const executor = { kind: 'shell', command: 'true' } as const;
   cluster.announce('a', 5, { types: ['http'] });
   cluster.announce('reserved', 9, { queues: ['mail'] });
   cluster.submit('patient', { executor, route: {} });
   cluster.submit('unrouted', { executor });
-  expect(cluster.given()).toEqual(['a/unrouted=0']);
+  expect(cluster.given()).toEqual([]);
+  cluster.announce('b', 5, { types: ['shell'] });
+  expect(cluster.given()).toEqual(['b/patient=0', 'b/unrouted=0']);
 });
 
 test('a new worker gets its runs even if they are behind runs that match no worker', () => {
@@ -120,6 +126,22 @@ test('a shard moves to its new owner only after the old owner has finished, even
   expect(cluster.given()).toEqual(['new/acme:own=0', 'new/second=0']);
 });
 
+test('a shard stays with its old owner until a cancelled attempt has stopped', () => {
+  const route = { shard: [...'abcdefgh'].find((key) => ownerOf(ringOf(['old', 'new']), key) === 'new')! };
+  cluster.announce('old', 5);
+  cluster.submit('first', { route });
+  expect(cluster.given()).toEqual(['old/first=0']);
+  cluster.announce('new', 5);
+  cluster.submit('second', { route });
+  const placed = decodePlaced(cluster.read(KEYS.work)[0]!)!;
+  cluster.write(cancelInPlace(placed, cancelled(placed.value.execution, 5_000, 'by hand'), true).then);
+  expect(cluster.given()).toEqual(['old/first=0']);
+  cluster.takeOver();
+  expect(cluster.given()).toEqual(['old/first=0']);
+  cluster.write(releaseHold(holdIn(cluster.read(KEYS.work)[0]!)!, false).then);
+  expect(cluster.given()).toEqual(['new/second=0']);
+});
+
 test('a shard that returns to the worker running its attempts continues immediately', () => {
   const route = { shard: [...'abcdefgh'].find((key) => ownerOf(ringOf(['old', 'new']), key) === 'new')! };
   cluster.announce('old', 5);
@@ -153,4 +175,19 @@ test("a namespace's starts are spread over the quota period, across all queues",
   expect(cluster.given()).toHaveLength(1);
   cluster.passMs(2_800, 20);
   expect(cluster.given()).toHaveLength(4);
+});
+
+test('a version is rolled back once it has crashed enough workers, however many attempts each one had', () => {
+  const version = { name: 'v2', executor: { kind: 'function', name: 'next', input: null }, weight: 100 } as const;
+  const rollout = { name: 'pay', stable: 'v1', versions: [version], rollBack: { window: 20, failures: 2, slow: 5 } };
+  cluster.submit('pay', { rollout }, 3);
+  const versionsUntilCrash = (worker: string): readonly unknown[] => {
+    cluster.announce(worker, 5);
+    expect(cluster.given()).toHaveLength(3);
+    const versions = cluster.read(KEYS.work).map((entry) => decodePlaced(entry)?.value.execution.versions?.at(-1));
+    cluster.write([{ kind: 'delete', key: workerKey(worker) }]);
+    cluster.passMs(10_000, 20);
+    return [...new Set(versions)];
+  };
+  expect(['a', 'b', 'c'].flatMap(versionsUntilCrash)).toEqual(['v2', 'v2', 'v1']);
 });

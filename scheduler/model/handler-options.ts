@@ -2,7 +2,7 @@ import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from './fields.js';
 import { inNamespace } from './namespaces/names.js';
-import { withLimit } from './start-limit.js';
+import { ownLimitsOf, withLimit } from './start-limit.js';
 import { DEFAULT_RETRY, optionFields, type Retry, type TaskDefinition } from './task.js';
 
 /*
@@ -83,6 +83,14 @@ export function missingOptions(run: Run, handler: HandlerOptions, namespace: str
   };
   const unchanged = NAMES.filter((name) => plainEqual(merged[name] ?? null, own[name] ?? null));
   return optionsOf(merged, unchanged);
+}
+
+/** Returns an error if the run has two limits, and its handler's is a third. `missingOptions` cannot add that one. */
+export function validateLimitCount(run: Run, handler: HandlerOptions, namespace: string): string | undefined {
+  const keys = new Set(ownLimitsOf(run).map(({ key }) => key));
+  const { limit } = inNamespace({ ...handler, id: run.id }, namespace);
+  if (limit === undefined || keys.size < 2 || keys.has(limit.key)) return undefined;
+  return `a run can have at most two limits, but it has ${[...keys].join(' and ')}, and its handler has ${limit.key}; submit it with one limit less`;
 }
 
 /** The option with which a handler asks that its runs take turns, if the run has no order key. */

@@ -155,6 +155,7 @@ export {
   OF_KEY,
   OF_OTHER_WORK,
   optionsOf,
+  validateLimitCount,
   type Amendment,
   type HandlerOptions,
 } from './handler-options.js';

@@ -248,3 +248,8 @@ export function runIdOfSubmission(task: TaskDefinition, submissionId: string): s
     ? submittedRunId(task.id, submissionId)
     : dedupedRunId(task.id, task.dedupeKey);
 }
+
+/** Whether a schedule's next run must wait until the work of this task's run has stopped. */
+export function forbidsOverlap({ schedule }: Pick<TaskDefinition, 'schedule'>): boolean {
+  return schedule.kind === 'cron' && schedule.overlap !== 'allow' && schedule.overlap !== 'replace';
+}

@@ -135,10 +135,7 @@ export function startVersion(context: WorkerContext, { value: { execution: run }
   return inItsVersion(run);
 }
 
-/**
- * Reports a finished attempt to the rollout controller. Lost and cancelled attempts are skipped, because they say
- * nothing about the version.
- */
+/** Reports a finished attempt to the rollout controller. Cancelled attempts are skipped, and `crashOf` has the lost ones. */
 export function reportOutcome(context: WorkerContext, ended: RunRecord, tookMs: number): void {
   const { rollout } = ended.task;
   if (rollout === undefined) return;
@@ -153,4 +150,21 @@ export function reportOutcome(context: WorkerContext, ended: RunRecord, tookMs: 
     name,
     outcome,
   });
+}
+
+export type Crash = Extract<ControllerMessage, { type: 'count-outcome' }>;
+
+/**
+ * The failure to count if the worker of a running attempt has died. The stable version gets none: a crash takes its
+ * attempts down too, and its failures would hide the new version's.
+ */
+export function crashOf(run: RunRecord): Crash | undefined {
+  const [{ rollout }, version] = [run.task, versionOf(run)];
+  if (rollout === undefined || version === undefined || version === rollout.stable) return undefined;
+  const { name, stable, rollBack: rule } = rollout;
+  return { type: 'count-outcome', name, outcome: { version, hasFailed: true, tookMs: 0, stable, rule } };
+}
+
+export function reportCrash(context: WorkerContext, crash: Crash): void {
+  context.send(addressOf<ControllerMessage>(context.node, ROLLOUT_CONTROLLER_ACTOR), crash);
 }

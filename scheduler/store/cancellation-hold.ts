@@ -1,10 +1,10 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
-import { taskDefinitionType, type TaskDefinition } from '../model/task.js';
+import { forbidsOverlap, taskDefinitionType, type TaskDefinition } from '../model/task.js';
 import { endOf, stepEndedEvent } from './workflow-events.js';
 import { stepEndType } from '../model/workflow/steps.js';
-import { lastPartOf, workflowEventKey } from './keys.js';
+import { lastPartOf, stoppingKey, workflowEventKey } from './keys.js';
 import { isUnchanged, put } from './operations.js';
 import { unlockOrderKey } from './order-keys.js';
 import { moveOn, placeOf, tokenOf, type StoredPlaced } from './places.js';
@@ -16,7 +16,7 @@ import { childEndOf, messagesOnEnd, sendChildEnd } from './inbox.js';
  * Cancelling a run takes effect in the store immediately, but its handler may take a while to stop. Meanwhile a
  * placeholder (a "hold") stays under the worker's key prefix. The attempt therefore keeps its slot and still counts
  * against limits, and the run keeps its order key. A workflow step ends only when its hold is deleted, so compensation
- * never overlaps the handler (decision 0029).
+ * never overlaps the handler (decision 0029). The planner does not know the worker, so a scheduled run also gets a marker.
  */
 
 const holdType = t.object({
@@ -53,6 +53,12 @@ export function cancelInPlace(before: StoredPlaced, after: RunRecord, mayHold: b
   return { ...move, then: [...move.then.filter((operation) => !postponed.includes(keyOf(operation))), put(key, hold)] };
 }
 
+/** The marker that holds back the next tick until `releaseHold`. Empty unless the run has such a tick, and an attempt. */
+export function markStopping({ executionId, claim, task }: RunRecord): readonly Operation[] {
+  const isHeld = claim !== null && task.executor.kind !== 'workflow';
+  return isHeld && forbidsOverlap(task) ? [put(stoppingKey(executionId), null)] : [];
+}
+
 function keyOf(operation: Operation): string | undefined {
   return 'key' in operation ? operation.key : undefined;
 }
@@ -78,9 +84,12 @@ export function releaseHold(
   const end = step && (isStillRunning ? { ...step.end, isStillRunning } : step.end);
   const events = step && end ? [stepEndedEvent(lastPartOf(key), end, step.endedMs)] : [];
   const messages = child ? sendChildEnd(child.parentId, lastPartOf(key), child.message) : [];
+  const marker: Operation[] = forbidsOverlap(execution.task)
+    ? [{ kind: 'delete', key: stoppingKey(lastPartOf(key)) }]
+    : [];
   return {
     compare: [isUnchanged(key, revision)],
-    then: [{ kind: 'delete', key }, ...events, ...messages, ...unlockOrderKey(execution.task)],
+    then: [{ kind: 'delete', key }, ...events, ...messages, ...marker, ...unlockOrderKey(execution.task)],
     else: [],
   };
 }

@@ -41,6 +41,8 @@ export const KEYS = Object.freeze({
   orderLocks: 'scheduler/order/',
   /** Assigned runs, by worker. */
   work: 'scheduler/work/',
+  /** The cancelled runs of schedules whose attempts have not stopped, by run id. See `cancellation-hold.ts`. */
+  stopping: 'scheduler/stopping/',
   /** The progress of running attempts, by run id. */
   progress: 'scheduler/progress/',
   /** The node that the dispatcher is on. */
@@ -106,6 +108,7 @@ export const scheduleKey = (taskId: string): string => `${KEYS.schedules}${taskI
 export const ticksPrefix = (taskId: string): string => `${KEYS.ticks}${taskId}/`;
 export const resultKey = (state: string, taskId: string): string => `${KEYS.results}${state}/${taskId}`;
 export const openKey = (runId: string): string => `${KEYS.openRuns}${runId}`;
+export const stoppingKey = (runId: string): string => `${KEYS.stopping}${runId}`;
 export const inputKey = (runId: string): string => `${KEYS.inputs}${runId}`;
 export const loansPrefix = (runId: string): string => `${KEYS.loans}${runId}/`;
 export const loanKey = (runId: string, account: string): string => `${loansPrefix(runId)}${account}`;

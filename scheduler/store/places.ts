@@ -1,4 +1,4 @@
-import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { FIRST_REVISION_KEY, type Compare, type KeyValue, type Operation } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { assert } from '../../runtime/assert.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
@@ -79,6 +79,13 @@ export interface Assigns {
   position: number;
   /** Set by `afterUpgrade`. Tokens are as high as if the store had this many more revisions. */
   readonly revisionBase?: number;
+  /** The revision of the key that `revisionBase` comes from. */
+  readonly baseRevision?: number;
+}
+
+/** Another node may have raised the base, and a lower one would make tokens go down. */
+export function isBaseCurrent({ baseRevision }: Assigns): readonly Compare[] {
+  return baseRevision === undefined ? [] : [isUnchanged(FIRST_REVISION_KEY, baseRevision)];
 }
 
 /** The `position` to store with the latest assignment. */

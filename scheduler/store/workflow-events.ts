@@ -1,4 +1,4 @@
-import type { Operation } from '../../protocols/coordinator/index.js';
+import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
@@ -6,15 +6,20 @@ import { mayHaveHappened } from '../model/run/attempt-effect.js';
 import { reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
-import type { RunRecord } from '../model/run/records.js';
-import { openRunsOf, shortened, stepEndType, type StepEnd } from '../model/workflow/steps.js';
+import { decode, type RunRecord } from '../model/run/records.js';
+import { openRunsOf, shortened, stepEndType, strippedFieldsType, type StepEnd } from '../model/workflow/steps.js';
 import { jsonLength, typedResult, type TypedResult } from '../model/values/value-types.js';
 import { expandedResult } from '../model/values/opaque.js';
 
 /** An event stays in the store until the conductor has processed it, so a crash cannot lose it. */
 export const workflowEventType = t.variants({
   /** Written in the transaction that ends a step. `keptBytes` stay in the store for its `undo`. */
-  'step-ended': { end: stepEndType, endedMs: t.int, keptBytes: t.optional(t.int) },
+  'step-ended': {
+    end: stepEndType,
+    endedMs: t.int,
+    keptBytes: t.optional(t.int),
+    strippedFields: t.optional(t.array(strippedFieldsType)),
+  },
   /** Written when a workflow run ends while some steps are still open. The conductor then cancels those steps. */
   'run-ended': { open: t.array(t.string) },
 });
@@ -22,14 +27,38 @@ type WorkflowEvent = Infer<typeof workflowEventType>;
 
 /** The events to write when a run ends. Empty unless the run is a workflow or one of its steps. */
 export function eventsOnEnd(after: RunRecord): readonly Operation[] {
-  const { executionId, steps, stepsBefore, finishedMs: endedMs } = after;
-  if (stepsBefore !== undefined) return [stepEndedEvent(executionId, endOf(after), endedMs)];
+  const { executionId, steps, stepsBefore, strippedFields, finishedMs: endedMs } = after;
+  if (stepsBefore !== undefined)
+    return [
+      putEvent(executionId, {
+        kind: 'step-ended',
+        end: endOf(after),
+        endedMs,
+        ...(strippedFields && { strippedFields }),
+      }),
+    ];
   const open = openRunsOf(executionId, steps ?? []);
   return open.length === 0 ? [] : [putEvent(executionId, { kind: 'run-ended', open })];
 }
 
 export function stepEndedEvent(runId: string, end: StepEnd, endedMs: number): Operation {
   return putEvent(runId, { kind: 'step-ended', end, endedMs });
+}
+
+/** The workflow's record must keep its room for results. */
+const STRIPPED_FIELDS_LENGTH = 16_384;
+
+/** Adds the fields that the steps in `events` have stripped to their running workflow. */
+export function withStrippedFields(run: RunRecord, events: readonly KeyValue[]): RunRecord {
+  let all = run.strippedFields ?? [];
+  for (const entry of events) {
+    const event = decode(workflowEventType, entry)?.value;
+    for (const fields of event?.kind === 'step-ended' ? (event.strippedFields ?? []) : []) {
+      const isNew = all.every(({ inputId }) => inputId !== fields.inputId);
+      if (isNew && jsonLength([...all, fields]) <= STRIPPED_FIELDS_LENGTH) all = [...all, fields];
+    }
+  }
+  return all.length === 0 ? run : { ...run, strippedFields: all };
 }
 
 /** Adds the size of a step's result to the event among the `operations` that end the step. */

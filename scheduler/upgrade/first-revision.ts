@@ -27,17 +27,36 @@ export function firstRevisionWrites(
   restored?: KeyValue,
 ): readonly Operation[] {
   if (!startsAtClock || version < SINCE_VERSION) return [];
-  const revisionsSince = (sinceMs: number): number => Math.floor(context.wallMs() - sinceMs) * REVISIONS_PER_MS;
   const afterRestore =
-    restored && restored.modRevision + revisionsSince((restored.value as { takenMs: number }).takenMs);
-  const revision = Math.min(Math.max(revisionsSince(EPOCH_MS), afterRestore ?? 0), FIRST_REVISION_MAX);
+    restored && restored.modRevision + revisionsSince(context, (restored.value as { takenMs: number }).takenMs);
+  const revision = Math.min(Math.max(revisionsSince(context, EPOCH_MS), afterRestore ?? 0), FIRST_REVISION_MAX);
   return [put(FIRST_REVISION_KEY, { revision })];
 }
 
 /** How far the store's revisions are behind its first revision. Only etcd cannot skip, so tokens add this instead. */
 export function revisionsNotSkipped(clusterKeys: ReadonlyMap<string, KeyValue>): number {
   const first = clusterKeys.get(FIRST_REVISION_KEY);
-  return first === undefined ? 0 : Math.max(0, (first.value as { revision: number }).revision - first.modRevision);
+  if (first === undefined) return 0;
+  const { revision, baseMin = 0 } = first.value as { revision: number; baseMin?: number };
+  return Math.max(baseMin, revision - first.modRevision);
+}
+
+/**
+ * Moves the tokens of an etcd up to the time. It may have been restored from its own snapshot, which nothing shows.
+ * `baseMin` keeps them from going down if the clock is behind.
+ */
+export function renewalWrites(
+  context: Pick<Context, 'wallMs'>,
+  version: number,
+  clusterKeys: ReadonlyMap<string, KeyValue>,
+): readonly Operation[] {
+  if (version < SINCE_VERSION) return [];
+  const revision = Math.min(revisionsSince(context, EPOCH_MS), FIRST_REVISION_MAX);
+  return [put(FIRST_REVISION_KEY, { revision, baseMin: revisionsNotSkipped(clusterKeys) })];
+}
+
+function revisionsSince(context: Pick<Context, 'wallMs'>, sinceMs: number): number {
+  return Math.floor(context.wallMs() - sinceMs) * REVISIONS_PER_MS;
 }
 
 /** The entry of a restore after which the store has not skipped. A restore cannot read the clock: all members must get equal stores. */

@@ -2,7 +2,13 @@ import { actor, type Actor, type Question } from '../../runtime/actor/actor.js';
 import { addressOf, nodeOf, type Address, type NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
-import { clusterVersionOf, coordinatorAnswers, type Operation } from '../../protocols/coordinator/index.js';
+import {
+  clusterVersionOf,
+  coordinatorAnswers,
+  FIRST_REVISION_KEY,
+  type Compare,
+  type Operation,
+} from '../../protocols/coordinator/index.js';
 import {
   newStoreClient,
   readStore,
@@ -18,7 +24,7 @@ import { isUnchanged, put } from '../store/operations.js';
 import { entriesIn } from '../store/pages.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { storeHandlers, storeTimedOut, type StoreEvent } from '../../protocols/recipes/client/routing.js';
-import { firstRevisionWrites, newRestoreIn, revisionsNotSkipped } from './first-revision.js';
+import { firstRevisionWrites, newRestoreIn, renewalWrites, revisionsNotSkipped } from './first-revision.js';
 import { readinessRequests, UPGRADER_ACTOR, type StoreReady } from './after-upgrade.js';
 import {
   isMigrated,
@@ -59,6 +65,8 @@ export type ClusterNodes = {
   readonly stores: readonly NodeId[];
   /** Whether a new or restored store takes its revisions from the clock. See `first-revision.ts`. Default false. */
   readonly startsAtClock?: boolean;
+  /** Set for etcd, which cannot skip revisions. Its fencing tokens get a base instead. Default false. */
+  readonly needsTokenBase?: boolean;
 };
 
 export type UpgraderParams = ClusterNodes & {
@@ -89,6 +97,9 @@ interface UpgraderState extends Migrating {
   phase: 'waiting' | 'migrating' | 'ready';
   /** The cluster version in this node's last `version-reached` event. Initially 0. */
   reached: number;
+  /** With `needsTokenBase`: the revision of `FIRST_REVISION_KEY` at this node's start, and in its last `store-ready`. */
+  baseRevisionAtStart?: number;
+  baseRevision?: number | undefined;
   isAnnouncing: boolean;
   round: Round | null;
   /** The nodes that were blocking the next version at the last report. */
@@ -209,10 +220,16 @@ function onStore(context: UpgraderContext, state: UpgraderState, event: StoreEve
 function review(context: UpgraderContext, state: UpgraderState): void {
   if (!isFilled(state.store, MIRROR)) return;
   const version = versionAt(state, KEYS.clusterVersion);
+  state.baseRevisionAtStart ??= baseRevisionOf(state) ?? 0;
   if (version === undefined && state.unversioned !== 'old') return probe(context, state);
   const restored = newRestoreIn(entriesOf(state.store, MIRROR));
   const skip = restored ? firstRevisionWrites(context, state.params, version ?? 0, restored) : [];
   if (skip.length > 0) return announce(context, state, skip);
+  if (state.phase === 'waiting' && baseRevisionOf(state) === state.baseRevisionAtStart) {
+    const renewal = renewalWrites(context, version ?? 0, entriesOf(state.store, MIRROR));
+    if (renewal.length > 0)
+      return announce(context, state, renewal, [isUnchanged(FIRST_REVISION_KEY, state.baseRevisionAtStart)]);
+  }
   if (version !== undefined && version >= OLDEST_VERSION) adopt(context, state, version);
   if (versionAt(state, understoodVersionKey(context.node)) !== state.params.newest) announce(context, state);
   else if (nextVersion(state) <= state.params.newest && state.round === null) startRound(context, state);
@@ -258,18 +275,28 @@ function adopt(context: UpgraderContext, state: UpgraderState, version: number):
     if (!isMigrated(state)) return;
     state.phase = 'ready';
   }
-  if (version <= state.reached) return;
-  state.reached = version;
+  const ready = storeReady(state, Math.max(version, state.reached));
+  const [isNewVersion, isNewBase] = [version > state.reached, ready.baseRevision !== state.baseRevision];
+  if (!isNewVersion && !isNewBase) return;
+  state.reached = ready.version;
+  state.baseRevision = ready.baseRevision;
+  const { revisionBase = 0, baseRevision = 0 } = ready;
+  if (isNewBase) observe(context, { type: 'token-base-read', revisionBase, baseRevision });
   for (const name of state.phase === 'ready' ? actors : [])
-    context.send(addressOf<StoreReady>(context.node, name), storeReady(state));
-  observe(context, { ...storeReady(state), type: 'version-reached' });
+    context.send(addressOf<StoreReady>(context.node, name), ready);
+  if (isNewVersion) observe(context, { type: 'version-reached', version });
 }
 
-function announce(context: UpgraderContext, state: UpgraderState, before: readonly Operation[] = []): void {
+function announce(
+  context: UpgraderContext,
+  state: UpgraderState,
+  before: readonly Operation[] = [],
+  compare: readonly Compare[] = [],
+): void {
   if (state.isAnnouncing) return;
   state.isAnnouncing = true;
   const write = put(understoodVersionKey(context.node), { version: state.params.newest });
-  transact(context, state.store, { compare: [], then: [...before, write], else: [] }, { kind: 'announce' });
+  transact(context, state.store, { compare, then: [...before, write], else: [] }, { kind: 'announce' });
 }
 
 /** The lowest version that the store can be raised to. */
@@ -325,9 +352,21 @@ function writeVersion(
   transact(context, state.store, { compare, then, else: [] }, { kind });
 }
 
-function storeReady({ store, reached: version }: UpgraderState): StoreReady {
-  const revisionBase = revisionsNotSkipped(entriesOf(store, MIRROR));
-  return { type: 'store-ready', version, ...(revisionBase > 0 && { revisionBase }) };
+function storeReady(state: UpgraderState, version = state.reached): StoreReady {
+  const baseRevision = baseRevisionOf(state);
+  if (baseRevision === undefined) return { type: 'store-ready', version };
+  return {
+    type: 'store-ready',
+    version,
+    revisionBase: revisionsNotSkipped(entriesOf(state.store, MIRROR)),
+    baseRevision,
+  };
+}
+
+function baseRevisionOf({ params, store }: UpgraderState): number | undefined {
+  return params.needsTokenBase === true
+    ? (entriesOf(store, MIRROR).get(FIRST_REVISION_KEY)?.modRevision ?? 0)
+    : undefined;
 }
 
 function versionAt({ store }: UpgraderState, key: string): number | undefined {

@@ -56,8 +56,8 @@ export function roomReason(run: RunRecord, { capacity }: ClusterState): string |
 
 function certainReason(task: TaskDefinition, cluster: ClusterState): string | undefined {
   const { workers, runningShards } = cluster;
-  // A task needs a particular worker if it has a `route` or calls a function. Other tasks can run on any worker.
-  const waitsForWorker = task.route !== undefined || task.executor.kind === 'function';
+  // A workflow is never assigned to a worker, but its steps inherit its route.
+  const waitsForWorker = task.route !== undefined || task.executor.kind !== 'workflow';
   const lacks = workers && waitsForWorker ? describeMismatch(task, workers) : undefined;
   return (
     pauseReason(task, cluster) ??

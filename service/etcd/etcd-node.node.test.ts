@@ -44,12 +44,16 @@ describe.skipIf(!hasPrograms('a node on etcd', 'etcd'))('a node on etcd', () => 
     };
     writeFileSync(join(folder, 'n1.json'), JSON.stringify(config));
     task = readDefinitionsFile(join(folder, 'tasks.yaml'), createCalendar())[0] as TaskDefinition;
+    await startNode();
+  });
+
+  async function startNode(): Promise<void> {
     node = await startConfiguredNode(readConfig(join(folder, 'n1.json')), {
       log: (_level, message, fields) => void logged.push({ message, ...fields }),
       halted: (reason) => void logged.push({ message: 'halted', reason }),
     });
     client = await ControlClient.open(join(folder, 'data'));
-  });
+  }
 
   afterEach(async () => {
     client.close();
@@ -69,19 +73,50 @@ describe.skipIf(!hasPrograms('a node on etcd', 'etcd'))('a node on etcd', () => 
     await vi.waitFor(runOnce, { timeout: WAIT_MS, interval: 100 });
   }
 
-  it('starts its fencing tokens from the time, for reserved slots and for queued runs', async () => {
-    await run('first');
-    // A Raft cluster that was founded a minute ago has started at this token.
-    const earlier = (Date.now() - 60_000 - Date.UTC(2026, 0)) * 10 * 128;
+  /** The fencing tokens of a run on a reserved slot, and of a queued run. */
+  async function tokens(name: string): Promise<number[]> {
+    await run(name);
+    const found: number[] = [];
     for (const schedule of [{ kind: 'now' }, { kind: 'delay', delayMs: 10 }] as const) {
       const executor = { kind: 'function', name: 'token', input: null } as const;
-      await client.ask({ verb: 'submit', submissionId: schedule.kind, task: { ...task, schedule, executor } });
+      const submissionId = name + schedule.kind;
+      await client.ask({ verb: 'submit', submissionId, task: { ...task, schedule, executor } });
       const show = async () =>
-        ((await client.ask({ verb: 'show', executionId: `a=${schedule.kind}` })) as { execution: { result: unknown } })
+        ((await client.ask({ verb: 'show', executionId: `a=${submissionId}` })) as { execution: { result: number } })
           .execution.result;
-      expect(await vi.waitUntil(show, WAIT_MS)).toBeGreaterThan(earlier);
+      found.push(await vi.waitUntil(show, WAIT_MS));
     }
+    return found;
+  }
+
+  it('starts its fencing tokens from the time, for reserved slots and for queued runs', async () => {
+    // A Raft cluster that was founded a minute ago has started at this token.
+    const earlier = (Date.now() - 60_000 - Date.UTC(2026, 0)) * 10 * 128;
+    expect(Math.min(...(await tokens('first')))).toBeGreaterThan(earlier);
   });
+
+  it(
+    'keeps its fencing tokens rising after etcd was restored from a backup',
+    async () => {
+      const [member] = etcd.members as [EtcdMember];
+      const [data, backup] = [join(folder, 'etcd', member.name), join(folder, 'backup')];
+      await run('first');
+      await member.pause();
+      cpSync(data, backup, { recursive: true });
+      member.resume();
+      for (let n = 0; n < 20; n++) await run(`after-the-backup-${n}`);
+      const before = await tokens('before');
+      client.close();
+      await node.stop();
+      await member.kill();
+      rmSync(data, { recursive: true });
+      cpSync(backup, data, { recursive: true });
+      await member.start();
+      await startNode();
+      expect(Math.min(...(await tokens('after')))).toBeGreaterThan(Math.max(...before));
+    },
+    3 * WAIT_MS,
+  );
 
   it(
     'runs tasks, rejects them with the reason while etcd is down, and resumes when it is back',

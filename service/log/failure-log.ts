@@ -20,7 +20,10 @@ export class FailureLog {
 
   constructor(private readonly log: Log) {}
 
-  attemptFailed({ taskId, executionId, attempt }: WorkInput, reason: string): void {
+  attemptFailed(
+    { taskId, executionId, attempt }: Pick<WorkInput, 'taskId' | 'executionId' | 'attempt'>,
+    reason: string,
+  ): void {
     if (!this.#sampler.passes('attempt-failed')) return;
     this.log('warn', 'attempt-failed', {
       task: taskId,
@@ -37,6 +40,8 @@ export class FailureLog {
   }
 
   observed(record: ObservedRecord): void {
+    const refused = schedulerObservation(record, 'attempt-refused');
+    if (refused !== undefined) return this.attemptFailed(refused, refused.reason);
     const preempted = schedulerObservation(record, 'attempt-preempted');
     // Only this worker knows why it lost the lease, and the store may reject its report, so log the reason here.
     if (preempted?.isLeaseLost === true && this.#sampler.passes('lease-lost')) {

@@ -5,6 +5,7 @@ import type { StoreObservation } from '../../protocols/lease/observations.js';
 import type { RaftObservation } from '../../protocols/raft/index.js';
 
 const REMEDIES = Object.freeze({
+  'executor-missing': 'runs wait until a node allows this under "executors" in its configuration',
   'handler-missing': 'runs wait until a process registers this function; check its spelling, or cancel the runs',
   'worker-unreachable':
     'this worker reaches the store but does not respond to this node; check the connection between the two',
@@ -19,6 +20,8 @@ export function logObservation(log: Log, record: ObservedRecord): void {
     case 'task-paused':
     case 'task-resumed':
       return log('info', event.type, { task: event.name });
+    case 'executor-missing':
+      return log('warn', event.type, { executor: event.name, remedy: REMEDIES[event.type] });
     case 'handler-missing':
       return log('warn', event.type, { function: event.name, remedy: REMEDIES[event.type] });
     case 'worker-unreachable':

@@ -102,7 +102,11 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...(apiServerParts?.(config, condition, log, tls, archive?.peers) ?? []),
     ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, {
       hasArchive: archive !== undefined,
-      nodes: { ...clusterNodesOf(config, membership), startsAtClock: config.coordinator !== 'gossip' },
+      nodes: {
+        ...clusterNodesOf(config, membership),
+        startsAtClock: config.coordinator !== 'gossip',
+        needsTokenBase: config.coordinator === 'etcd',
+      },
     })),
     upgrade,
     healing,

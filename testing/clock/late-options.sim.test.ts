@@ -41,7 +41,7 @@ describe.each(ORDERED)('%s', (option, options) => {
   });
 
   test('fails the ticks of an earlier schedule before the first call', async () => {
-    const { scheduler } = await startedScheduler();
+    const { scheduler, warnings } = await startedScheduler();
     const { seen, work } = counting();
     await scheduler.task('sync').schedule('often', { cron: '* * * * *' }, null);
     scheduler.handle('sync', work, options);
@@ -49,6 +49,7 @@ describe.each(ORDERED)('%s', (option, options) => {
     scheduler.on('failed', ({ error }) => void errors.push(error!.message));
     await scheduler.advance('90s');
     expect([seen.calls, errors]).toEqual([0, [expect.stringContaining(option)]]);
+    expect(warnings).toEqual(['attempt-failed']);
   });
 
   test('fails a child that lacks it before the first call', async () => {
@@ -84,6 +85,22 @@ test('a run with a limit of its own gets the limit of its handler too', async ()
   await scheduler.advance('1m');
   expect(seen).toMatchObject({ calls: 3, most: 1 });
 });
+
+test.each([undefined, 'acme'])(
+  'in namespace %s, a third limit fails a run before the first call',
+  async (namespace) => {
+    const { scheduler, warnings } = await startedScheduler();
+    const { seen, work } = counting();
+    const submit = (key: string) =>
+      scheduler
+        .task('sync', { limit: { key, concurrency: 5 } })
+        .submit(null, { limit: { key: 'customer', concurrency: 3 }, ...(namespace && { namespace }) });
+    scheduler.handle('sync', work, { limit: { key: 'database', concurrency: 1 } });
+    await expect((await submit('api')).result()).rejects.toThrow(/at most two limits.*database/);
+    expect([seen.calls, warnings]).toEqual([0, ['attempt-failed']]);
+    await (await submit('database')).result();
+  },
+);
 
 describe('a run from before the declaration holds its key', () => {
   async function declaredLate(options: TaskOptions) {

@@ -97,3 +97,33 @@ test('a step that never settles fails its durable run after an hour, without a r
   await scheduler.advance('3m');
   expect([calls, await run.state()]).toEqual([1, 'FAILED']);
 });
+
+test.each([
+  ['cancel-running', 'handler'],
+  ['skip', 'handler'],
+  ['queue-one', 'handler'],
+  ['skip', 'workflow'],
+  ['queue-one', 'workflow'],
+] as const)('with %s, no tick overlaps a cancelled %s that ignores its signal', async (overlap, kind) => {
+  for (const durationMs of [600_000, Infinity]) {
+    const { scheduler } = await startedScheduler({ stuckAfterMs: 1 });
+    const calls: { id: string; atMs: number }[] = [];
+    const work = (_input: unknown, { idempotencyKey }: { idempotencyKey: string }): Promise<unknown> => {
+      if (calls.push({ id: idempotencyKey.split('+')[0]!, atMs: Date.now() }) > 1) return delay(1);
+      return durationMs === Infinity ? new Promise(() => undefined) : delay(durationMs);
+    };
+    const options = { timeoutMs: 2 * HOUR_MS };
+    const task =
+      kind === 'handler'
+        ? scheduler.handle('work', work, options)
+        : scheduler.workflow('work').step('only', [], (input, _, context) => work(input, context), options);
+    await task.schedule('often', { cron: '*/5 * * * *', overlap }, null);
+    await scheduler.advance('6m');
+    if (overlap !== 'cancel-running') await scheduler.run(calls[0]!.id).cancel();
+    await scheduler.advance('80m');
+    const waitedMs = calls[1]!.atMs - calls[0]!.atMs;
+    expect(waitedMs).toBeGreaterThanOrEqual(Math.min(durationMs, HOUR_MS));
+    expect(waitedMs).toBeLessThan(Math.min(durationMs, HOUR_MS) + 660_000);
+    await scheduler.close({ graceMs: 0 });
+  }
+});

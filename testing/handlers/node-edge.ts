@@ -23,10 +23,12 @@ const REBOOT_US = 999_000;
 const LIBRARY_READS: ReadonlySet<string> = new Set([
   'actor-restarted',
   'attempt-preempted',
+  'attempt-refused',
   'attempt-reported',
   'attempt-snoozed',
   'execution-reaped',
   'execution-taken-back',
+  'executor-missing',
   'handler-missing',
   'version-reached',
 ]);

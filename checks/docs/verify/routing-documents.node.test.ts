@@ -49,6 +49,7 @@ it.each([
   ['misspelt', 'run: { function: cuont }, route: {}', 'n1 has no function cuont'],
   ['typo', 'run: { function: cuont }', 'n1 has no function cuont'],
   ['command', 'run: { shell: "true" }, route: {}', 'n1 does not allow shell under "executors"'],
+  ['denied', 'run: { shell: "true" }', 'n1 does not allow shell under "executors"'],
   ['script', 'run: { script: { interpreter: ruby, source: exit } }, route: {}', 'n1 does not allow interpreter ruby'],
   ['abroad', 'run: { function: count }, route: { labels: [region=us] }', 'n1 has no label region=us'],
   ['absent', 'run: { function: count }, route: { node: n2 }', 'n2 is absent'],
@@ -57,11 +58,6 @@ it.each([
   await submit(`tasks: [{ id: ${id}, schedule: now, ${fields} }]`, 's');
   await expect.poll(() => orrery(`task show ${id}=s`), POLL).toContain(`no worker fits: ${reason}`);
   expect(await orrery(`task list --task ${id}`)).toContain('PENDING\t0');
-});
-
-it('without a route, a command that no worker allows fails with the reason', async () => {
-  await submit('tasks: [{ id: denied, schedule: now, retry: { maxAttempts: 1 }, run: { shell: "true" } }]', 's');
-  await expect.poll(() => orrery('task show denied=s'), POLL).toMatch(/FAILED[^]*no shell executor/);
 });
 
 it('a task is paused and resumed from the command line and over HTTP', async () => {
@@ -164,7 +160,7 @@ it("a tenant's token cannot access other namespaces", async () => {
 });
 
 it('a rate limit is reported as the reason for waiting only if there is no definite reason', async () => {
-  const rated = `namespace: slow\ntasks: [{ id: rated, schedule: now, limit: { starts: 1, per: 1h }, run: { shell: 'true' } }]`;
+  const rated = `namespace: slow\ntasks: [{ id: rated, schedule: now, limit: { starts: 1, per: 1h }, run: { function: count } }]`;
   await orrery('quota set slow --at-once 0');
   for (const key of ['a', 'b']) await submit(rated, key);
   const shown = () => expect.poll(() => orrery('task show slow:rated=b'), POLL);

@@ -19,21 +19,12 @@ import { Histories } from '../histories.js';
 function onlyFittingWorkers(setup: Setup): Monitor {
   const tasks = tasksOf(setup);
   const offeredAt = new Map<string, number>();
-  const hopeless = new Set<string>();
-  return watching(['work-offered', 'work-unoffered', 'attempt-claimed'], (fact, { node }) => {
+  return watching(['work-offered', 'attempt-claimed'], (fact, { node }) => {
     const since = offeredAt.get(node) ?? Infinity;
     if (fact.type === 'work-offered') return void offeredAt.set(node, Math.min(since, fact.revision));
     const task = tasks.get(taskIdOf(fact.executionId));
     if (task === undefined || task.executor.kind === 'workflow') return undefined;
-    const attempt = `${fact.executionId}#${fact.attempt}`;
-    if (fact.type === 'work-unoffered') {
-      hopeless.add(attempt);
-      const able = fact.among.find((worker) => findMissing(task, worker, offerOf(setup, worker)) === undefined);
-      return able === undefined
-        ? undefined
-        : `${attempt} was sent to a worker that cannot run it, although ${able} can`;
-    }
-    if (task.route === undefined && (revisionOfToken(fact.token) < since || hopeless.has(attempt))) return undefined;
+    if (task.route === undefined && revisionOfToken(fact.token) < since) return undefined;
     const missing = findMissing(task, node, offerOf(setup, node));
     return missing === undefined ? undefined : `${fact.executionId} requires ${missing}, but was assigned to ${node}`;
   });

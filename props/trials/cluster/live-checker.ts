@@ -1,6 +1,8 @@
 import { raftSafety } from '../../raft/index.js';
 import { schedulerProperties } from '../../scheduler/index.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import { schedulerObservation } from '../../../scheduler/index.js';
+import { POSITIONS, revisionOfToken } from '../../../scheduler/store/index.js';
 import type { NodeConfig } from '../../../service/config/config.js';
 import { coordinatorOf } from '../../../service/config/coordinators.js';
 import { Judge, type Gauge, type Setup } from '../../../sim/index.js';
@@ -21,7 +23,8 @@ export class LiveChecker {
   readonly #setup: Setup;
   readonly #checker: Judge;
   readonly #violated = new Set<string>();
-  #revisionBase = 0;
+  /** The revision from which each base of the fencing tokens applies. */
+  readonly #bases = new Map<number, number>();
 
   /** @param fail Called immediately on the first violation of each property. */
   constructor(
@@ -53,17 +56,20 @@ export class LiveChecker {
 
   observe(record: ObservedRecord): void {
     this.observationCount++;
-    this.#checker.observe(this.#inRevisionsOfTokens(record));
+    this.#checker.observe(this.#withoutTokenBase(record));
     this.#reportViolations();
   }
 
-  /** Properties compare revisions with fencing tokens. On etcd, tokens are ahead by a constant. */
-  #inRevisionsOfTokens(record: ObservedRecord): ObservedRecord {
+  /** Properties compare fencing tokens with revisions. On etcd, tokens have a base, which each start of a node raises. */
+  #withoutTokenBase(record: ObservedRecord): ObservedRecord {
+    const read = schedulerObservation(record, 'token-base-read');
+    if (read !== undefined) this.#bases.set(read.revisionBase, read.baseRevision);
     const { observation } = record;
-    const { revision, revisionBase } = observation;
-    if (typeof revisionBase === 'number') this.#revisionBase = revisionBase;
-    if (this.#revisionBase === 0 || typeof revision !== 'number') return record;
-    return { ...record, observation: { ...observation, revision: revision + this.#revisionBase } };
+    const { token } = observation;
+    if (typeof token !== 'number') return record;
+    let base = 0;
+    for (const [one, since] of this.#bases) if (revisionOfToken(token, one) >= since) base = Math.max(base, one);
+    return base === 0 ? record : { ...record, observation: { ...observation, token: token - base * POSITIONS } };
   }
 
   /**

@@ -13,6 +13,7 @@ import { holdingOrderKey, takingOrderKey } from '../../store/order-keys.js';
 import { isNotPaused, knownPausesOf } from '../../store/paused-tasks.js';
 import {
   claimOf,
+  isBaseCurrent,
   leaveOrderQueue,
   moveOn,
   moveToOwnQueue,
@@ -167,7 +168,7 @@ function assignmentPart(
   const timeMs = clusterMs(context, state);
   const claim = claimOf({ worker: name, session: announcement.session, token }, timeMs);
   const isWorkerUnchanged = isUnchanged(workerEntry.key, workerEntry.modRevision);
-  const guards = [guard, isWorkerUnchanged].concat(isNotPaused(task));
+  const guards = [guard, isWorkerUnchanged].concat(isNotPaused(task), isBaseCurrent(state));
   // Assignments in one batch share a revision, so consecutive positions keep their fencing tokens distinct.
   state.position = (state.position + 1) % POSITIONS;
   const part: Part<Continuation> = {
@@ -186,10 +187,6 @@ function assignmentPart(
   const isPaced = countStart(state, run, name, part, context.nowMs());
   if (isPaced)
     observe(context, { type: 'paced-start-sent', executionId, attempt: run.attempt + 1, sentMs: context.nowMs() });
-  if (task.route === undefined && !acceptsUnrouted(worker, workTypeOf(task.executor))) {
-    const among = roster.workers.filter((one) => one.announcement.offer !== undefined).map((one) => one.name);
-    observe(context, { type: 'work-unoffered', executionId, attempt: run.attempt + 1, among });
-  }
   const shard = task.route?.shard;
   if (shard !== undefined)
     observe(context, { type: 'shard-routed', shard, owner: name, among: matchingWorkers(roster, task) });

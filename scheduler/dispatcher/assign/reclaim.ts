@@ -9,6 +9,7 @@ import { DEFAULT_LEASE_MS } from '../../model/fields.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker } from '../../model/worker-messages.js';
 import { lostAttemptOf, observe } from '../../observations.js';
+import { crashOf, reportCrash } from '../../rollouts/choice.js';
 import { holdIn, releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
@@ -31,6 +32,8 @@ export interface Reclaims {
   readonly departures: Set<string>;
   /** The store keys of the runs whose reclaim transaction is in flight. */
   readonly inFlight: Set<string>;
+  /** The crashes that have been counted. A worker's death counts once for a version, however many attempts it had. */
+  readonly crashes: Set<string>;
 }
 
 type State = LeaderWith<{ readonly reclaims: Reclaims }>;
@@ -38,7 +41,7 @@ type State = LeaderWith<{ readonly reclaims: Reclaims }>;
 export const SHORT_LEASES_MIRROR = 'short-leases';
 
 export function newReclaims(): Reclaims {
-  return { abandoned: new Map(), departures: new Set(), inFlight: new Set() };
+  return { abandoned: new Map(), departures: new Set(), inFlight: new Set(), crashes: new Set() };
 }
 
 /** Records ended registrations. If a worker returns and leaves between two checks, its grace period must restart. */
@@ -50,12 +53,13 @@ export function noteWorkerChanges({ abandoned, departures }: Reclaims, changes: 
 
 /** Reclaims the runs of workers that are gone. Each run is retried, or fails if it has no attempts left. */
 export function reclaimAbandoned(context: DispatcherContext, state: State): void {
-  const { abandoned, departures, inFlight } = state.leadership.reclaims;
+  const { abandoned, departures, inFlight, crashes } = state.leadership.reclaims;
   const work = entriesOf(state.store, MIRRORS.work);
   const workers = entriesOf(state.store, MIRRORS.workers);
   const revision = state.store.mirrors.get(MIRRORS.workers)?.revision ?? 0;
   for (const key of abandoned.keys()) if (!work.has(key)) abandoned.delete(key);
   if (abandoned.size === 0) closeMirror(context, state.store, SHORT_LEASES_MIRROR);
+  if (abandoned.size === 0 && inFlight.size === 0) crashes.clear();
   for (const [key, entry] of work) {
     const placed = decodePlaced(entry);
     const hold = holdIn(entry);
@@ -107,7 +111,15 @@ function reclaim(
   const { execution } = before.value;
   const after = workerLost(execution, clusterMs(context, state), context.random('retry-jitter'));
   const transaction = listingEnd(after, moveOn(before, after, 0, [state.leadership.guard, ...isStillGone]));
-  send(context, state, transaction, { kind: 'reclaim', key: placeOf(execution), lost: lostAttemptOf(after) });
+  const { worker, session } = execution.claim!;
+  const message = crashOf(execution);
+  const crash = message && { id: [worker, session, message.name, message.outcome.version].join(' '), message };
+  send(context, state, transaction, {
+    kind: 'reclaim',
+    key: placeOf(execution),
+    lost: lostAttemptOf(after),
+    ...(crash && { crash }),
+  });
 }
 
 function release(context: DispatcherContext, state: State, hold: StoredHold, isStillGone: readonly Compare[]): void {
@@ -129,7 +141,7 @@ function send(
 export function reclaimSettled(
   context: DispatcherContext,
   { leadership }: State,
-  { key, lost }: ReclaimContinuation,
+  { key, lost, crash }: ReclaimContinuation,
   settled: Outcome,
 ): void {
   leadership.reclaims.inFlight.delete(key);
@@ -137,6 +149,9 @@ export function reclaimSettled(
   if (settled.kind === 'lost') leadership.reclaims.abandoned.delete(key);
   if (settled.kind !== 'done' || lost === undefined) return;
   observe(context, { type: 'execution-taken-back', token: leadership.token, revision: settled.revision, ...lost });
+  if (crash === undefined || leadership.reclaims.crashes.has(crash.id)) return;
+  leadership.reclaims.crashes.add(crash.id);
+  reportCrash(context, crash.message);
 }
 
 /*

@@ -15,7 +15,7 @@ import { observe } from '../../observations.js';
 import type { SchedulerOptions } from '../../options.js';
 import { type IdKeys } from '../../store/keys.js';
 import { isNotPaused } from '../../store/paused-tasks.js';
-import { claimOf, placeClaimed, positionOf, POSITIONS, type Assigns } from '../../store/places.js';
+import { claimOf, isBaseCurrent, placeClaimed, positionOf, POSITIONS, type Assigns } from '../../store/places.js';
 import {
   ASK_AGAIN,
   dispatcherNode,
@@ -232,7 +232,7 @@ export function claimSlot(
   keys: IdKeys,
 ): Pick<Transaction, 'compare' | 'then'> {
   const { limit } = run.task;
-  const guards = [...slots.guards, ...isNotPaused(run.task)];
+  const guards = [...slots.guards, ...isNotPaused(run.task), ...isBaseCurrent(state)];
   if (limit !== undefined) {
     assert(limitGuard !== undefined, 'a slot reserved under a limit must have a limit guard');
     guards.push(limitGuard);

@@ -4,7 +4,7 @@ import { plainEqual } from '../../../protocols/store/index.js';
 import { addressOf, type Address } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import { announcementType, decode, type Announcement } from '../../model/run/records.js';
-import { fits, functionType, subscribesTo, type Demand } from '../../model/routing/offer.js';
+import { fits, functionType, workTypeOf, subscribesTo, type Demand } from '../../model/routing/offer.js';
 import { ownerOf, ringOf, type Ring } from '../../model/routing/ring.js';
 import { DEFAULT_QUEUE } from '../../model/routing/route.js';
 import type { TaskDefinition } from '../../model/task.js';
@@ -145,19 +145,9 @@ export function matchingWorkers({ workers }: Roster, demand: Demand): readonly s
   return workers.filter((worker) => matches(worker, demand)).map(({ name }) => name);
 }
 
-/**
- * Returns the names of the workers that may run a task. For a sharded task, that is only the shard's owner. If no
- * worker matches, a function task waits for its handler to be registered. Any other unrouted task goes to an arbitrary
- * member's worker, which fails the attempt with an explanation.
- */
+/** Returns the names of the workers that may run a task. For a sharded task, that is only the shard's owner. */
 export function candidatesFor(roster: Roster, demand: Demand): readonly string[] {
   const fitting = matchingWorkers(roster, demand);
-  if (fitting.length === 0 && demand.route === undefined) {
-    const mayTry = ({ name, announcement: { offer } }: KnownWorker): boolean =>
-      offer === undefined ||
-      (demand.executor.kind !== 'function' && subscribesTo(offer, DEFAULT_QUEUE) && !isRemoteWorker(name));
-    return roster.workers.filter(mayTry).map(({ name }) => name);
-  }
   const shard = demand.route?.shard;
   if (shard === undefined) return fitting;
   const { rings } = roster;
@@ -194,7 +184,7 @@ export function releaseGates({ roster, queues }: Parts, gates: readonly string[]
   releaseQueues(queues, gates);
 }
 
-/* A run waits indefinitely for its handler. The wait is reported, so that a misspelt name does not go unnoticed. */
+/* A run waits indefinitely for its handler or executor. The wait is reported, so that a misspelt name does not go unnoticed. */
 
 /** An application may need this long to register its handlers. */
 const REPORT_AFTER_MS = 30_000;
@@ -202,21 +192,23 @@ const TRACKED_MAX = 1_000;
 
 /** Call when a due run matches no worker. */
 export function noteMissingHandler({ missingHandlers }: Roster, { executor }: TaskDefinition, nowMs: number): void {
-  if (executor.kind !== 'function' || missingHandlers.has(executor.name)) return;
-  if (missingHandlers.size < TRACKED_MAX) missingHandlers.set(executor.name, nowMs + REPORT_AFTER_MS);
+  const type = workTypeOf(executor);
+  if (missingHandlers.has(type)) return;
+  if (missingHandlers.size < TRACKED_MAX) missingHandlers.set(type, nowMs + REPORT_AFTER_MS);
 }
 
 /**
  * Call periodically. Reports each missing handler once. A handler that returns and disappears again is reported again.
  */
 export function reportMissingHandlers(context: DispatcherContext, roster: Roster): void {
-  for (const [name, reportAtMs] of roster.missingHandlers) {
-    const type = functionType(name);
+  for (const [type, reportAtMs] of roster.missingHandlers) {
     if (roster.workers.some(({ announcement }) => announcement.offer?.types?.includes(type) !== false)) {
-      roster.missingHandlers.delete(name);
+      roster.missingHandlers.delete(type);
     } else if (reportAtMs <= context.nowMs()) {
-      roster.missingHandlers.set(name, Infinity);
-      observe(context, { type: 'handler-missing', name });
+      roster.missingHandlers.set(type, Infinity);
+      const prefix = functionType('');
+      if (type.startsWith(prefix)) observe(context, { type: 'handler-missing', name: type.slice(prefix.length) });
+      else observe(context, { type: 'executor-missing', name: type });
     }
   }
 }

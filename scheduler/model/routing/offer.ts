@@ -61,8 +61,8 @@ export function whyIneligible(node: string, offer: Offer, demand: Demand): strin
   return executor.kind === 'function' ? `has no ${type}` : `does not allow ${type} under "executors"`;
 }
 
-export function lacksHandler({ types }: Offer, { executor }: Demand): boolean {
-  return executor.kind === 'function' && types?.includes(functionType(executor.name)) === false;
+export function lacksWorkType({ types }: Offer, { executor }: Demand): boolean {
+  return executor.kind !== 'workflow' && types?.includes(workTypeOf(executor)) === false;
 }
 
 export function subscribesTo({ queues = [DEFAULT_QUEUE] }: Offer, queue: string): boolean {

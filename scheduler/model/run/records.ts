@@ -1,7 +1,7 @@
 import { t, type Infer, type Type } from '../../../runtime/schema/schema.js';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../task.js';
-import { shardType, stepEndType, stepRunType } from '../workflow/steps.js';
+import { shardType, stepEndType, stepRunType, strippedFieldsType } from '../workflow/steps.js';
 import { offerType } from '../routing/offer.js';
 import { traceHeadersType } from './trace.js';
 import { roomType } from './room.js';
@@ -148,6 +148,8 @@ export const runRecordType = t.object({
   ...contextFields,
   /** For a workflow step: the earliest deadline of its enclosing workflows. No attempt runs past this deadline. */
   deadlineMs: t.optional(t.int),
+  /** For a workflow step or a running workflow: what to remove from the workflow's inputs when it ends. */
+  strippedFields: t.optional(t.array(strippedFieldsType)),
   /** For a workflow step: whether it has a compensation. */
   canBeUndone: t.optional(t.bool),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */

@@ -8,7 +8,8 @@ import { isRemoteWorker } from '../worker-messages.js';
 import { isSnoozing } from './snooze.js';
 import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
 import { openRunsOf, shortened, type StepRun } from '../workflow/steps.js';
-import { hasUndo, stepsIn } from '../workflow/sub-workflows.js';
+import { hasUndo, stepsIn, withoutFields } from '../workflow/sub-workflows.js';
+import { forbidsOverlap } from '../task.js';
 import { isAnyToUndo } from '../workflow/tree.js';
 import type { Attempt, AttemptOutcome, Claim, RunRecord, RunState } from './records.js';
 import { GIVEN_BACK } from './attempt-effect.js';
@@ -167,7 +168,8 @@ export function cancelled(run: RunRecord, atMs: number, detail: string): RunReco
 
 /**
  * Starts compensating an unsuccessful workflow run, which first waits until its steps have stopped. A run with an order
- * key needs that wait even without compensations. Returns undefined if the run can end now.
+ * key, or of a schedule that forbids overlap, needs that wait even without compensations.
+ * Returns undefined if the run can end now.
  */
 export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detail: string): RunRecord | undefined {
   if (run.undo !== undefined) return run;
@@ -175,7 +177,8 @@ export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detai
   if (executor.kind !== 'workflow') return undefined;
   // A step that is still running may yet have its side effect.
   const isLeft = isAnyToUndo(executor.steps, run.steps ?? [], mayHaveHadEffect);
-  const mustWait = run.holdsOrderKey === true && openRunsOf(run.executionId, run.steps ?? []).length > 0;
+  const mustWait =
+    (run.holdsOrderKey === true || forbidsOverlap(run.task)) && openRunsOf(run.executionId, run.steps ?? []).length > 0;
   return isLeft || mustWait ? { ...run, undo: { state: 'UNDOING', outcome, detail } } : undefined;
 }
 
@@ -211,7 +214,10 @@ function ended(run: RunRecord, state: RunState, outcome: AttemptOutcome, endedMs
   const history = withinLength([...run.history, last]);
   assert(history.length === attempt, `${run.executionId}: ${history.length} history entries for ${attempt} attempts`);
   assertMayFollow(run, state);
-  return { ...run, state, claim: null, history, finishedMs: endedMs };
+  const after = { ...run, state, claim: null, history, finishedMs: endedMs };
+  if (after.strippedFields === undefined || !isTerminal(state)) return after;
+  const { strippedFields, ...rest } = after;
+  return { ...rest, task: withoutFields(run.task, strippedFields ?? []) };
 }
 
 /**

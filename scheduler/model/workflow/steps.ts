@@ -158,3 +158,7 @@ export function elementRunId(runId: string, stepId: string, index: number): stri
 export function succeededOrSkipped({ state }: StepRun): boolean {
   return state === 'SUCCEEDED' || state === 'SKIPPED';
 }
+
+/** The fields that a step's schema strips from one input. A path starts at a `StoredValue`. */
+export const strippedFieldsType = t.object({ inputId: t.string, paths: t.array(t.array(t.string)) });
+export type StrippedFields = Infer<typeof strippedFieldsType>;

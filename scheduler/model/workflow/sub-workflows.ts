@@ -1,4 +1,9 @@
+import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
+import { fingerprintOf } from '../../../runtime/schema/plain-value.js';
 import type { Executor, Step, TaskDefinition, WorkExecutor } from '../task.js';
+import { expandedValue, functionCall, inputOf } from '../values/opaque.js';
+import type { StoredValue } from '../values/value-types.js';
+import type { StrippedFields } from './steps.js';
 
 /** The steps of a sub-workflow. Empty for any other step. */
 export function stepsIn({ executor }: Pick<Step, 'executor'>): readonly Step[] {
@@ -64,4 +69,56 @@ export function mapExecutors<Work extends WorkTree>(work: Work, map: (executor: 
     ...(undo && { undo: mapExecutors(undo, map) }),
     ...(rollout && { rollout: { ...rollout, versions: rollout.versions.map((one) => mapExecutors(one, map)) } }),
   };
+}
+
+/*
+ * Each step of a workflow has its own copy of the input. A step that ends reports the fields that its schema strips, and
+ * the workflow removes them from its copies when it ends. Until then, a later step may have a newer schema.
+ */
+
+type Path = readonly string[];
+
+/** The functions of one workflow are named `workflow+step`. They share its schema, so equal inputs get one id. */
+function inputIdOf({ name }: { readonly name: string }, input: StoredValue): string {
+  return fingerprintOf([name.split('+', 1), input]);
+}
+
+/** Compares a step's input with its `stripped` form. The result is empty if no field is gone. */
+export function strippedFieldsOf({ executor }: WorkTree, stripped: StoredValue): readonly StrippedFields[] {
+  if (executor.kind !== 'function') return [];
+  const input = expandedValue(inputOf({ executor })!);
+  const paths = pathsMissingIn(stripped, input, []);
+  return paths.length === 0 ? [] : [{ inputId: inputIdOf(executor, input), paths }];
+}
+
+export function withoutFields<Work extends WorkTree>(work: Work, stripped: readonly StrippedFields[]): Work {
+  return mapExecutors(work, (executor) => {
+    if (executor.kind !== 'function') return executor;
+    const input = expandedValue(inputOf({ executor })!);
+    const id = inputIdOf(executor, input);
+    const paths = stripped.find(({ inputId }) => inputId === id)?.paths;
+    return paths === undefined ? executor : functionCall(executor.name, withoutPaths(input, paths) as StoredValue);
+  });
+}
+
+function pathsMissingIn(part: Plain | undefined, whole: Plain, path: Path): readonly Path[] {
+  if (part === undefined) return [path];
+  if (!hasParts(part) || !hasParts(whole)) return [];
+  return Object.entries(whole).flatMap(([name, value]) =>
+    pathsMissingIn(Object.hasOwn(part, name) ? part[name] : undefined, value as Plain, [...path, name]),
+  );
+}
+
+function withoutPaths(value: Plain, paths: readonly Path[]): Plain {
+  if (paths.length === 0 || !hasParts(value)) return value;
+  const byName = Map.groupBy(paths, ([name]) => name);
+  const kept = Object.entries(value).flatMap(([name, part]): [string, Plain][] => {
+    const rests = byName.get(name)?.map((path) => path.slice(1)) ?? [];
+    return rests.some((rest) => rest.length === 0) ? [] : [[name, withoutPaths(part as Plain, rests)]];
+  });
+  return Array.isArray(value) ? kept.map(([, part]) => part) : Object.fromEntries(kept);
+}
+
+function hasParts(value: Plain): value is PlainObject {
+  return typeof value === 'object' && value !== null && !(value instanceof Uint8Array);
 }

@@ -3,11 +3,13 @@ import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/c
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { cancelsItself } from '../../model/durable/durable-run.js';
 import type { Cursor, Stored } from '../../model/run/records.js';
-import { requestCancellation } from '../../store/inbox.js';
+import { cancelled } from '../../model/run/run.js';
+import { cancelPlaced, marksStopping } from '../../store/end-run.js';
 import { openKey, scheduleKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { cronOf } from '../../store/schedule.js';
 import type { LeaderState, PlannerContext, PlannerState, Planning } from './state.js';
+import { REPLACED } from './transaction.js';
 
 /*
  * A tick may have to wait for its schedule's latest run to end. The planner normally retries the tick periodically. A
@@ -46,8 +48,8 @@ export function unwatchRuns(context: PlannerContext, { store, awaited }: Planner
 }
 
 /**
- * A cancelled durable run compensates its steps, which can take any time. So with `cancel-running`, the tick first
- * cancels such a run, and then waits like a queued tick. Returns true if it has sent that cancellation.
+ * A handler may ignore its signal, and a durable run compensates its steps. So with `cancel-running`, the tick first
+ * cancels a run that has started, and then waits like a queued tick. Returns true if it has sent that cancellation.
  */
 export function stopsFirst(
   context: PlannerContext,
@@ -55,10 +57,11 @@ export function stopsFirst(
   { toReplace }: Planning,
   cursor: Stored<Cursor>,
 ): boolean {
-  const last = toReplace?.value.execution;
-  if (last === undefined || !cancelsItself(last) || cronOf(cursor.value).overlap !== 'cancel-running') return false;
+  if (toReplace === undefined || cronOf(cursor.value).overlap !== 'cancel-running') return false;
+  const last = toReplace.value.execution;
+  if (!cancelsItself(last) && (last.state !== 'RUNNING' || !marksStopping(state))) return false;
   const { task, lastExecutionId: stoppingId } = cursor.value;
-  const request = requestCancellation(stoppingId, clusterMs(context, state), 'cancelled by its schedule');
+  const request = cancelPlaced(state, toReplace, cancelled(last, clusterMs(context, state), REPLACED));
   const compare = [...request.compare, state.leadership.guard, isUnchanged(scheduleKey(task.id), cursor.revision)];
   transact(context, state.store, { ...request, compare }, { kind: 'last-waits', taskId: task.id, stoppingId });
   return true;

@@ -28,7 +28,7 @@ export interface PlanInput {
   readonly isLastOpen: boolean;
   /** The latest run, if a tick may replace it. */
   readonly toReplace?: RunRecord | undefined;
-  /** The latest run has been asked to cancel itself, and the due tick waits or has waited for that. */
+  /** The latest run has been cancelled, and the due tick waits or has waited for it to stop. */
   readonly isLastStopping?: boolean;
   /**
    * Some due ticks may already have a run, and do not get a second one. Maps each such run's id to true if it is
@@ -216,7 +216,7 @@ function recordTick(input: PlanInput, generation: number, nominalMs: number, out
 }
 
 function runOf(
-  { cursor, nowMs, toReplace }: PlanInput,
+  { cursor, nowMs, toReplace, isLastStopping }: PlanInput,
   { executionId, nominalMs, generation }: Tick,
   dueMs: number,
   replacesLast: boolean,
@@ -225,7 +225,7 @@ function runOf(
   const { overlap } = cronOf(cursor);
   const notBeforeMs = replacesLast
     ? replacementStartMs(toReplace, dueMs, overlap === 'cancel-running' ? nowMs + task.leaseMs : 0)
-    : dueMs;
+    : dueMs + (isLastStopping === true ? task.leaseMs : 0);
   return newRun({ executionId, task, generation, nominalMs, createdMs: nowMs, notBeforeMs });
 }
 

@@ -67,7 +67,9 @@ export interface Planning {
   early: StoredPlaced | undefined;
   /** The record of the run `openRunId`, if the overlap policy requires the next tick to cancel that run. */
   toReplace: StoredPlaced | undefined;
-  /** The id of the durable run that a tick has asked to cancel itself. */
+  /** Set if the run `openRunId` has been cancelled, and only its attempt has not stopped. */
+  isHeld?: boolean;
+  /** The id of the run that a tick has cancelled or found cancelled, and waits for. */
   stoppingId?: string;
   /** What `early-ticks.ts` has read for the schedule's record at `revision`. */
   earlyTicks?: (EarlyTicks & { readonly revision: number }) | undefined;
@@ -105,7 +107,7 @@ export type WaitingContinuation = {
   readonly taskId: string;
   /** Set if the next tick replaces the run, regardless of why it waits. */
   readonly replaces?: true;
-  /** Set if the request does not read the run, but asks the durable run with this id to cancel itself. */
+  /** Set if the request does not read the run, but cancels the run with this id. */
   readonly stoppingId?: string;
 };
 

@@ -183,11 +183,18 @@ function planOne(
   if (planning.early !== undefined && !isEarly(planning.early, clusterMs(context, state))) assumeEnded(planning);
   const early = isPlaced ? earlyOf(planning, cursor.value) : undefined;
   const isLastOpen = isPlaced ? isAssumedOpen(planning, lastExecutionId) : last !== undefined;
+  const lastState = isLastOpen ? (planning.isHeld === true ? 'stopping' : 'open') : 'ended';
   const maxTicks =
     context.faultPoint('planner.plan-of-one') || planning.plansSingleTicks === true ? 1 : MAX_TICKS_PER_PLAN;
   // The next tick must cancel the latest run, but that run's record has not been read yet or cannot be decoded.
-  if (isPlaced && isLastOpen && isReplacing(cronOf(cursor.value)) && (early ?? planning.toReplace) === undefined)
+  if (
+    isPlaced &&
+    lastState === 'open' &&
+    isReplacing(cronOf(cursor.value)) &&
+    (early ?? planning.toReplace) === undefined
+  )
     return;
+  const hasCancelled = planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running';
   const plan = planTicks({
     cursor: cursor.value,
     nowMs: clusterMs(context, state),
@@ -195,7 +202,7 @@ function planOne(
     plannerToken: state.leadership.token,
     isLastOpen: isLastOpen && early === undefined,
     toReplace: openRun(last, planning),
-    isLastStopping: planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running',
+    isLastStopping: hasCancelled || (lastState === 'stopping' && isReplacing(cronOf(cursor.value))),
     existing: planning.existing,
     earlyTicks: planning.earlyTicks,
     maxTicks,
@@ -206,7 +213,9 @@ function planOne(
   if (plan === undefined) {
     if (!isLastOpen) return;
     awaitLast(state, planning, cursor.value, isPlaced);
-    return isPlaced && watchRun(context, state, task.id, lastExecutionId) ? 'watches-last' : undefined;
+    return isPlaced && lastState === 'open' && watchRun(context, state, task.id, lastExecutionId)
+      ? 'watches-last'
+      : undefined;
   }
   if (mustAwaitRoom(context, state, plan)) return;
   planning.inFlight = true;
@@ -222,7 +231,7 @@ function planOne(
   };
   // Gossip has no durable runs, and keeps each input in its run.
   const runs = isPlaced ? plan.runs.map((run) => withDetachableInput(withStableKeys(run))) : plan.runs;
-  const planned = planTransaction(cursor, { ...plan, runs }, guard, isLastOpen, isPlaced);
+  const planned = planTransaction(cursor, { ...plan, runs }, guard, lastState, isPlaced);
   const transaction = withoutLast(planned, plan, cursor.value, last, planning, state);
   // A plan with many ticks fills a transaction on its own, so only single ticks are batched.
   if (isPlaced && plan.ticks.length === 1) transactTogether(context, state.store, LANE, transaction, continuation);
@@ -322,8 +331,11 @@ export function planLost(
   planning.inFlight = false;
   planning.refused++;
   observe(context, { type: 'plan-refused', token: state.leadership.token, taskId: plan.taskId });
-  const [cursor, last, ...runs] = results.map(foundIn);
-  planning.openRunId = last === undefined ? '' : lastPartOf(last.key);
+  const [cursor, last, stopping, ...runs] = results.map(foundIn);
+  const unfinished = last ?? stopping;
+  planning.openRunId = unfinished === undefined ? '' : lastPartOf(unfinished.key);
+  planning.isHeld = unfinished !== last;
+  if (planning.isHeld) planning.stoppingId = planning.openRunId;
   planning.early = undefined;
   planning.toReplace = undefined;
   const at = last === undefined ? undefined : placeIn(last);

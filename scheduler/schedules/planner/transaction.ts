@@ -1,6 +1,6 @@
 import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import type { Transaction } from '../../../protocols/recipes/client/client.js';
-import { doneKey, openKey, scheduleKey, tickKey } from '../../store/keys.js';
+import { doneKey, openKey, scheduleKey, stoppingKey, tickKey } from '../../store/keys.js';
 import { hasStarted } from '../../model/run/attempt-effect.js';
 import { cancelled } from '../../model/run/run.js';
 import { cancelRun, isAbsent, isPresent, isUnchanged, put, readRun } from '../../store/operations.js';
@@ -19,17 +19,20 @@ import { cancelPlaced } from '../../store/end-run.js';
 export const MAX_TICKS_PER_PLAN = 72;
 export const MAX_RUNS_PER_PLAN = 24;
 
+/** A `stopping` run has been cancelled, but its attempt has not stopped. */
+export type LastState = 'open' | 'stopping' | 'ended';
+
 /**
  * Builds the transaction for a plan. Ticks, runs and cursor are written atomically, so neither a crash nor a leader
  * change can lose or duplicate a tick. It commits only if the planner is still the leader (`guard`), the cursor is
- * unchanged, and the latest run is open or closed as the plan assumed. `else` reads the cursor, the latest run, and
- * then each run in the plan.
+ * unchanged, and the latest run is in the state that the plan assumed. `else` reads the cursor, the latest run and its
+ * marker, and then each run in the plan.
  */
 export function planTransaction(
   before: Stored<Cursor>,
   plan: Plan,
   guard: Compare,
-  isLastOpen: boolean,
+  lastState: LastState,
   hasDispatcher: boolean,
 ): Transaction {
   assertAdvances(before.value, plan);
@@ -37,7 +40,9 @@ export function planTransaction(
   const last = before.value.lastExecutionId;
   const restsOnLast = last !== '' && cronOf(before.value).overlap !== 'allow' && before.value.replaced === null;
   const compare: Compare[] = [guard, isUnchanged(key, before.revision)];
-  if (restsOnLast) compare.push(isLastOpen ? isPresent(openKey(last)) : isAbsent(openKey(last)));
+  const [open, stopping] = [openKey(last), stoppingKey(last)];
+  if (restsOnLast && lastState === 'ended') compare.push(isAbsent(open), isAbsent(stopping));
+  else if (restsOnLast) compare.push(isPresent(lastState === 'open' ? open : stopping));
   for (const { executionId } of plan.runs) {
     compare.push(isAbsent(openKey(executionId)), isAbsent(doneKey(executionId)));
   }
@@ -51,7 +56,8 @@ export function planTransaction(
   const gets = plan.runs.flatMap(({ executionId }) => readRun(executionId));
   // Only the existence of these keys matters.
   const reads = hasDispatcher ? gets.map((get) => ({ ...get, keysOnly: true })) : gets;
-  return { compare, then, else: [{ kind: 'get', key }, { kind: 'get', key: openKey(last) }, ...reads] };
+  const assumed = [key, open, stopping].map((one): Operation => ({ kind: 'get', key: one }));
+  return { compare, then, else: [...assumed, ...reads] };
 }
 
 function assertAdvances(before: Cursor, { cursor, ticks, runs }: Plan): void {
@@ -97,9 +103,11 @@ export function withoutEarly(transaction: Transaction, last: LastRun | undefined
   return withoutLast(transaction, last, startMs, 'it was scheduled by a clock that was ahead');
 }
 
+export const REPLACED = 'replaced by the next tick of its schedule';
+
 /** Extends the transaction so that it also cancels `last`, the run being replaced. */
 export function replacing(transaction: Transaction, last: LastRun, nowMs: number): Transaction {
-  return withoutLast(transaction, last, nowMs, 'replaced by the next tick of its schedule');
+  return withoutLast(transaction, last, nowMs, REPLACED);
 }
 
 function withoutLast(transaction: Transaction, last: LastRun, atMs: number, reason: string): Transaction {

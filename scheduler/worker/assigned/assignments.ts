@@ -20,7 +20,6 @@ import { machine, release } from './reports.js';
 import { type AssignedAttempt, type CheckpointContinuation, type RunnerContext, type RunnerState } from './state.js';
 import { readStepResult, stepResultIn, stepWithoutResult, withStepResult } from './undo-results.js';
 import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
-import { PERMANENT_FAILURE } from '../../model/retry/failure-classes.js';
 
 const TOO_LATE = "not started: the workflow's deadline had passed";
 
@@ -141,10 +140,8 @@ export function checkpointRead(
   observe(context, { type: 'attempt-confirmed', executionId, attempt: number, token: read.token });
   attempt.input = inputIn(input);
   attempt.stepResult = stepResultIn(step);
-  if (attempt.input === undefined && detachedBytesOf(attempt.execution) > 0) {
-    const classes = [PERMANENT_FAILURE];
-    return machine.fail(context, state, attempt, { ok: false, error: INPUT_MISSING, mayHaveHappened: false, classes });
-  }
+  if (attempt.input === undefined && detachedBytesOf(attempt.execution) > 0)
+    return machine.refuse(context, state, attempt, INPUT_MISSING);
   if (mayBeReclaimed) giveBack(context, state, attempt);
   else admit(context, state, attempt);
 }

@@ -57,6 +57,7 @@ import { namespaceOf, qualified } from '../../model/namespaces/names.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { debounceOrderKey } from '../../model/task.js';
 import { formOf, functionCall, withOpaqueInput } from '../../model/values/opaque.js';
+import { strippedFieldsOf } from '../../model/workflow/sub-workflows.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
 
@@ -151,14 +152,19 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const after = amended(attempt.execution, amendment, attemptTimeMs(context, state, attempt), state.options.assigns);
     if (typeof after !== 'string') return this.finish(context, state, attempt, after);
     const error = `not started, because the run cannot have the options of its handler: ${after}`;
+    this.refuse(context, state, attempt, error);
+  }
+
+  /** Fails a run whose work cannot start, without a retry. */
+  refuse(context: MachineContext<M>, state: S, attempt: A, error: string): void {
+    const { executionId, attempt: number, task } = attempt.execution;
+    observe(context, { type: 'attempt-refused', taskId: task.id, executionId, attempt: number, reason: error });
     this.fail(context, state, attempt, { ok: false, error, mayHaveHappened: false, classes: [PERMANENT_FAILURE] });
   }
 
   #durableEnded(context: MachineContext<M>, state: S, attempt: A, end: DurableEnd, reason: string): void {
     const { execution } = attempt;
-    const refusal = { ok: false, mayHaveHappened: false } as const;
-    if (!state.options.assigns)
-      return this.fail(context, state, attempt, { ...refusal, error: NEEDS_DISPATCHER, classes: [PERMANENT_FAILURE] });
+    if (!state.options.assigns) return this.refuse(context, state, attempt, NEEDS_DISPATCHER);
     if ('seen' in end) attempt.seenSequence = end.seen;
     const atMs = attemptTimeMs(context, state, attempt);
     const after = afterDurableEnd(execution, end, reason, atMs, context.random('retry-jitter'));
@@ -330,6 +336,8 @@ function withStrippedInput(after: RunRecord, { execution, strippedInput }: Attem
     return after;
   if (validateInput({ ...after.task, executor: functionCall('task', strippedInput) }) !== undefined) return after;
   const task = withInputOfVersion(after.task, versionOf(execution), strippedInput);
+  if (after.stepsBefore !== undefined)
+    return { ...after, task, strippedFields: strippedFieldsOf(after.task, strippedInput) };
   return { ...after, task: assigns ? withOpaqueInput(task) : task };
 }
 

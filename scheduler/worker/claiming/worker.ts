@@ -8,7 +8,7 @@ import { storeHandlers, storeTimedOut, type StoreEvent } from '../../../protocol
 import { planClaim } from './claim-order.js';
 import { askForTime, clusterMs } from '../../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../../options.js';
-import { lacksHandler } from '../../model/routing/offer.js';
+import { lacksWorkType } from '../../model/routing/offer.js';
 import { type RunnerAnswer } from '../../model/worker-messages.js';
 import { adoptOwnClaim, claim, claimSettled, compareWithMirror, leaseLost, machine, reportSettled } from './claims.js';
 import { candidatesUntil, noteChanges } from './candidates.js';
@@ -118,7 +118,7 @@ function seek(context: WorkerContext, state: WorkerState): void {
   for (const found of candidatesUntil(state.candidates, timeMs + SEEK_AT_LEAST_MS)) {
     if (state.attempts.has(found.value.executionId)) continue;
     if (found.value.state === 'RUNNING') adoptOwnClaim(context, state, found);
-    if (found.value.state !== 'PENDING' || lacksHandler(state.offer, found.value.task)) continue;
+    if (found.value.state !== 'PENDING' || lacksWorkType(state.offer, found.value.task)) continue;
     const untilDueMs = found.value.notBeforeMs - timeMs;
     const { atMs, penaltyMs } =
       untilDueMs > 0 ? { atMs: nowMs + untilDueMs, penaltyMs: 0 } : planClaim(context, state, found.value);
