@@ -148,7 +148,7 @@ export const runRecordType = t.object({
   ...contextFields,
   /** For a workflow step: the earliest deadline of its enclosing workflows. No attempt runs past this deadline. */
   deadlineMs: t.optional(t.int),
-  /** For a workflow step or a running workflow: what to remove from the workflow's inputs when it ends. */
+  /** For a workflow step or a running workflow: what to remove from the workflow's inputs when it succeeds. */
   strippedFields: t.optional(t.array(strippedFieldsType)),
   /** For a workflow step: whether it has a compensation. */
   canBeUndone: t.optional(t.bool),

@@ -217,7 +217,8 @@ function ended(run: RunRecord, state: RunState, outcome: AttemptOutcome, endedMs
   const after = { ...run, state, claim: null, history, finishedMs: endedMs };
   if (after.strippedFields === undefined || !isTerminal(state)) return after;
   const { strippedFields, ...rest } = after;
-  return { ...rest, task: withoutFields(run.task, strippedFields ?? []) };
+  // A retry needs the whole input, because it may have a newer schema.
+  return state === 'SUCCEEDED' ? { ...rest, task: withoutFields(run.task, strippedFields ?? []) } : rest;
 }
 
 /**

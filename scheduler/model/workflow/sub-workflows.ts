@@ -72,8 +72,8 @@ export function mapExecutors<Work extends WorkTree>(work: Work, map: (executor: 
 }
 
 /*
- * Each step of a workflow has its own copy of the input. A step that ends reports the fields that its schema strips, and
- * the workflow removes them from its copies when it ends. Until then, a later step may have a newer schema.
+ * Each step of a workflow has its own copy of the input. A step that succeeds reports the fields that its schema strips, and
+ * the workflow removes them from its copies when it succeeds. Until then, a later step or a retry may have a newer schema.
  */
 
 type Path = readonly string[];
