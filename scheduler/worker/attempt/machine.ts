@@ -6,15 +6,7 @@ import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
 import { withoutLastStep, requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
-import {
-  attemptFailed,
-  givenBack,
-  isSameEnd,
-  isTerminal,
-  lastOutcome,
-  succeeded,
-  withoutDetails,
-} from '../../model/run/run.js';
+import { attemptFailed, givenBack, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
 import { withLastAttempt, type RunRecord, type Stored } from '../../model/run/records.js';
 import { isSnoozing, snoozed } from '../../model/run/snooze.js';
 import {
