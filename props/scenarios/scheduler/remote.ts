@@ -45,7 +45,8 @@ function workerNode(random: Random, setup: Setup, id: string, given: Partial<Rem
     leaseMs: SESSION_LIMITS.leaseMsDefault,
     abortGraceMs,
     isBalanced: oneIn(random, 3),
-    hasHealthChecks: false,
+    // A balancer that keeps using a member that is down for good would be a fault that never ends.
+    healthChecksAfterMs: FAULT_MS,
     // A late copy arrives after its attempt, or even its session, has been cleaned up.
     repeatMs: pickOne(random, [5, 300, 4_000]),
     ...given,
@@ -169,7 +170,7 @@ export const schedulerRemoteFailoverScenario: Scenario = Object.freeze<Scenario>
     const drawn = world.setup(random, null);
     const members = { ...drawn, nodes: drawn.nodes.filter(({ id }) => !WORKERS.includes(id)) };
     const cluster = withParams(members, { options: { scheduler: { slots: 0 }, coordinator: null } });
-    const workers = WORKERS.map((id) => workerNode(random, cluster, id, { hasHealthChecks: true }));
+    const workers = WORKERS.map((id) => workerNode(random, cluster, id, { healthChecksAfterMs: 0 }));
     const simulate = { minDurationMs: 1_000, maxDurationMs: 14_000 };
     const tasks = [task('once', { schedule: { kind: 'now' }, maxAttempts: 1, timeoutMs: 60_000, simulate })];
     const operations = { ...ALL_OPERATIONS, cancels: false };

@@ -25,8 +25,8 @@ export type RemoteWorkerParams = {
   readonly abortGraceMs: number;
   /** If true, each request goes to a random member, and some are repeated, as behind a load balancer. */
   readonly isBalanced: boolean;
-  /** If true, the load balancer uses only the members that responded to their last health check. */
-  readonly hasHealthChecks: boolean;
+  /** From this long after its start, the load balancer uses only the members that responded to their last health check. */
+  readonly healthChecksAfterMs: number;
   /** The load balancer repeats a request within this time. Default: 300. */
   readonly repeatMs?: number;
 };
@@ -197,7 +197,7 @@ const remoteWorker = actor(understood, {
   init: (params: RemoteWorkerParams): State => ({ params, machine: null, running: new Map(), unhealthy: new Set() }),
   start(context, state) {
     connect(context, state);
-    if (state.params.isBalanced && state.params.hasHealthChecks) checkHealth(context, state);
+    if (state.params.isBalanced) context.setTimer('health', state.params.healthChecksAfterMs, { type: 'check-health' });
   },
   on: {
     session: receive,
