@@ -18,7 +18,7 @@ import {
 } from '../../scheduler/model/index.js';
 import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
-import { readFailedRun, type Call, type FailedRun } from '../journal/failed-run.js';
+import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
@@ -199,9 +199,7 @@ class JournalCopy {
       journals: [{ failed: run, nextId, records }, ...children.flatMap(({ journals }) => journals)],
       steps: failed.calls.flatMap((call) => {
         const { step, inner } = byId.get(call.id) ?? {};
-        // An earlier retry has cut this call off, and the function has not made it since.
-        if (step === undefined || (call.hadNoEffect && (call.startedMs ?? call.after ?? call.turn) === undefined))
-          return [];
+        if (step === undefined || !wasMade(call)) return [];
         const action = inner ? 'continue' : actionOf(call, step);
         return [{ path: [...parents, call.id], kind: call.kind, action } as const, ...(inner?.steps ?? [])];
       }),
@@ -222,7 +220,10 @@ class JournalCopy {
       throw new NotPrepared(
         `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
       );
-    return { old, failed: readFailedRun(old, hasThrown) };
+    const failed = readFailedRun(old, hasThrown);
+    // The function has returned, and will do so again without starting a step.
+    const onlyReplays = hasUnreadSignal(run) && this.repeat.length === 0;
+    return { old, failed: onlyReplays ? { ...failed, caughtTurn: Infinity } : failed };
   }
 
   /** A child that did not succeed has left no effect if it never began its work, or has undone all of it. */

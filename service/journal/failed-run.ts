@@ -19,6 +19,8 @@ export interface FailedRun {
   readonly failed: ReadonlySet<string>;
   /** The first turn in which the function saw one of them. Infinity if there is none. */
   readonly failureTurn: number;
+  /** The same for the other failures, which the function has dealt with. */
+  readonly caughtTurn: number;
 }
 
 /** @param hasThrown Whether the function has ended the run, and not a cancellation or the loss of its workers. */
@@ -38,14 +40,23 @@ export function readFailedRun(records: readonly JournalRecord[], hasThrown: bool
   const renumbered = new Map([...order].map((turn, index) => [turn, index]));
   const readIn = new Map(stop?.awaitedLater?.map((one) => [one.turn, one.readIn ?? Infinity]));
   const failed = calls.filter(hasEndedRun);
+  const caught = calls.filter((call) => call.outcome !== undefined && isFailure(call.outcome) && !hasEndedRun(call));
+  const firstSeen = (failures: readonly Call[]): number =>
+    firstOf(failures.map(({ turn = Infinity }) => renumbered.get(readIn.get(turn) ?? turn)));
   return {
     calls: calls.map((call) =>
       call.turn === undefined ? call : { ...call, turn: renumbered.get(call.turn) ?? call.turn },
     ),
     renumbered,
     failed: new Set(failed.map(({ id }) => id)),
-    failureTurn: firstOf(failed.map(({ turn = Infinity }) => renumbered.get(readIn.get(turn) ?? turn))),
+    failureTurn: firstSeen(failed),
+    caughtTurn: firstSeen(caught),
   };
+}
+
+/** False if an earlier retry has cut the call off, and the function has not made it since. */
+export function wasMade({ hadNoEffect, startedMs, after, turn }: Call): boolean {
+  return !hadNoEffect || (startedMs ?? after ?? turn) !== undefined;
 }
 
 export function firstOf(turns: readonly (number | undefined)[]): number {
@@ -62,7 +73,11 @@ function callsIn(records: readonly JournalRecord[]): { calls: Call[]; turns: num
   records.forEach((record, index) => {
     length += jsonLength(record);
     if (record.type === 'earlier')
-      calls.set(record.id, { ...record, hadNoEffect: record.hadNoEffect === true && retried?.isChecked !== true });
+      calls.set(record.id, {
+        ...(record.outcome?.after !== undefined && { after: record.outcome.after }),
+        ...record,
+        hadNoEffect: record.hadNoEffect === true && retried?.isChecked !== true,
+      });
     if (!('step' in record)) return;
     const { step: id, kind, atMs } = record;
     const known = calls.get(id);
@@ -73,23 +88,24 @@ function callsIn(records: readonly JournalRecord[]): { calls: Call[]; turns: num
     const { late: _late, ...before }: Call =
       known?.kind === kind ? known : { id, kind, hadNoEffect: true, ...(known?.undone && { undone: known.undone }) };
     const startedMs = before.startedMs ?? ('startedMs' in record ? record.startedMs : undefined) ?? atMs;
+    const origin = record.type !== 'retrying' && record.after !== undefined && { after: record.after };
     const wasUnused = unended.get(id) ?? before.hadNoEffect;
     if (record.type === 'ended') {
       const isLong = before.turn === undefined && isLongJournal(index + 1, length);
       const ended = { turn: before.turn ?? ++turns, outcome: record, ...(isLong && { isLong }) };
-      calls.set(id, { ...before, ...ended, startedMs, hadNoEffect: wasUnused && hadNoEffect(record) });
+      calls.set(id, { ...before, ...origin, ...ended, startedMs, hadNoEffect: wasUnused && provesNoEffect(record) });
     } else {
       const { runId, taskId } = record.type === 'started' ? record : {};
       const child = runId !== undefined && taskId !== undefined && { child: { runId, taskId } };
       unended.set(id, wasUnused);
-      calls.set(id, { ...before, ...child, startedMs, hadNoEffect: false });
+      calls.set(id, { ...before, ...origin, ...child, startedMs, hadNoEffect: false });
     }
   });
   return { calls: [...calls.values()], turns };
 }
 
 /** A stored failure may have neither mark. Its step had no effect if it never started, or gave up immediately. */
-function hadNoEffect({ kind, error, attempts = 0, ...marks }: Ended): boolean {
+function provesNoEffect({ kind, error, attempts = 0, ...marks }: Ended): boolean {
   if (error === undefined || marks.mayHaveHappened) return false;
   const isPermanent = attempts === 1 && error.name === PERMANENT_FAILURE;
   return marks.hadNoEffect ?? (kind === 'step' && (attempts === 0 || isPermanent));

@@ -34,6 +34,8 @@ export type Started = OfStep & {
   readonly untilMs?: number;
   readonly taskId?: string;
   readonly runId?: string;
+  /** As `Ended.after`, because the call may never end. */
+  readonly after?: string;
 };
 
 /** An attempt has failed, and the next one is due at `untilMs`. */

@@ -1,11 +1,14 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
-import { firstOf, type Call, type FailedRun } from './failed-run.js';
+import { firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import { NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
 
 /*
  * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
  * back to the cut: the first outcome that it changes. That is the failure that ended the run, or the first step that
  * was undone. Calls from before the cut keep their keys. The others get new keys, and so must have left no effect.
+ *
+ * After a failure that the function has caught, any call may be a refund. Concurrent work does not know of it, and must
+ * not go on in a retry. So the cut then also precedes the effects that began while other calls were open.
  */
 
 /** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
@@ -21,19 +24,30 @@ export interface Cut {
 }
 
 /** @param named The ids of the calls that the operator wants to repeat. They count as undone. */
-export function cutOf({ calls, renumbered, failed, failureTurn }: FailedRun, named: ReadonlySet<string>): Cut {
+export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
+  const { calls, renumbered, failed, failureTurn, caughtTurn } = run;
   const isUndone = (call: Call): boolean => call.isUndone === true || named.has(call.id);
-  const turn = Math.min(failureTurn, firstOf(calls.filter(isUndone).map((call) => call.turn)));
-  const turns = new Map(calls.map((call) => [call.id, call.turn])).set('', 0);
-  const cutMs = calls.find((call) => call.turn === turn)?.outcome?.atMs ?? -Infinity;
-  const originOf = (call: Call): string | undefined => call.outcome?.after ?? call.after;
-  const isBefore = (call: Call): boolean => {
-    if (call.late !== undefined) return false;
-    if (turn === Infinity || (call.turn ?? Infinity) <= turn) return true;
-    const origin = originOf(call);
-    // A stored journal may not have the origin. In doubt, a call counts as later.
-    return origin === undefined ? (call.startedMs ?? Infinity) < cutMs : (turns.get(origin) ?? Infinity) < turn;
+  const turns = new Map(calls.map((call) => [call.id, call.turn ?? Infinity])).set('', 0);
+  const calledIn = ({ after }: Call): number | undefined =>
+    after === undefined ? undefined : (turns.get(after) ?? Infinity);
+  const precedes = (cut: number): ((call: Call) => boolean) => {
+    const cutMs = calls.find((call) => call.turn === cut)?.outcome?.atMs ?? -Infinity;
+    return (call) => {
+      if (call.late !== undefined) return false;
+      if (cut === Infinity || (call.turn ?? Infinity) <= cut) return true;
+      const origin = calledIn(call);
+      // A stored journal may not have the origin. In doubt, a call counts as later.
+      return origin === undefined ? (call.startedMs ?? Infinity) < cutMs : origin < cut;
+    };
   };
+  const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isUndone).map((call) => call.turn)));
+  const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(calls, calledIn, changedTurn) + 1));
+  const concurrent = new Set(calls.filter(precedes(changedTurn))).difference(
+    new Set(calls.filter(precedes(concurrentTurn))),
+  );
+  const mayHaveReversed = concurrent.values().some((call) => !call.isUndone && mayHaveEffect(call));
+  const turn = mayHaveReversed ? concurrentTurn : changedTurn;
+  const isBefore = precedes(turn);
   const isKept = (call: Call): boolean => {
     const { kind, outcome, turn: ownTurn = Infinity } = call;
     if (outcome === undefined || failed.has(call.id) || isUndone(call) || !isBefore(call)) return false;
@@ -46,7 +60,7 @@ export function cutOf({ calls, renumbered, failed, failureTurn }: FailedRun, nam
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
     if (!isBefore(call)) return { ...unused, kind };
-    const after = originOf(call) ?? ((call.turn ?? Infinity) < turn ? undefined : lastKeptId);
+    const after = call.after ?? ((call.turn ?? Infinity) < turn ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
     if (isUndone(call)) return { ...unused, kind, ...origin };
     const same = { type: 'earlier', id, kind, ...origin, ...(undone && { undone }), ...(child && { child }) } as const;
@@ -60,6 +74,18 @@ export function cutOf({ calls, renumbered, failed, failureTurn }: FailedRun, nam
   const replayed = new Map<number, number>();
   for (const [old, own] of renumbered) if (own < turn) replayed.set(old, nextTurns.get(own) ?? own);
   return { replayed, steps, obstacles: calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call)) };
+}
+
+/** The last turn before `cut` in which the function started a call while all its earlier calls had ended. */
+function lastJoin(calls: readonly Call[], calledIn: (call: Call) => number | undefined, cut: number): number {
+  const spans = calls.filter(wasMade).map((call) => ({ call, start: calledIn(call) ?? 0 }));
+  let [join, openUntil] = [0, 0];
+  for (const { call, start } of spans.sort((a, b) => a.start - b.start)) {
+    // Calls that never started may have no record. One that has started proves that the earlier ones have.
+    if (openUntil <= start && start < cut && call.outcome?.attempts !== 0) join = start;
+    openUntil = Math.max(openUntil, call.turn ?? Infinity);
+  }
+  return join;
 }
 
 /** Taking a signal is an effect, because the signal is gone. A child may have undone its effects by itself. */

@@ -32,7 +32,7 @@ export class Launcher {
   /** Once this is set, failed steps are not retried, and children are not created. */
   isStopping = false;
   /**
-   * Whether outcomes include `after`: the step whose outcome led to the call. Only a retry needs that, to find the
+   * Whether records include `after`: the step whose outcome led to the call. Only a retry needs that, to find the
    * calls that depend on a step that runs again. So it is set in a retry, and once a step has failed or owes a
    * compensation.
    */
@@ -85,8 +85,13 @@ export class Launcher {
     }
   }
 
-  #recordStart({ step, kind }: Operation, fields: Partial<Started> = {}): void {
-    this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), ...fields });
+  #recordStart(operation: Operation, fields: Partial<Started> = {}): void {
+    this.writer.add(this.#started(operation, fields));
+  }
+
+  #started({ step, kind, origin }: Operation, fields: Partial<Started>): Started {
+    const started = { type: 'started', step, kind, atMs: this.#nowMs(), ...fields } as const;
+    return this.recordsOrigins && origin !== undefined ? { ...started, after: origin } : started;
   }
 
   /** Called when a `started` record is durable. Returns true if that has started a step. */
@@ -144,7 +149,7 @@ export class Launcher {
     { target, input, options }: Request & { kind: 'call' },
     previous: Promise<void> | undefined,
   ): Promise<void> {
-    const { step, kind, earlier } = operation;
+    const { step, earlier } = operation;
     this.#preparingChildren++;
     try {
       // `finally` waits for the previous child, which keeps the records in the order of the calls.
@@ -152,8 +157,7 @@ export class Launcher {
         .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf })
         .finally(() => previous);
       const { runId, taskId } = child;
-      if (!this.isStopping)
-        this.writer.add({ type: 'started', step, kind, atMs: this.#nowMs(), runId, taskId }, { child });
+      if (!this.isStopping) this.writer.add(this.#started(operation, { runId, taskId }), { child });
     } catch (error) {
       if (!this.isStopping) this.writer.add(this.#ended(operation, { error: recordError(error) }));
     }

@@ -336,7 +336,17 @@ test('a retry that fails early loses no value, result or caught failure', async 
 });
 
 test('a caught failure stays caught if a retry fails before the next step can start again', async () => {
-  const { scheduler, calls, down, call, step, retry } = await open();
+  const { scheduler, calls, down, step, retry } = await open();
+  const order = scheduler.durable('order', (_input: null, run) =>
+    step(run, 'card').catch(() => Promise.all([step(run, 'invoice'), down.has('stock') && fail('out of stock')])),
+  );
+  down.add('card').add('invoice');
+  await (await retry(await retry(await order.submit(null), 'stock'))).result();
+  expect(calls).toEqual(['invoice 1']);
+});
+
+test('a fallback that was interrupted by concurrent work refuses the retry, because it may be a refund', async () => {
+  const { scheduler, down, call, step, retry } = await open();
   const order = scheduler.durable('order', (_input: null, run) =>
     Promise.all([
       step(run, 'card').catch(() =>
@@ -346,8 +356,7 @@ test('a caught failure stays caught if a retry fails before the next step can st
     ]),
   );
   down.add('card').add('stock');
-  await (await retry(await retry(await order.submit(null), 'stock'))).result();
-  expect(calls).toEqual(['invoice 1']);
+  await expect(retry(await order.submit(null))).rejects.toThrow(': "invoice" came after');
 });
 
 test('a step with an undo that never started does not prevent a retry', async () => {

@@ -272,6 +272,12 @@ async function check(program: Program, seed: number): Promise<string> {
   return end;
 }
 
+test('a step in the background does not run again after a refund whose response was lost', async () => {
+  const step = { type: 'step', hasItemInName: false } as const;
+  const body = { type: 'refund', hasItemInName: false, body: { type: 'later', first: step, second: step } } as const;
+  expect(await check({ type: 'for', count: 2, claim: false, body }, 16)).toContain('"work#4" came after');
+});
+
 const seeds = fc.noShrink(fc.nat());
 
 test('retries of any program keep the three invariants', { timeout: 3_600_000 }, async () => {

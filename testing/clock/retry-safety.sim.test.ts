@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { DurableContext, Run } from '../../tasks/index.js';
-import { delay } from '../durable/trial.fixture.js';
+import { delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 
 test('of two simultaneous retries that repeat other steps, one is refused, and the other does what it asked for', async () => {
@@ -13,6 +13,53 @@ test('of two simultaneous retries that repeat other steps, one is refused, and t
   expect(other).toMatchObject({ reason: { message: expect.stringContaining('repeats no named step') } });
   await (plain as PromiseFulfilledResult<Run<unknown>>).value.result();
   expect(calls.slice(2)).toEqual(['b 1']);
+});
+
+describe('a caught failure', () => {
+  test.each([
+    ['a step', (run: DurableContext) => run.step('pack', ({ signal }) => delay(9_000, signal))],
+    ['a sleep', (run: DurableContext) => run.sleep('pack', { ms: 9_000 })],
+    ['a wait', (run: DurableContext) => run.waitFor('pack')],
+  ])('refuses the retry if %s from before the refund would go on', async (_what, pack) => {
+    const { scheduler, down, step, retry } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await step(run, 'charge');
+      try {
+        await Promise.all([pack(run).then(() => step(run, 'ship')), step(run, 'check')]);
+      } catch {
+        await run.step('refund', () => fail('the response is lost'), ONCE);
+      }
+    });
+    down.add('check');
+    await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
+  });
+
+  test('refuses the retry if the function leaves a step behind later, and then refunds', async () => {
+    const { scheduler, down, step, retry } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await step(run, 'charge');
+      await step(run, 'check').catch(() => undefined);
+      await Promise.race([run.step('ship', ({ signal }) => delay(9_000, signal)), step(run, 'ask')]);
+      await run.step('refund', () => fail('the response is lost'), ONCE);
+    });
+    down.add('check');
+    await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
+  });
+
+  test.each(['fails', 'is cancelled'])('stays if concurrent work has ended before the run %s', async (how) => {
+    const { scheduler, calls, down, step } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await Promise.all([step(run, 'card').catch(() => step(run, 'invoice')), run.sleep('pack', { ms: 500 })]);
+      await Promise.all([step(run, 'mail'), run.sleep('rest', { ms: 9_000 }), step(run, 'ship')]);
+    });
+    down.add('card').add(how === 'fails' ? 'ship' : '');
+    const first = await order.submit(null);
+    await scheduler.advance('5s');
+    await first.cancel();
+    await first.result().catch(() => down.clear());
+    await (await first.retry()).result();
+    expect(calls.slice(4)).toEqual(how === 'fails' ? ['ship 1'] : []);
+  });
 });
 
 describe('a child whose compensation has failed', () => {
