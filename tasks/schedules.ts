@@ -119,13 +119,23 @@ export class Schedules {
 
   /**
    * Runs the task once for each scheduled time in a past range, including both ends. The limit is 10,000 runs. Resolves
-   * with the number of scheduled times once the request is durable.
+   * with the number of scheduled times once the request is durable. Rejects if an earlier backfill included one of them,
+   * unless `fresh` is set.
    */
-  async backfill(id: string, span: { readonly from: Date; readonly to: Date }): Promise<number> {
-    requireKnown(span, { from: true, to: true });
+  async backfill(
+    id: string,
+    span: { readonly from: Date; readonly to: Date; readonly fresh?: boolean },
+  ): Promise<number> {
+    requireKnown(span, { from: true, to: true, fresh: true });
     const afterMs = timeMsOf('from', span.from) - 1;
     const endMs = timeMsOf('to', span.to);
-    const request = { type: 'backfill-schedule', taskId: id, afterMs, endMs } as const;
+    const request = {
+      type: 'backfill-schedule',
+      taskId: id,
+      afterMs,
+      endMs,
+      ...(span.fresh === true && { fresh: true }),
+    } as const;
     return (await sendRequest(this.client(), request, 'backfill-begun')).ticks;
   }
 

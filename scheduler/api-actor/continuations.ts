@@ -122,6 +122,7 @@ export type BackfillContinuation = Caller & {
   readonly taskId: string;
   readonly afterMs: number;
   readonly endMs: number;
+  readonly fresh?: boolean;
   readonly ticks: number;
   readonly generation: number;
 };

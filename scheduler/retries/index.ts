@@ -1,5 +1,6 @@
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import { hasStarted } from '../model/run/attempt-effect.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
 import { functionCall, withExpandedInput } from '../model/values/opaque.js';
@@ -40,6 +41,11 @@ function inputIn(executor: Executor): Plain {
   if (executor.kind === 'http') return executor.body;
   if (executor.kind === 'grpc') return executor.request;
   return executor.kind === 'script' ? executor.args : null;
+}
+
+/** A delayed run that was cancelled before it started keeps its due time. Any other retry is due immediately. */
+export function retryDueMs(run: RunRecord, nowMs: number): number {
+  return run.task.schedule.kind === 'delay' && !hasStarted(run) ? Math.max(nowMs, run.notBeforeMs) : nowMs;
 }
 
 const RANDOM_MAX = 0x7fff_ffff;

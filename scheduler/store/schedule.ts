@@ -18,6 +18,8 @@ const PAUSED = '=paused';
 const SINCE = '=since-';
 /** Stored like a submission id. Its suffix is the last tick that was planned before the clock went back. */
 const AHEAD = '=ahead-';
+/** Stored like a submission id. Its suffix is `AFTER_END`, the range of an operator's backfill. */
+const BACKFILLED = '=backfilled-';
 /** A schedule may be this far ahead of the clock because of latency or drift. It then just waits for the clock. */
 const AHEAD_TOLERANCE_MS = 5_000;
 
@@ -153,8 +155,19 @@ function stoppedSinceMs({ submissions }: Cursor): number | undefined {
 export function backfilledSchedule(cursor: Cursor, afterMs: number, endMs: number): Cursor | undefined {
   if (cursor.replaced !== null || cursor.backfill !== undefined) return undefined;
   const backfill = { ...timetableOf(cronOf(cursor)), generation: cursor.generation + 1, throughMs: afterMs, endMs };
+  const submissions = submissionsWith(cursor, `${BACKFILLED}${afterMs}_${endMs}`);
   // Uses two generation numbers: +1 identifies the backfill's ticks, and +2 the regular ticks from now on.
-  return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, backfill };
+  return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, submissions, backfill };
+}
+
+/** A tick in `(afterMs, endMs]` that a remembered backfill has included, if there is one. */
+export function backfilledTick(calendar: Calendar, cursor: Cursor, afterMs: number, endMs: number): number | undefined {
+  for (const id of cursor.submissions.filter((one) => one.startsWith(BACKFILLED))) {
+    const [earlierAfterMs = 0, earlierEndMs = 0] = id.slice(BACKFILLED.length).split('_').map(Number);
+    const tickMs = nextTickOf(calendar, cronOf(cursor), Math.max(afterMs, earlierAfterMs));
+    if (tickMs !== undefined && tickMs <= Math.min(endMs, earlierEndMs)) return tickMs;
+  }
+  return undefined;
 }
 
 function stopped(cursor: Cursor, nowMs: number, mark: string): Cursor | undefined {

@@ -297,7 +297,7 @@ export const REQUESTS = Object.freeze({
     role: 'operator',
     kind: 'once',
     scope: { taskId: 'name' },
-    fields: ({ z, taskId }) => ({ taskId, afterMs: z.int(), endMs: z.int() }),
+    fields: ({ z, taskId }) => ({ taskId, afterMs: z.int(), endMs: z.int(), fresh: z.boolean().optional() }),
   },
   'run-schedule': {
     role: 'operator',

@@ -207,3 +207,53 @@ describe('the retry of a workflow', () => {
     expect(await callsOf(first.retry({ repeat: ['refund'] }))).toEqual(['ship 1', 'refund 2']);
   });
 });
+
+describe('the retry of a cancelled run that was not yet due', () => {
+  it.each([
+    ['task', {}],
+    ['task', { input: 'corrected' }],
+    ['durable function', {}],
+    ['durable function', { fresh: true }],
+    ['workflow', {}],
+  ])('keeps the due time of a %s, with %j', async (kind, options) => {
+    const { scheduler } = await open();
+    const startMs = scheduler.now.getTime();
+    const hours: number[] = [];
+    const remind = () => void hours.push(Math.round((Date.now() - startMs) / 3_600_000));
+    const task =
+      kind === 'workflow'
+        ? scheduler.workflow<string>('remind').step('send', [], remind)
+        : kind === 'task'
+          ? scheduler.handle<string, void>('remind', remind)
+          : scheduler.durable('remind', (_to: string, run) => run.step('send', remind));
+    let run: Run<unknown> = await task.submit('ann', { delayMs: 24 * 3_600_000 });
+    for (const given of [options, {}]) {
+      await scheduler.advance('1h');
+      await run.cancel();
+      run = await run.retry(given);
+    }
+    await run.result();
+    expect(hours).toEqual([24]);
+  });
+});
+
+it('refuses a backfill that would repeat a tick of an earlier one, unless it is fresh', async () => {
+  const { scheduler } = await open();
+  const days: number[] = [];
+  const bill = scheduler.handle('bill', (_input: null, { dueAt }) => void days.push(dueAt!.getUTCDate()));
+  await bill.schedule('daily', { cron: '0 12 * * *', timeZone: 'UTC' }, null);
+  const backfill = async (from: number, to: number, options = {}): Promise<void> => {
+    const span = { from: new Date(Date.UTC(2020, 0, from)), to: new Date(Date.UTC(2020, 0, to)) };
+    await scheduler.schedules.backfill('daily', { ...span, ...options });
+    await scheduler.advance('1m');
+  };
+  await backfill(1, 3);
+  await backfill(3, 4);
+  await scheduler.schedules.pause('daily');
+  await scheduler.schedules.resume('daily');
+  await expect(backfill(1, 3)).rejects.toThrow('an earlier backfill included the tick at 2020-01-01T12:00:00.000Z');
+  await expect(backfill(2, 9)).rejects.toThrow('the tick at 2020-01-02T12:00:00.000Z');
+  expect(days).toEqual([1, 2, 3]);
+  await backfill(2, 3, { fresh: true });
+  expect(days).toEqual([1, 2, 3, 2]);
+});

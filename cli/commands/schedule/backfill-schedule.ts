@@ -7,14 +7,16 @@ import { noSchedule } from './list-schedules.js';
 export interface BackfillFlags extends TaskFlags {
   readonly from: number;
   readonly to: number;
+  readonly fresh?: boolean;
 }
 
 export async function backfillSchedule(taskId: string, flags: BackfillFlags): Promise<ExitCode> {
-  const { from: fromMs, to: endMs } = flags;
+  const { from: fromMs, to: endMs, fresh } = flags;
   const [from, to] = [fromMs, endMs].map((ms) => new Date(ms).toISOString());
   return withNode(flags, async (client, output) => {
     // `afterMs` is exclusive, but a tick exactly at `--from` must be included.
-    const result = await client.ask({ verb: 'backfill-schedule', taskId, afterMs: fromMs - 1, endMs });
+    const span = { afterMs: fromMs - 1, endMs, ...(fresh && { fresh }) };
+    const result = await client.ask({ verb: 'backfill-schedule', taskId, ...span });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (result.type === 'backfill-begun')
       output.print(`${formatCount(result.ticks, 'tick')} of ${taskId} will run, from ${from} to ${to}`);

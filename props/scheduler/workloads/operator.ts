@@ -56,7 +56,7 @@ export const operator: Actor<null, OperatorMessage, null> = actor(understood, {
       const endMs = Math.floor(context.wallMs()) - agoMs;
       const span = { taskId, afterMs: endMs - spanMs, endMs };
       context.observe({ type: 'backfill-asked', ...span } satisfies OperatorObservation);
-      ask(context, { member, request: { type: 'backfill-schedule', ...span }, askedMs, page: 0 });
+      ask(context, { member, request: { type: 'backfill-schedule', ...span, fresh: true }, askedMs, page: 0 });
     },
   },
   signals: { askTimedOut: () => undefined },

@@ -10,6 +10,7 @@ import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond } from '../../requests/responses.js';
+import { retryDueMs } from '../../retries/index.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { doneKey, expiringKey, inboxKey, journalKey, openKey, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
@@ -74,7 +75,14 @@ export function retryFromFailedStep(
   if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
   const createdMs = clusterMs(context, state);
   const execution: RunRecord = {
-    ...newRun({ executionId: retryId, task, generation, nominalMs, createdMs, notBeforeMs: createdMs }),
+    ...newRun({
+      executionId: retryId,
+      task,
+      generation,
+      nominalMs,
+      createdMs,
+      notBeforeMs: retryDueMs(run, createdMs),
+    }),
     retryOf: run.retryOf ?? runIdOfScope(scopeOf(run)),
     ...(trace && { trace }),
     ...(failure && { failure }),

@@ -1,7 +1,14 @@
 import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Cursor } from '../../model/run/records.js';
-import { backfilledSchedule, cronOf, validateTimetables, isEnded, isPaused } from '../../store/schedule.js';
+import {
+  backfilledSchedule,
+  backfilledTick,
+  cronOf,
+  validateTimetables,
+  isEnded,
+  isPaused,
+} from '../../store/schedule.js';
 import { BACKFILL_TICKS_MAX, countBackfillTicks } from '../../store/tick-timing.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { Calendar } from '../../../runtime/ports.js';
@@ -13,9 +20,9 @@ import type { BackfillContinuation } from '../continuations.js';
 type Span = RequestOf<'backfill-schedule'>;
 
 /** Runs the ticks of a past time range again. */
-export function backfill(context: ApiContext, state: ApiState, { taskId, afterMs, endMs }: Span): void {
-  const caller = callerOf(context);
-  const request = { kind: 'backfill-read', taskId, afterMs, endMs, ticks: 0, generation: 0, ...caller } as const;
+export function backfill(context: ApiContext, state: ApiState, { taskId, afterMs, endMs, fresh }: Span): void {
+  const span = { afterMs, endMs, ...(fresh && { fresh }) };
+  const request = { kind: 'backfill-read', taskId, ...span, ticks: 0, generation: 0, ...callerOf(context) } as const;
   readStore(context, state.store, readSchedule(taskId), request);
 }
 
@@ -35,6 +42,12 @@ export function backfillSettled(context: ApiContext, state: ApiState, settled: C
   }
   if (isPaused(found.value))
     return reject(context, request, 'the schedule is paused, so nothing would run; resume it first');
+  // The caller may be repeating a request whose response was lost, and the new runs would get new idempotency keys.
+  const repeatedMs = request.fresh ? undefined : backfilledTick(context.calendar, found.value, afterMs, endMs);
+  if (repeatedMs !== undefined) {
+    const reason = `an earlier backfill included the tick at ${new Date(repeatedMs).toISOString()}`;
+    return reject(context, request, `${reason}; choose another range, or pass \`fresh\` to run its ticks again`);
+  }
   const after = backfilledSchedule(found.value, afterMs, endMs);
   // The planner is still applying the previous change to this schedule.
   if (after === undefined) return askToRetry(context, request);

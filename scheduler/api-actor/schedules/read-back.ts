@@ -53,7 +53,7 @@ function hasTakenEffect(written: ScheduleWrite, cursor: Cursor): boolean {
   if (written.kind === 'change') {
     return written.change === 'remove' ? isEnded(cursor) : isPaused(cursor) === (written.change === 'pause');
   }
-  // A finished backfill leaves no trace except a higher generation number. A paused schedule cannot have finished one.
+  // A finished backfill leaves a higher generation number. A paused schedule cannot have finished one.
   return (
     written.kind === 'backfill' &&
     cursor.generation > written.generation &&

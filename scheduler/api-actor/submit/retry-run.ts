@@ -10,7 +10,13 @@ import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
 import { keysOfRetry, stepsToRetry } from '../../workflows/retry.js';
-import { correctedTask, resumedCompensationId, resumesCompensation, startsAfresh } from '../../retries/index.js';
+import {
+  correctedTask,
+  resumedCompensationId,
+  resumesCompensation,
+  retryDueMs,
+  startsAfresh,
+} from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -64,7 +70,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
   const { nominalMs, generation, trace, failure } = run;
   const createdMs = clusterMs(context, state);
-  const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs: createdMs });
+  const notBeforeMs = retryDueMs(run, createdMs);
+  const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query.repeat);
   if (typeof retry === 'string') return refuse(retry);
   createManualRun(context, state, request, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });

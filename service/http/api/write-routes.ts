@@ -67,7 +67,11 @@ const cancelQuery = z.strictObject({
 });
 
 const pastMs = queryCount.describe('Milliseconds since the epoch.');
-const spanQuery = z.strictObject({ fromMs: pastMs, toMs: pastMs });
+const spanQuery = z.strictObject({
+  fromMs: pastMs,
+  toMs: pastMs,
+  fresh: z.stringbool().default(false).describe('Also runs the ticks of an earlier backfill again.'),
+});
 
 export function writeRoutes(client: () => SchedulerClient, definitions: DefinitionsReader): readonly DescribedRoute[] {
   return [
@@ -144,7 +148,13 @@ function scheduleRoutes(client: () => SchedulerClient): readonly DescribedRoute[
       'backfill',
       { summary: 'Run the ticks of a past time range', query: spanQuery, response: backfillResponse },
       // The range includes a tick at exactly `fromMs`.
-      (taskId, { fromMs, toMs }) => ({ type: 'backfill-schedule', taskId, afterMs: fromMs - 1, endMs: toMs }),
+      (taskId, { fromMs, toMs, fresh }) => ({
+        type: 'backfill-schedule',
+        taskId,
+        afterMs: fromMs - 1,
+        endMs: toMs,
+        ...(fresh && { fresh }),
+      }),
     ),
   ];
 }

@@ -58,7 +58,8 @@ export function ScheduleCard({ schedule }: Props): VNode {
 function Actions({ schedule: { task, isPaused } }: Props): VNode {
   const backfill = async (form: FormData): Promise<Outcome> => {
     const [fromMs, toMs] = ['from', 'to'].map((field) => Date.parse(String(form.get(field))));
-    const { ticks } = await post<{ ticks: number }>(path`schedules/${task}/backfill`, { fromMs, toMs });
+    const query = { fromMs, toMs, ...(form.has('fresh') && { fresh: 'true' }) };
+    const { ticks } = await post<{ ticks: number }>(path`schedules/${task}/backfill`, query);
     return { message: `Backfilling ${plural(ticks, 'tick')} of ${task}.` };
   };
   const remove = async (): Promise<Outcome> => {
@@ -75,6 +76,9 @@ function Actions({ schedule: { task, isPaused } }: Props): VNode {
         </label>
         <label class="field">
           To <input type="datetime-local" name="to" required />
+        </label>
+        <label>
+          <input type="checkbox" name="fresh" /> Also repeat the ticks of an earlier backfill
         </label>
       </Action>
       <Action label="Remove" icon={Trash2} isDangerous dialog={`Remove the schedule ${task}?`} perform={remove}>
