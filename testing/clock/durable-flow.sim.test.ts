@@ -167,7 +167,12 @@ describe('children that occupy every slot', () => {
   });
 });
 
-test.each([true, false])('cancel-running waits for the compensation (schedule knows the kind: %s)', async (isKnown) => {
+test.each([
+  ['cancel-running', true],
+  ['cancel-running', false],
+  ['replace', true],
+  ['replace', false],
+] as const)('%s waits for the compensation (schedule knows the kind: %s)', async (overlap, isKnown) => {
   const { scheduler } = await startedScheduler();
   const events: string[] = [];
   const rebuild = scheduler.durable('rebuild', async (_input: null, run) => {
@@ -178,7 +183,7 @@ test.each([true, false])('cancel-running waits for the compensation (schedule kn
     await run.sleep('load', { ms: DAY_MS });
   });
   await scheduler.advance('1m');
-  const when = { cron: '0 * * * *', overlap: 'cancel-running', misfire: 'skip' } as const;
+  const when = { cron: '0 * * * *', overlap, misfire: 'skip' } as const;
   await (isKnown ? rebuild : scheduler.task('rebuild')).schedule('hourly', when, null);
   await scheduler.advance('3h');
   expect(events).toEqual(['create 1', 'drop 1', 'create 2', 'drop 2', 'create 3']);

@@ -7,6 +7,7 @@ import { requestCancellation } from '../../store/inbox.js';
 import { openKey, scheduleKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { cronOf } from '../../store/schedule.js';
+import { isReplacing } from './plan-ticks.js';
 import type { LeaderState, PlannerContext, PlannerState, Planning } from './state.js';
 
 /*
@@ -46,8 +47,9 @@ export function unwatchRuns(context: PlannerContext, { store, awaited }: Planner
 }
 
 /**
- * A cancelled durable run compensates its steps, which can take any time. So with `cancel-running`, the tick first
- * cancels such a run, and then waits like a queued tick. Returns true if it has sent that cancellation.
+ * A cancelled durable run compensates its steps, which can take any time. They could reverse the work of the next run.
+ * So a tick that replaces such a run first cancels it, and then waits like a queued tick. Returns true if it has sent
+ * that cancellation.
  */
 export function stopsFirst(
   context: PlannerContext,
@@ -56,7 +58,7 @@ export function stopsFirst(
   cursor: Stored<Cursor>,
 ): boolean {
   const last = toReplace?.value.execution;
-  if (last === undefined || !cancelsItself(last) || cronOf(cursor.value).overlap !== 'cancel-running') return false;
+  if (last === undefined || !cancelsItself(last) || !isReplacing(cronOf(cursor.value))) return false;
   const { task, lastExecutionId: stoppingId } = cursor.value;
   const request = requestCancellation(stoppingId, clusterMs(context, state), 'cancelled by its schedule');
   const compare = [...request.compare, state.leadership.guard, isUnchanged(scheduleKey(task.id), cursor.revision)];

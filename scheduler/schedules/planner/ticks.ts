@@ -195,7 +195,7 @@ function planOne(
     plannerToken: state.leadership.token,
     isLastOpen: isLastOpen && early === undefined,
     toReplace: openRun(last, planning),
-    isLastStopping: planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running',
+    isLastStopping: planning.stoppingId === lastExecutionId && isReplacing(cronOf(cursor.value)),
     existing: planning.existing,
     earlyTicks: planning.earlyTicks,
     maxTicks,
