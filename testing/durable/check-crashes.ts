@@ -3,11 +3,13 @@ import { OUTCOME_UNKNOWN } from '../../tasks/replay/launcher.js';
 import { crashPointsOf } from './crash-points.js';
 import { requireTest, type CrashPoint, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
 import {
+  awaitedSignals,
   countsOf,
   DurableTestFailed,
   problemsOf,
   problemsOfTrial,
   requirePassing,
+  requireSignals,
   requireSteps,
   shown,
   times,
@@ -83,6 +85,7 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
     'The second undisturbed run:',
   );
   requireSteps('checkCrashes', first, test);
+  requireSignals('checkCrashes', first, awaitedSignals(first));
   const replayed = await runTrial(define, test);
   await requireSame(replayed, 'a replay changes the outcome.', 'Without a crash, but with a replay after each wait:');
   const points = crashPointsOf('checkCrashes', replayed, test.point);

@@ -3,11 +3,13 @@ import type { CrashReport } from './check-crashes.js';
 import { crashPointsOf } from './crash-points.js';
 import { requireTest, type CrashPoint, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
 import {
+  awaitedSignals,
   countsOf,
   DurableTestFailed,
   problemsOf,
   problemsOfTrial,
   requirePassing,
+  requireSignals,
   requireSteps,
   shown,
   times,
@@ -58,6 +60,7 @@ export async function checkDeploy<Input, Result>(test: DeployTest<Input, Result>
   await requirePassing('checkDeploy', 'The old code alone:', old, {});
   await requirePassing('checkDeploy', 'The new code alone:', current, test);
   requireSteps('checkDeploy', old, test);
+  requireSignals('checkDeploy', current, [old, current].flatMap(awaitedSignals));
   const points = crashPointsOf('checkDeploy', old, test.point);
   const failures: TrialFailure[] = [];
   for (const [point, place] of points) {

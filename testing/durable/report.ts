@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { thrownText } from '../../service/process/user-code.js';
+import { stepIdOf } from '../../service/journal/records.js';
 import type { CrashPoint, DurableTest, TrialOutcome } from './options.js';
 import type { Trial } from './trial.js';
 
@@ -103,6 +104,22 @@ export function requireSteps(tool: string, { records, outcome }: Trial, { check 
     return;
   const problems = [`The run ${hasStep ? 'fails in' : 'ends before'} its first step. Pass the input that it needs.`];
   throw new DurableTestFailed(`${tool}: there is nothing to test.`, [
+    { repeat: {}, title: 'Without a fault:', problems, outcome },
+  ]);
+}
+
+/** The names of the test's signals that the run has waited for. */
+export function awaitedSignals({ records, outcome }: Trial): string[] {
+  const waits = new Set(records.flatMap((record) => ('step' in record && record.kind === 'signal' ? record.step : [])));
+  return outcome.signals.map(({ name }) => name).filter((name) => waits.has(stepIdOf(name, 1)));
+}
+
+/** Throws if a signal of the test is not among the `awaited` ones. A misspelt name would test another path. */
+export function requireSignals(tool: string, { outcome }: Trial, awaited: Iterable<string>): void {
+  const unknown = new Set(outcome.signals.map(({ name }) => name)).difference(new Set(awaited));
+  if (unknown.size === 0) return;
+  const problems = [...unknown].map((name) => `The run never waits for the signal "${name}". Correct it, or omit it.`);
+  throw new DurableTestFailed(`${tool}: a signal has no effect.`, [
     { repeat: {}, title: 'Without a fault:', problems, outcome },
   ]);
 }

@@ -3,7 +3,15 @@ import { randomStream } from '../../runtime/random.js';
 import { pickOne } from '../../sim/faults/draws.js';
 import { describeRecord } from './describe-write.js';
 import { requireTest, type DefineDurable, type DurableTest, type TrialOutcome } from './options.js';
-import { DurableTestFailed, problemsOfTrial, requirePassing, requireSteps, shown } from './report.js';
+import {
+  awaitedSignals,
+  DurableTestFailed,
+  problemsOfTrial,
+  requirePassing,
+  requireSignals,
+  requireSteps,
+  shown,
+} from './report.js';
 import { runTrial, type Trial } from './trial.js';
 
 /** The options of `searchRaces`. */
@@ -59,6 +67,7 @@ export async function searchRaces<Input, Result>(test: RaceTest<Input, Result>):
   await requirePassing('searchRaces', 'With the times of the test:', first, test);
   if (first.outcome.state !== 'CANCELLED') requireSteps('searchRaces', first, test);
   const outcomes = new Map<string, TrialOutcome<Result>>();
+  const awaited = new Set(awaitedSignals(first));
   let trials = 0;
   for (let seed = test.seed ?? 1; seed <= (test.seed ?? seeds); seed++) {
     const random = randomStream(`races ${seed}`);
@@ -68,11 +77,13 @@ export async function searchRaces<Input, Result>(test: RaceTest<Input, Result>):
       const trial = await trialAt(test, seed, times);
       trials++;
       if ((await problemsOfTrial(trial, test)).length > 0) throw await failureOf(test, seed, times, given);
+      for (const name of awaitedSignals(trial)) awaited.add(name);
       const { state, result, effects } = trial.outcome;
       outcomes.set(shown([state, result]) + JSON.stringify(effects), trial.outcome);
       if (given.length > 0) times = moved(times, trial, random);
     }
   }
+  if (test.seed === undefined) requireSignals('searchRaces', first, awaited);
   return { trials, outcomes: [...outcomes.values()] };
 }
 

@@ -247,3 +247,17 @@ test.each<[object, string]>([
 ])('a mistake in the test is explained (%#)', async (options, message) => {
   await expect(checkCrashes({ define: defining(charge), ...options })).rejects.toThrow(message);
 });
+
+test('each tool fails if the run never waits for one of the signals', async () => {
+  const define = defining(async (run, effect) => {
+    await charge(run, effect);
+    await run.waitFor('review', { timeoutMs: 1_000 });
+  });
+  const signals = [{ name: 'reveiw', payload: true }];
+  const tools = [
+    () => checkCrashes({ define, signals }),
+    () => checkDeploy({ from: define, to: define, signals }),
+    () => searchRaces({ define, signals, seeds: 2, check: () => true }),
+  ];
+  for (const tool of tools) expect((await failureOf(tool())).message).toContain('never waits for the signal "reveiw"');
+});
