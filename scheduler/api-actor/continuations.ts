@@ -29,6 +29,10 @@ export type SignalContinuation = Caller & {
   readonly executionId: string;
   /** The id in the request. It differs from `executionId` if it names a reusable dedupe key. */
   readonly addressedTo: string;
+  /** Set if the run is a retry: the id of the first run, under which the signal's key is remembered. */
+  readonly retryOf?: string;
+  /** Set if the run has continued as new. */
+  readonly isContinued?: true;
   readonly signal: Signal;
   readonly triesLeft: number;
   /** Set if the signal came with a submission. */

@@ -7,8 +7,8 @@ import { requireKnown } from '../task-options.js';
 /** The options of a signal. */
 export interface SignalOptions {
   /**
-   * A deduplication key, such as the id of a webhook event: any string of up to 1 KiB. For 24 hours, the run ignores
-   * further signals with this key.
+   * A deduplication key, such as the id of a webhook event: any string of up to 1 KiB. The run ignores further
+   * signals with this key. After `continueAsNew` or a retry, it may do so for only 24 hours.
    */
   readonly key?: string;
 }

@@ -92,7 +92,7 @@ function registerRunControls(task: Command): void {
     .argument('<execution>', 'the run id; with --run-key or --submit, the task id')
     .argument('<name>', "the signal's name")
     .option('--payload <json>', "the signal's payload")
-    .option('--key <key>', 'dedupe key: for 24 hours, the run ignores further signals with this key')
+    .option('--key <key>', 'dedupe key: the run ignores further signals with this key')
     .option('--run-key <key>', 'the dedupe key that the run was submitted with')
     .option('--submit <file>', "start the run from the task's definition in this file, unless its key exists")
     .action(lazyAction(async () => (await import('./signal-run.js')).signalRun));

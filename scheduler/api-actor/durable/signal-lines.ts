@@ -37,15 +37,23 @@ const TINY_BYTES = 512;
 const NO_ROOM =
   "the cluster's store is full and accepts no large signals: retry when some runs have finished, or send a reference to the data";
 
-type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'signal' | 'submission'>;
+type Addressed = Pick<
+  SignalContinuation,
+  'executionId' | 'addressedTo' | 'retryOf' | 'isContinued' | 'signal' | 'submission'
+>;
 
 /**
  * The keys that can show that a signal was stored. A request id is remembered under the id that the client used, so
  * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key belongs to
- * one run.
+ * one run and its retries.
  */
-export function receiptsOf({ signal: { id, key = '' }, executionId, addressedTo }: Addressed): readonly string[] {
-  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalKey(executionId, `~${hashOf(key)}`)])];
+export function receiptsOf({
+  signal: { id, key = '' },
+  executionId,
+  addressedTo,
+  retryOf = executionId,
+}: Addressed): readonly string[] {
+  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalKey(retryOf, `~${hashOf(key)}`)])];
 }
 
 /** One receipt is enough if a resent request reaches the same run again, as a submission does. */
@@ -91,7 +99,9 @@ function messageWrites(request: Addressed, atMs: number, index = 0): readonly Op
   const [ofRequest] = receiptsOf(request);
   const receipts = receiptsToWrite(request).map((key) => {
     const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : DURABLE_LIMITS.signalKeyMs;
-    return put(key, { executionId, untilMs: atMs + keptMs } satisfies ExpiringKey);
+    // The journal's limit bounds the keys of an open run, unless the run continues as new.
+    const whileOpen = key !== ofRequest && request.isContinued !== true;
+    return put(key, { executionId, untilMs: atMs + keptMs, ...(whileOpen && { whileOpen }) } satisfies ExpiringKey);
   });
   const body = { kind: 'signal', name, ...storedValue(value, types) } as const;
   return [...putMessage(executionId, idOf(request, atMs, index), { atMs, body }), ...receipts];

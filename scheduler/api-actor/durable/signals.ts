@@ -140,17 +140,22 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   const { open, done, execution: run, movedTo } = findRun(results.slice(4));
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
   if (done === undefined && run !== undefined) {
+    const { retryOf, continued } = run;
+    if (request.signal.key !== undefined && retryOf !== undefined && request.retryOf !== retryOf)
+      return lookUp(context, state, { ...request, retryOf });
     const isDurable = run.task.durable === true;
     const ancestors = [ownerOf(run) ?? executionId, ancestryOf(run).root];
-    return storeSignal(context, state, request, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
+    const addressed: SignalContinuation = continued === undefined ? request : { ...request, isContinued: true };
+    return storeSignal(context, state, addressed, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
   }
   const own = submission?.execution;
   if (open === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
   const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
   const next = (isKey ? holder : undefined) ?? successor;
+  const { retryOf: _retryOf, isContinued: _isContinued, ...anyRun } = request;
   if (open === undefined && next !== undefined)
-    return lookUp(context, state, { ...request, executionId: next.executionId });
+    return lookUp(context, state, { ...anyRun, executionId: next.executionId });
   const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(done && { code: 'ended', reason }) });
 }

@@ -16,7 +16,7 @@ export const DURABLE_LIMITS = Object.freeze({
   /** At most this many of them may be signals above `LIMITS.shortValueLength`, which bounds an inbox in bytes. */
   bufferedLongSignals: 32,
   signalNameLength: 128,
-  /** How long a signal's dedupe key is remembered. */
+  /** How long a signal's dedupe key is remembered at least. */
   signalKeyMs: 86_400_000,
   /** How long the request id of a signal without a dedupe key is remembered. */
   signalRetryMs: 600_000,

@@ -85,7 +85,7 @@ const stepsQuery = briefQuery.extend({
 const signalBody = z.strictObject({
   name: z.string(),
   payload: z.unknown().optional(),
-  key: z.string().optional().describe('A dedupe key. For 24 hours, the run ignores further signals with this key.'),
+  key: z.string().optional().describe('A dedupe key. The run ignores further signals with this key.'),
   runKey: z
     .string()
     .min(1)
