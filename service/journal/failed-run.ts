@@ -19,7 +19,7 @@ export interface FailedRun {
   readonly failed: ReadonlySet<string>;
   /** The first turn in which the function saw one of them. Infinity if there is none. */
   readonly failureTurn: number;
-  /** The same for the other failures, which the function has dealt with. */
+  /** The same for the other failures, which the function has dealt with, and for the errors of its races. */
   readonly caughtTurn: number;
 }
 
@@ -50,7 +50,7 @@ export function readFailedRun(records: readonly JournalRecord[], hasThrown: bool
     renumbered,
     failed: new Set(failed.map(({ id }) => id)),
     failureTurn: firstSeen(failed),
-    caughtTurn: firstSeen(caught),
+    caughtTurn: firstOf([firstSeen(caught), renumbered.get(stop?.rejectedIn ?? Infinity)]),
   };
 }
 

@@ -77,6 +77,8 @@ export type Stopped = {
   readonly handled?: readonly number[];
   /** The failures that no code awaited when they came: their turns, and the turns that first read them, if any. */
   readonly awaitedLater?: readonly { readonly turn: number; readonly readIn?: number }[];
+  /** The first turn in which a `Promise.race` or `Promise.all` rejected, possibly with the function's own error. */
+  readonly rejectedIn?: number;
   /** For a cancellation: whether a step had to be compensated. A stored record may not say. */
   readonly owesUndo?: boolean;
   /** In a retry, the turns that the function has got, in that order. */

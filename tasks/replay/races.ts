@@ -27,6 +27,8 @@ export class Races {
   turnNumber = 0;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
+  /** The first turn in which a race has rejected. If the function goes on, it has caught that error. */
+  rejectedTurn: number | undefined;
   /** The pending promises that have entered a race, and the turn in which they last did. */
   readonly #entrants = new Map<Readers, number>();
 
@@ -49,14 +51,18 @@ export class Races {
       ),
     );
     const { value, error } = DECIDED_BY[method];
+    let isDecided = false;
     sources.forEach((source, index) => {
       if (source === undefined) return;
       this.#entrants.set(source, this.turnNumber);
-      const settled = (decides: boolean) => (): void => {
+      const settled = (decides: boolean, rejects: boolean) => (): void => {
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
-        if (decides) race.decide();
+        if (!decides || isDecided) return;
+        isDecided = true;
+        if (rejects) this.rejectedTurn ??= this.turnNumber;
+        race.decide();
       };
-      void uncounted(() => (items[index] as Promise<unknown>).then(settled(value), settled(error)));
+      void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));
     });
     // A plain value among the items wins `race` and `any` immediately.
     if (value && items.some((item) => !isThenable(item))) race.decide();

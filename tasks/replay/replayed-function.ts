@@ -152,6 +152,11 @@ export class ReplayedFunction implements ContextHost {
     return [...this.#readLater, ...[...this.#unread].map(({ turn }) => ({ turn }))];
   }
 
+  /** The number of the outcome on whose delivery a race first rejected. */
+  get rejectedIn(): number | undefined {
+    return this.#races.rejectedTurn && this.#races.rejectedTurn - 1;
+  }
+
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
   isNewFailure(error: unknown): boolean {
     const thrown = withCauses(error);

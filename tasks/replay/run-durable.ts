@@ -372,11 +372,12 @@ class Execution {
     if (isMistake) this.#port.warn(reason);
     this.#launcher.isStopping = true;
     const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
-    const { awaitedLater } = this.#function;
+    const { awaitedLater, rejectedIn } = this.#function;
     const forRetry = {
       handled,
       ...(cause === 'cancelled' && { owesUndo: !this.#compensations.isEmpty }),
       ...(awaitedLater.length > 0 && { awaitedLater }),
+      ...(rejectedIn !== undefined && { rejectedIn }),
       ...(this.#deliveries.retried && { order: [...this.#deliveries.delivered] }),
     };
     this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, ...forRetry });

@@ -34,6 +34,22 @@ describe('a caught failure', () => {
     await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
   });
 
+  test.each([
+    ['a deadline', (run: DurableContext) => run.sleep('deadline', { ms: 100 })],
+    ['a check of a result', (run: DurableContext) => run.step('screen', () => 'fraud')],
+  ])('refuses the retry also if %s has thrown it', async (_what, call) => {
+    const { scheduler, step, retry } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await step(run, 'charge');
+      try {
+        await Promise.race([run.step('ship', ({ signal }) => delay(9_000, signal)), call(run).then(() => fail('no'))]);
+      } catch {
+        await run.step('refund', () => fail('the response is lost'), ONCE);
+      }
+    });
+    await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
+  });
+
   test('refuses the retry if the function leaves a step behind later, and then refunds', async () => {
     const { scheduler, down, step, retry } = await open();
     const order = scheduler.durable('order', async (_input: null, run) => {
@@ -139,4 +155,38 @@ test.each([
   await expect(first.result()).rejects.not.toThrow('compensated');
   await scheduler.advance('1m');
   expect(events).toEqual(['old', 'new']);
+});
+
+describe('a signal that is sent again with its key', () => {
+  const openAccount = async (options = {}) => {
+    const setup = await open();
+    const body = async (_input: null, run: DurableContext): Promise<number> => {
+      let total = 0;
+      for (let cents; (cents = await run.waitFor<number>('paid')); total += cents) await setup.step(run, 'book');
+      return total;
+    };
+    const account = setup.scheduler.durable('account', body, options);
+    const pay = (cents: number) => account.signal('k', 'paid', cents, { key: `event-${cents}` });
+    return { ...setup, pay, first: await account.submit(null, { key: 'k' }) };
+  };
+
+  test('is ignored days later, while the run is open', async () => {
+    const { scheduler, pay, first } = await openAccount();
+    await pay(5);
+    await scheduler.advance('3d');
+    for (const cents of [5, 0]) await pay(cents);
+    expect(await first.result()).toBe(5);
+  });
+
+  test.each([{}, { dedupeWhileOpen: true }])('is ignored by the retries of the run, with %j', async (options) => {
+    const { down, retry, pay, first } = await openAccount(options);
+    down.add('book');
+    await pay(5);
+    const second = await retry(first, 'book');
+    await pay(20);
+    const third = await retry(second);
+    await third.signal('paid', 5, { key: 'event-5' });
+    for (const cents of [5, 20, 0]) await pay(cents);
+    expect(await third.result()).toBe(25);
+  });
 });
