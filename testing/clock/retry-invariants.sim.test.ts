@@ -18,7 +18,7 @@ import { TestScheduler } from './test-scheduler.js';
 const LEAVES = ['step', 'undoable', 'with-uuid', 'task', 'undoable-task', 'review', 'sleep'] as const;
 const LOOPS = ['for', 'all', 'collect', 'pool', 'allSettled'] as const;
 const PAIRS = ['sequence', 'race', 'later', 'fallback', 'rethrow', 'replace', 'finally'] as const;
-const WRAPPERS = ['child', 'undoable-child', 'refund', 'deferred', 'undoable-deferred'] as const;
+const WRAPPERS = ['child', 'undoable-child', 'refund', 'deferred', 'undoable-deferred', 'deadline'] as const;
 
 type Leaf = { type: (typeof LEAVES)[number]; hasItemInName: boolean };
 /** With `claim`, the items come from a step with a compensation, which returns other items in each retry. */
@@ -26,7 +26,7 @@ type Loop = { type: (typeof LOOPS)[number]; count: number; claim: boolean; body:
 type Pair = { type: (typeof PAIRS)[number]; first: Program; second: Program };
 /**
  * `refund` does a step before its body, and reverses it with another step if the body fails. `deferred` starts a step
- * before its body, and awaits it afterwards.
+ * before its body, and awaits it afterwards. `deadline` throws its own error if the body is slow.
  */
 type Wrapper = { type: (typeof WRAPPERS)[number]; hasItemInName: boolean; body: Program };
 type Program = Leaf | Loop | Pair | Wrapper;
@@ -49,6 +49,14 @@ const EVERYTHING: Grammar = {
   pairs: [...PAIRS, 'sequence', 'sequence'],
   wrappers: WRAPPERS,
   claims: [false, false, true],
+};
+/** Refunds during concurrent work are rare among all programs. */
+const REFUNDS: Grammar = {
+  leaves: ['step', 'step', 'step', 'task', 'sleep'],
+  loops: ['all', 'pool'],
+  pairs: ['sequence', 'race', 'later', 'fallback', 'replace', 'finally'],
+  wrappers: ['refund', 'refund', 'refund', 'refund', 'deadline', 'deferred', 'child'],
+  claims: [false],
 };
 const STRAIGHT = { loops: ['for', 'all'], pairs: ['sequence'] } as const;
 const WITHOUT_UNDO: Grammar = {
@@ -179,6 +187,10 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
     case 'task':
     case 'undoable-task':
       return own(await run.call(name, defineTask('work'), { piece, needs }, program.type === 'task' ? {} : { undo }));
+    case 'deadline': {
+      const missed = run.sleep(`deadline ${piece}`, { ms: 2 * 4 ** services.round });
+      return Promise.race([part(program.body, 't'), missed.then(() => reject(new Error('too late')))]);
+    }
     case 'refund': {
       const charge = own(await run.step(name, perform));
       const reverse = () => services.reverse((other) => other === piece);
@@ -280,8 +292,11 @@ test('a step in the background does not run again after a refund whose response 
 
 const seeds = fc.noShrink(fc.nat());
 
-test('retries of any program keep the three invariants', { timeout: 3_600_000 }, async () => {
-  const property = fc.property(programs(3, EVERYTHING), seeds, async (program, seed) => {
+test.each([
+  ['any program', EVERYTHING],
+  ['programs with many refunds', REFUNDS],
+])('retries of %s keep the three invariants', { timeout: 3_600_000 }, async (_what, grammar) => {
+  const property = fc.property(programs(3, grammar), seeds, async (program, seed) => {
     await check(program, seed);
   });
   await fc.assert(property, { numRuns: sized(40, 2_000) });
