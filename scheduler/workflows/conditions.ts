@@ -35,8 +35,8 @@ function compare({ step, path, operator, value }: Comparison, outcomes: StepOutc
     }
     case 'above':
     case 'below': {
-      if (found === undefined) return false;
-      const number = typeof found.value === 'string' ? nearestNumberTo(found.value) : found.value;
+      if (end?.state !== 'SUCCEEDED') return false;
+      const number = typeof found?.value === 'string' ? nearestNumberTo(found.value) : found?.value;
       if (typeof number !== 'number') return `${step} returned no number${path === '' ? '' : ` at ${path}`}`;
       return operator === 'above' ? number > Number(value) : number < Number(value);
     }
