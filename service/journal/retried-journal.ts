@@ -41,7 +41,7 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
     };
   };
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isUndone).map((call) => call.turn)));
-  const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(calls, calledIn, changedTurn) + 1));
+  const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, calledIn, changedTurn) + 1));
   const concurrent = new Set(calls.filter(precedes(changedTurn))).difference(
     new Set(calls.filter(precedes(concurrentTurn))),
   );
@@ -77,13 +77,14 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
 }
 
 /** The last turn before `cut` in which the function started a call while all its earlier calls had ended. */
-function lastJoin(calls: readonly Call[], calledIn: (call: Call) => number | undefined, cut: number): number {
+function lastJoin({ calls, failed }: FailedRun, calledIn: (call: Call) => number | undefined, cut: number): number {
   const spans = calls.filter(wasMade).map((call) => ({ call, start: calledIn(call) ?? 0 }));
   let [join, openUntil] = [0, 0];
   for (const { call, start } of spans.sort((a, b) => a.start - b.start)) {
     // Calls that never started may have no record. One that has started proves that the earlier ones have.
     if (openUntil <= start && start < cut && call.outcome?.attempts !== 0) join = start;
-    openUntil = Math.max(openUntil, call.turn ?? Infinity);
+    // A step that runs again is still open, even if it has failed long before the function awaited it.
+    openUntil = failed.has(call.id) ? Infinity : Math.max(openUntil, call.turn ?? Infinity);
   }
   return join;
 }

@@ -50,12 +50,11 @@ const EVERYTHING: Grammar = {
   wrappers: WRAPPERS,
   claims: [false, false, true],
 };
-/** Refunds during concurrent work are rare among all programs. */
-const REFUNDS: Grammar = {
+const CONCURRENT: Grammar = {
   leaves: ['step', 'step', 'step', 'task', 'sleep'],
   loops: ['all', 'pool'],
   pairs: ['sequence', 'race', 'later', 'fallback', 'replace', 'finally'],
-  wrappers: ['refund', 'refund', 'refund', 'refund', 'deadline', 'deferred', 'child'],
+  wrappers: ['refund', 'deadline', 'deferred'],
   claims: [false],
 };
 const STRAIGHT = { loops: ['for', 'all'], pairs: ['sequence'] } as const;
@@ -99,7 +98,10 @@ class Services {
   /** The round in which each key's effect was reversed. */
   readonly #reversed = new Map<string, number>();
 
-  constructor(private readonly seed: number) {}
+  constructor(
+    private readonly seed: number,
+    private readonly losesRefunds: boolean,
+  ) {}
 
   bind(piece: string, what: string, token: string): void {
     const owner = this.#owners.get(token) ?? piece;
@@ -111,15 +113,16 @@ class Services {
   async perform(piece: string, needs: readonly Effect[], context: Context, effect?: () => void): Promise<Effect> {
     const { idempotencyKey: key, signal } = context;
     const [failure = 0, kind = 0, ms = 0] = createHash('sha256').update(`${this.seed} ${piece} ${this.round}`).digest();
+    const isLost = this.losesRefunds && this.round === 0 && effect !== undefined;
     const fails = failure < (FAILURES_PER_256[this.round] ?? 0);
     this.bind(piece, 'key', key);
     this.relyOn([...needs, { piece, key }]);
-    if (fails && kind % 2 === 0) throw new PermanentFailure(`${piece} is declined`);
+    if (fails && !isLost && kind % 2 === 0) throw new PermanentFailure(`${piece} is declined`);
     if ((this.#effects.get(piece) ?? key) !== key) this.violations.push(`${piece} has its effect twice`);
     this.#effects.set(piece, key);
     effect?.();
     if (ms % 3 > 0) await delay(ms % 3, signal);
-    if (fails) throw new Error(`the response for ${piece} is lost`);
+    if (fails || isLost) throw new Error(`the response for ${piece} is lost`);
     return { piece, key };
   }
 
@@ -277,8 +280,8 @@ async function retried(program: Program, services: Services): Promise<string> {
   }
 }
 
-async function check(program: Program, seed: number): Promise<string> {
-  const services = new Services(seed);
+async function check(program: Program, seed: number, losesRefunds = false): Promise<string> {
+  const services = new Services(seed, losesRefunds);
   const end = await retried(program, services);
   expect(services.violations).toEqual([]);
   return end;
@@ -292,14 +295,19 @@ test('a step in the background does not run again after a refund whose response 
 
 const seeds = fc.noShrink(fc.nat());
 
-test.each([
-  ['any program', EVERYTHING],
-  ['programs with many refunds', REFUNDS],
-])('retries of %s keep the three invariants', { timeout: 3_600_000 }, async (_what, grammar) => {
-  const property = fc.property(programs(3, grammar), seeds, async (program, seed) => {
+test('retries of any program keep the three invariants', { timeout: 3_600_000 }, async () => {
+  const property = fc.property(programs(3, EVERYTHING), seeds, async (program, seed) => {
     await check(program, seed);
   });
   await fc.assert(property, { numRuns: sized(40, 2_000) });
+});
+
+// Fewer than one in a thousand of the programs above loses the response of a refund during concurrent work.
+test('retries after a refund whose response was lost keep the three invariants', { timeout: 3_600_000 }, async () => {
+  const property = fc.property(programs(2, CONCURRENT), seeds, async (body, seed) => {
+    await check({ type: 'refund', hasItemInName: false, body }, seed, true);
+  });
+  await fc.assert(property, { numRuns: sized(20, 2_000) });
 });
 
 test.each([

@@ -50,6 +50,18 @@ describe('a caught failure', () => {
     await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
   });
 
+  test('refuses the retry if a step that had failed unnoticed before the refund would run again', async () => {
+    const { scheduler, down, step, retry } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await step(run, 'charge');
+      const ship = step(run, 'ship');
+      await step(run, 'check').catch(() => run.step('refund', () => fail('the response is lost'), ONCE));
+      await ship;
+    });
+    down.add('ship').add('check');
+    await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
+  });
+
   test('refuses the retry if the function leaves a step behind later, and then refunds', async () => {
     const { scheduler, down, step, retry } = await open();
     const order = scheduler.durable('order', async (_input: null, run) => {
