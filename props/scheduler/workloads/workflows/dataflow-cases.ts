@@ -150,7 +150,6 @@ const ORDER_FAILS: readonly Test[] = Object.freeze([
   ['absent', 'contains', 'a'],
   ['total', 'above', 12],
   ['total', 'below', 12],
-  ['absent', 'below', 1],
   ['absent', 'exists', true],
 ]);
 
@@ -160,6 +159,7 @@ const CONDITIONS: readonly DataflowCase[] = Object.freeze([
   condition(ORDER, false, 'all', ...ORDER_PASSES, ['total', 'above', 99]),
   condition(ORDER, true, 'any', ['note', 'above', 1], ['total', 'above', 1]),
   condition(ORDER, FAILS, 'all', ['note', 'above', 1]),
+  condition(ORDER, FAILS, 'all', ['absent', 'below', 1]),
   condition(ORDER, FAILS, 'all', ['', 'contains', 'total']),
   condition(ORDER, FAILS, 'all', ['', 'below', 1]),
   condition(prints('3\n'), true, 'all', ['', 'equals', 3], ['', 'equals', '3'], ['', 'contains', '3']),
