@@ -160,14 +160,14 @@ export function backfilledSchedule(cursor: Cursor, afterMs: number, endMs: numbe
   return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, submissions, backfill };
 }
 
-/** A tick in `(afterMs, endMs]` that a remembered backfill has included, if there is one. */
-export function backfilledTick(calendar: Calendar, cursor: Cursor, afterMs: number, endMs: number): number | undefined {
+/** Whether a remembered backfill has included a tick in `(afterMs, endMs]`. */
+export function repeatsBackfill(calendar: Calendar, cursor: Cursor, afterMs: number, endMs: number): boolean {
   for (const id of cursor.submissions.filter((one) => one.startsWith(BACKFILLED))) {
     const [earlierAfterMs = 0, earlierEndMs = 0] = id.slice(BACKFILLED.length).split('_').map(Number);
     const tickMs = nextTickOf(calendar, cronOf(cursor), Math.max(afterMs, earlierAfterMs));
-    if (tickMs !== undefined && tickMs <= Math.min(endMs, earlierEndMs)) return tickMs;
+    if (tickMs !== undefined && tickMs <= Math.min(endMs, earlierEndMs)) return true;
   }
-  return undefined;
+  return false;
 }
 
 function stopped(cursor: Cursor, nowMs: number, mark: string): Cursor | undefined {

@@ -3,7 +3,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Cursor } from '../../model/run/records.js';
 import {
   backfilledSchedule,
-  backfilledTick,
+  repeatsBackfill,
   cronOf,
   validateTimetables,
   isEnded,
@@ -18,6 +18,9 @@ import { readSchedule, replaceSchedule, scheduleIn } from './schedule-changes.js
 import type { BackfillContinuation } from '../continuations.js';
 
 type Span = RequestOf<'backfill-schedule'>;
+
+const REPEATED =
+  'an earlier backfill included a tick of this time range; choose another range, or pass `fresh` to run its ticks again';
 
 /** Runs the ticks of a past time range again. */
 export function backfill(context: ApiContext, state: ApiState, { taskId, afterMs, endMs, fresh }: Span): void {
@@ -43,11 +46,8 @@ export function backfillSettled(context: ApiContext, state: ApiState, settled: C
   if (isPaused(found.value))
     return reject(context, request, 'the schedule is paused, so nothing would run; resume it first');
   // The caller may be repeating a request whose response was lost, and the new runs would get new idempotency keys.
-  const repeatedMs = request.fresh ? undefined : backfilledTick(context.calendar, found.value, afterMs, endMs);
-  if (repeatedMs !== undefined) {
-    const reason = `an earlier backfill included the tick at ${new Date(repeatedMs).toISOString()}`;
-    return reject(context, request, `${reason}; choose another range, or pass \`fresh\` to run its ticks again`);
-  }
+  if (!request.fresh && repeatsBackfill(context.calendar, found.value, afterMs, endMs))
+    return reject(context, request, REPEATED);
   const after = backfilledSchedule(found.value, afterMs, endMs);
   // The planner is still applying the previous change to this schedule.
   if (after === undefined) return askToRetry(context, request);
