@@ -18,7 +18,7 @@ import { TestScheduler } from './test-scheduler.js';
 const LEAVES = ['step', 'undoable', 'with-uuid', 'task', 'undoable-task', 'review', 'sleep'] as const;
 const LOOPS = ['for', 'all', 'collect', 'pool', 'allSettled'] as const;
 const PAIRS = ['sequence', 'race', 'later', 'fallback', 'rethrow', 'replace', 'finally'] as const;
-const WRAPPERS = ['child', 'undoable-child', 'refund', 'deferred', 'undoable-deferred'] as const;
+const WRAPPERS = ['child', 'undoable-child', 'refund', 'deferred', 'undoable-deferred', 'deadline'] as const;
 
 type Leaf = { type: (typeof LEAVES)[number]; hasItemInName: boolean };
 /** With `claim`, the items come from a step with a compensation, which returns other items in each retry. */
@@ -26,7 +26,7 @@ type Loop = { type: (typeof LOOPS)[number]; count: number; claim: boolean; body:
 type Pair = { type: (typeof PAIRS)[number]; first: Program; second: Program };
 /**
  * `refund` does a step before its body, and reverses it with another step if the body fails. `deferred` starts a step
- * before its body, and awaits it afterwards.
+ * before its body, and awaits it afterwards. `deadline` throws its own error if the body is slow.
  */
 type Wrapper = { type: (typeof WRAPPERS)[number]; hasItemInName: boolean; body: Program };
 type Program = Leaf | Loop | Pair | Wrapper;
@@ -49,6 +49,13 @@ const EVERYTHING: Grammar = {
   pairs: [...PAIRS, 'sequence', 'sequence'],
   wrappers: WRAPPERS,
   claims: [false, false, true],
+};
+const CONCURRENT: Grammar = {
+  leaves: ['step', 'step', 'step', 'task', 'sleep'],
+  loops: ['all', 'pool'],
+  pairs: ['sequence', 'race', 'later', 'fallback', 'replace', 'finally'],
+  wrappers: ['refund', 'deadline', 'deferred'],
+  claims: [false],
 };
 const STRAIGHT = { loops: ['for', 'all'], pairs: ['sequence'] } as const;
 const WITHOUT_UNDO: Grammar = {
@@ -91,7 +98,10 @@ class Services {
   /** The round in which each key's effect was reversed. */
   readonly #reversed = new Map<string, number>();
 
-  constructor(private readonly seed: number) {}
+  constructor(
+    private readonly seed: number,
+    private readonly losesRefunds: boolean,
+  ) {}
 
   bind(piece: string, what: string, token: string): void {
     const owner = this.#owners.get(token) ?? piece;
@@ -103,15 +113,16 @@ class Services {
   async perform(piece: string, needs: readonly Effect[], context: Context, effect?: () => void): Promise<Effect> {
     const { idempotencyKey: key, signal } = context;
     const [failure = 0, kind = 0, ms = 0] = createHash('sha256').update(`${this.seed} ${piece} ${this.round}`).digest();
+    const isLost = this.losesRefunds && this.round === 0 && effect !== undefined;
     const fails = failure < (FAILURES_PER_256[this.round] ?? 0);
     this.bind(piece, 'key', key);
     this.relyOn([...needs, { piece, key }]);
-    if (fails && kind % 2 === 0) throw new PermanentFailure(`${piece} is declined`);
+    if (fails && !isLost && kind % 2 === 0) throw new PermanentFailure(`${piece} is declined`);
     if ((this.#effects.get(piece) ?? key) !== key) this.violations.push(`${piece} has its effect twice`);
     this.#effects.set(piece, key);
     effect?.();
     if (ms % 3 > 0) await delay(ms % 3, signal);
-    if (fails) throw new Error(`the response for ${piece} is lost`);
+    if (fails || isLost) throw new Error(`the response for ${piece} is lost`);
     return { piece, key };
   }
 
@@ -179,6 +190,10 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
     case 'task':
     case 'undoable-task':
       return own(await run.call(name, defineTask('work'), { piece, needs }, program.type === 'task' ? {} : { undo }));
+    case 'deadline': {
+      const missed = run.sleep(`deadline ${piece}`, { ms: 2 * 4 ** services.round });
+      return Promise.race([part(program.body, 't'), missed.then(() => reject(new Error('too late')))]);
+    }
     case 'refund': {
       const charge = own(await run.step(name, perform));
       const reverse = () => services.reverse((other) => other === piece);
@@ -265,12 +280,18 @@ async function retried(program: Program, services: Services): Promise<string> {
   }
 }
 
-async function check(program: Program, seed: number): Promise<string> {
-  const services = new Services(seed);
+async function check(program: Program, seed: number, losesRefunds = false): Promise<string> {
+  const services = new Services(seed, losesRefunds);
   const end = await retried(program, services);
   expect(services.violations).toEqual([]);
   return end;
 }
+
+test('a step in the background does not run again after a refund whose response was lost', async () => {
+  const step = { type: 'step', hasItemInName: false } as const;
+  const body = { type: 'refund', hasItemInName: false, body: { type: 'later', first: step, second: step } } as const;
+  expect(await check({ type: 'for', count: 2, claim: false, body }, 16)).toContain('"work#4" came after');
+});
 
 const seeds = fc.noShrink(fc.nat());
 
@@ -279,6 +300,14 @@ test('retries of any program keep the three invariants', { timeout: 3_600_000 },
     await check(program, seed);
   });
   await fc.assert(property, { numRuns: sized(40, 2_000) });
+});
+
+// Fewer than one in a thousand of the programs above loses the response of a refund during concurrent work.
+test('retries after a refund whose response was lost keep the three invariants', { timeout: 3_600_000 }, async () => {
+  const property = fc.property(programs(2, CONCURRENT), seeds, async (body, seed) => {
+    await check({ type: 'refund', hasItemInName: false, body }, seed, true);
+  });
+  await fc.assert(property, { numRuns: sized(20, 2_000) });
 });
 
 test.each([

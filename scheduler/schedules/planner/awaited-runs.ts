@@ -8,6 +8,7 @@ import { cancelPlaced, marksStopping } from '../../store/end-run.js';
 import { openKey, scheduleKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { cronOf } from '../../store/schedule.js';
+import { isReplacing } from './plan-ticks.js';
 import type { LeaderState, PlannerContext, PlannerState, Planning } from './state.js';
 import { REPLACED } from './transaction.js';
 
@@ -48,8 +49,9 @@ export function unwatchRuns(context: PlannerContext, { store, awaited }: Planner
 }
 
 /**
- * A handler may ignore its signal, and a durable run compensates its steps. So with `cancel-running`, the tick first
- * cancels a run that has started, and then waits like a queued tick. Returns true if it has sent that cancellation.
+ * Cancels the latest run before the tick that replaces it, which then waits like a queued tick. A durable run needs that,
+ * because its compensations could reverse the next run's work. With `cancel-running`, so does any running handler, because
+ * it may ignore its signal. Returns true if it has sent the cancellation.
  */
 export function stopsFirst(
   context: PlannerContext,
@@ -57,9 +59,11 @@ export function stopsFirst(
   { toReplace }: Planning,
   cursor: Stored<Cursor>,
 ): boolean {
-  if (toReplace === undefined || cronOf(cursor.value).overlap !== 'cancel-running') return false;
+  const schedule = cronOf(cursor.value);
+  if (toReplace === undefined || !isReplacing(schedule)) return false;
   const last = toReplace.value.execution;
-  if (!cancelsItself(last) && (last.state !== 'RUNNING' || !marksStopping(state))) return false;
+  const awaitsHandler = schedule.overlap === 'cancel-running' && last.state === 'RUNNING' && marksStopping(state);
+  if (!cancelsItself(last) && !awaitsHandler) return false;
   const { task, lastExecutionId: stoppingId } = cursor.value;
   const request = cancelPlaced(state, toReplace, cancelled(last, clusterMs(context, state), REPLACED));
   const compare = [...request.compare, state.leadership.guard, isUnchanged(scheduleKey(task.id), cursor.revision)];

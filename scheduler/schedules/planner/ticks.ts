@@ -194,7 +194,7 @@ function planOne(
     (early ?? planning.toReplace) === undefined
   )
     return;
-  const hasCancelled = planning.stoppingId === lastExecutionId && cronOf(cursor.value).overlap === 'cancel-running';
+  const hasCancelled = planning.stoppingId === lastExecutionId;
   const plan = planTicks({
     cursor: cursor.value,
     nowMs: clusterMs(context, state),
@@ -202,7 +202,7 @@ function planOne(
     plannerToken: state.leadership.token,
     isLastOpen: isLastOpen && early === undefined,
     toReplace: openRun(last, planning),
-    isLastStopping: hasCancelled || (lastState === 'stopping' && isReplacing(cronOf(cursor.value))),
+    isLastStopping: (hasCancelled || lastState === 'stopping') && isReplacing(cronOf(cursor.value)),
     existing: planning.existing,
     earlyTicks: planning.earlyTicks,
     maxTicks,

@@ -144,11 +144,7 @@ async function replacedDurable(scheduler: Scheduler, overlap: 'replace' | 'cance
   );
   await task.schedule(id, { ...ticks.first(2), overlap }, null);
   await ticks.until(3);
-  await expectSoon(
-    `a durable run with ${overlap}`,
-    () => calls,
-    overlap === 'replace' ? [0, 1, 'undo'] : [0, 'undo', 1],
-  );
+  await expectSoon(`a durable run with ${overlap}`, () => calls, [0, 'undo', 1]);
 }
 
 /** Jitter ends halfway to the next tick. */

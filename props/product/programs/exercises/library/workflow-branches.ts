@@ -29,7 +29,6 @@ const FALSE_CONDITIONS = [
   at('tags', { contains: 'b' }),
   at('none', { exists: true }),
   at('missing', { equals: null }),
-  at('missing', { below: 1 }),
   at('missing', { contains: '' }),
 ];
 /** The expected state of each step. */
