@@ -33,10 +33,6 @@ export type SchedulerObservation =
    * `among`.
    */
   | { readonly type: 'shard-routed'; readonly shard: string; readonly owner: string; readonly among: readonly string[] }
-  /**
-   * The task has no routing rule, and none of the workers listed in `among` supports its type. The dispatcher is about
-   * to assign the attempt to an arbitrary worker, which will fail it with an explanation.
-   */
   /** The scheduler has failed an attempt itself, so no executor logs the reason. */
   | ({ readonly type: 'attempt-refused'; readonly taskId: string; readonly reason: string } & AttemptId)
   /** The labels, queues and task types that this worker accepts were stored at `revision`. */

@@ -75,4 +75,14 @@ it('a node with an older definitions file does not cancel the run of a newer one
     await expect.poll(() => nodes.said('n1').split('definitions-submitted').length, WAIT).toBe(index + 3);
     expect(await runs()).toEqual(['PENDING', 'SUCCEEDED']);
   }
+
+  // Once the replacement has run, the file that it replaced starts nothing.
+  write({ delay: '1s' });
+  nodes.signal('n1', 'SIGHUP');
+  const ended = ['SUCCEEDED', 'CANCELLED', 'SUCCEEDED'];
+  await expect.poll(runs, WAIT).toEqual(ended);
+  write({ delay: '1h' });
+  nodes.signal('n1', 'SIGHUP');
+  await expect.poll(() => nodes.said('n1').split('definitions-submitted').length, WAIT).toBe(7);
+  expect(await runs()).toEqual(ended);
 });

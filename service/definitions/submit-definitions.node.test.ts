@@ -15,7 +15,12 @@ test('retries a definition that a full store has refused, and warns once', async
     isDuplicate: false,
   };
   const responses = [refused, refused, taken];
-  const client = { isClosed: false, ask: () => Promise.resolve({ ok: true, result: responses.shift()! }) };
+  const noRuns = { type: 'listed', open: [], done: [], schedules: [] };
+  const ask = async ({ type }: { type: string }) => ({
+    ok: true,
+    result: type === 'list' ? noRuns : responses.shift(),
+  });
+  const client = { isClosed: false, ask };
   const logged: string[] = [];
   const log = (level: string, message: string): void => void logged.push(`${level} ${message}`);
   await submitDefinitions(client as unknown as SchedulerClient, [taskOf('later')], log);

@@ -2,7 +2,6 @@ import { hash } from 'node:crypto';
 import { sleep as wait } from '../../runtime/node/real-time.js';
 import { declaredId, hasStarted, isDeclared, submittedRunId, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
-import { mapInBatches } from '../client/map-in-batches.js';
 import { resultOf } from '../client/replies.js';
 import type { Log } from '../log/log.js';
 import { allSchedules, orphans, submissionIdOf } from './declared-schedules.js';
@@ -35,7 +34,11 @@ export async function submitDefinitions(
   accepted: AcceptedSubmissions = new Map(),
 ): Promise<void> {
   const changed = tasks.filter((task) => accepted.get(task.id)?.submissionId !== submissionIdOf(task));
-  await Promise.all(changed.map((task) => submitUntilAccepted(client, task, log, accepted)));
+  await Promise.all(
+    changed.map((task) =>
+      (task.schedule.kind === 'cron' ? submitUntilAccepted : submitOneOff)(client, task, log, accepted),
+    ),
+  );
   if (!client.isClosed) log('info', 'definitions-submitted', { count: changed.length });
 }
 
@@ -50,12 +53,7 @@ async function declareDefinitions(
   const defined = new Set(tasks.map(({ id }) => id));
   const earlier = [...accepted.values()];
   for (const id of accepted.keys()) if (!defined.has(id)) accepted.delete(id);
-  const changedOneOffs = tasks.filter(
-    (task) => task.schedule.kind !== 'cron' && accepted.get(task.id)?.submissionId !== submissionIdOf(task),
-  );
-  await mapInBatches(changedOneOffs, (task) => reviveIfReplaced(client, task, log));
   await submitDefinitions(client, tasks, log, accepted);
-  await mapInBatches(changedOneOffs, (task) => cancelEarlierRuns(client, task, log));
   for (const { taskId } of earlier.filter((one) => one.executionId !== '' && !defined.has(one.taskId))) {
     // Another node's file may still have the task, so its run stays, like a schedule that is not pruned.
     for (const { executionId: runId } of (await declaredRunsOf(client, taskId)).filter(isWaiting))
@@ -88,20 +86,33 @@ function isRunOf(task: TaskDefinition, { executionId }: RunRecord): boolean {
   return executionId.startsWith(submittedRunId(task.id, submissionIdOf(task)));
 }
 
-/** An edit that is reverted needs a new run, because the edit has cancelled the first. Every node derives the same id. */
+/** A one-off task that is edited before its run has started runs once, with the definition that was applied last. */
+async function submitOneOff(
+  client: SchedulerClient,
+  task: TaskDefinition,
+  log: Log,
+  accepted: AcceptedSubmissions,
+): Promise<void> {
+  accepted.delete(task.id);
+  const own: AcceptedSubmissions = new Map();
+  await reviveIfReplaced(client, task, log);
+  await submitUntilAccepted(client, task, log, own);
+  await cancelEarlierRuns(client, task, log);
+  // A reload that interrupts this must do it all again.
+  if (!client.isClosed) for (const [id, submission] of own) accepted.set(id, submission);
+}
+
+/** An edit that is reverted in time needs a new run, because the edit has cancelled the first. Every node derives the same id. */
 async function reviveIfReplaced(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
   const runs = await declaredRunsOf(client, task.id);
   const newest = runs.at(-1);
-  if (newest === undefined || isRunOf(task, newest)) return;
+  if (newest === undefined || !isWaiting(newest) || isRunOf(task, newest)) return;
   if (runs.findLast((run) => isRunOf(task, run))?.state !== 'CANCELLED') return;
   const submissionId = `${submissionIdOf(task)}-${hash('sha256', newest.executionId).slice(0, 8)}`;
   await submitUntilAccepted(client, task, log, new Map(), submissionId);
 }
 
-/**
- * Cancels the waiting runs that are older than this definition's run. Otherwise an edit would make the task run twice.
- * A newer run stays, because it comes from a node whose file is newer.
- */
+/** Cancels only runs that are older than this definition's run. So a definition that has already run cancels nothing new. */
 async function cancelEarlierRuns(client: SchedulerClient, task: TaskDefinition, log: Log): Promise<void> {
   const runs = await declaredRunsOf(client, task.id);
   const own = runs.findLast((run) => isRunOf(task, run));

@@ -225,7 +225,7 @@ function runOf(
   const { overlap } = cronOf(cursor);
   const notBeforeMs = replacesLast
     ? replacementStartMs(toReplace, dueMs, overlap === 'cancel-running' ? nowMs + task.leaseMs : 0)
-    : dueMs + (isLastStopping === true ? task.leaseMs : 0);
+    : dueMs + (isLastStopping === true && overlap === 'cancel-running' ? task.leaseMs : 0);
   return newRun({ executionId, task, generation, nominalMs, createdMs: nowMs, notBeforeMs });
 }
 
