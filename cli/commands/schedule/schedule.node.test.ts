@@ -154,7 +154,10 @@ it('warns about surprises in manually submitted schedules, and does not prune th
 });
 
 it('shows the outcome of recent ticks', async () => {
-  writeFileSync(join(folder, 'often.yaml'), "tasks: [{ id: often, schedule: { every: 1s }, run: { shell: 'true' } }]");
+  writeFileSync(
+    join(folder, 'often.yaml'),
+    "tasks: [{ id: often, schedule: { every: 1s, overlap: allow }, run: { shell: 'true' } }]",
+  );
   await runHere(folder, 'task', 'submit', 'often.yaml', '--config', 'n1.yaml');
   const ticks = await scheduleUntil((stdout) => /\tran\t[^]*\n20/.test(stdout), 'ticks', 'often');
   expect(ticks).toMatch(/^TICK\tOUTCOME\tEXECUTION\tRESULT\n[^]*Z\tran\toften@\d+\.1\t[A-Z]+\n/);
