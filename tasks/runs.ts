@@ -70,6 +70,7 @@ export interface Run<Result, Signals = AnySignals> {
   logs(options?: LogOptions): AsyncGenerator<RunLogLine, void>;
   /**
    * Cancels the run. The signal of a running attempt is aborted, but its side effects may already have happened.
+   * In a run with an `undo`, running steps first get 30 s to finish.
    * Resolves with false if the run had already finished, or is a workflow that is compensating. Rejects with
    * `SchedulerUnavailable`.
    *

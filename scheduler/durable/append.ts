@@ -50,6 +50,8 @@ interface Circumstances {
   readonly positionMs: number;
   /** The size of the journals of the run and its ancestors. */
   readonly heldBytes: number;
+  /** Whether every member can read `RunRecord.isInSaga`. */
+  readonly marksSagas: boolean;
 }
 
 /**
@@ -59,7 +61,7 @@ interface Circumstances {
 export function appendTransaction(
   assignment: StoredPlaced,
   append: Append,
-  { nowMs, positionMs, heldBytes }: Circumstances,
+  { nowMs, positionMs, heldBytes, marksSagas }: Circumstances,
 ): Transaction | string {
   const { execution: run } = assignment.value;
   const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
@@ -79,10 +81,11 @@ export function appendTransaction(
     if (hasReusableKey(run.task)) then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
   }
   const positions = new Map<string, number>();
-  for (const { step, task, retryOf } of children) {
+  for (const { step, task, retryOf, isInSaga } of children) {
     const queue = orderQueueOf(task);
     const created = newChild(run, step, withOpaqueInput(task), nowMs);
     let child = withAncestry(retryOf === undefined ? withStableKeys(created) : { ...created, retryOf }, run, heldBytes);
+    if (marksSagas && isInSaga === true) child = { ...child, isInSaga };
     if (queue !== undefined) {
       child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
       positions.set(queue, child.notBeforeMs + 1);

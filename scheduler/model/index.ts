@@ -48,6 +48,7 @@ export {
 } from './executors/executor-fields.js';
 export {
   afterGrace,
+  finishingMs,
   OVERDUE_GRACE_MS,
   stillRunning,
   workInputType,

@@ -104,6 +104,7 @@ const commandType = t.variants({
     details: t.optional(runDetailsType),
     options: t.optional(handlerOptionsType),
     clusterVersion: t.optional(t.int),
+    isInSaga: t.optional(t.bool),
   },
   /** Signal the attempt to stop, and report its result when it has stopped. */
   abort: attemptIdFields,

@@ -86,7 +86,8 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    const { work, details, options } = command;
+    const { details, options, isInSaga } = command;
+    const work = isInSaga === true ? { ...command.work, isInSaga } : command.work;
     return port.startWork(
       workId,
       details && options ? { details, options, ...work } : { ...work, ...(details && { details }) },

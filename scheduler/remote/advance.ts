@@ -44,7 +44,7 @@ function withdrawUnwanted(context: SessionsContext, session: Session): void {
   withdrawStarts(session, ({ work: { executionId, fencingToken: token } }) => {
     const attempt = findAttempt(runner, { executionId, token }, 'running');
     if (attempt === undefined) return true;
-    if (!isClosed && attempt.abortedMs === undefined) return false;
+    if (!isClosed && (attempt.abortedMs ?? attempt.abortDueMs) === undefined) return false;
     const worker = sessionContext(context, session);
     if (attempt.hold === undefined) giveBack(worker, runner, attempt);
     else machine.workEnded(worker, runner, attempt, { ok: false, error: 'not started', mayHaveHappened: false });

@@ -1,7 +1,7 @@
 import { askCoordinator } from '../../protocols/recipes/client/client.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
-import { afterGrace, OVERDUE_GRACE_MS, stillRunning } from '../model/executors/work.js';
+import { afterGrace, finishingMs, OVERDUE_GRACE_MS, stillRunning } from '../model/executors/work.js';
 import { lastPartOf } from '../store/keys.js';
 import { release } from '../worker/assigned/reports.js';
 import { finishAttempt } from '../worker/assigned/runner.js';
@@ -103,6 +103,12 @@ export function endOverdueAttempts(context: SessionsContext, session: Session): 
     if (lateMs < waitMs) continue;
     outbox.commands.push({ kind: 'cancel', executionId: execution.executionId, fencingToken });
     finishAttempt(worker, runner, attempt, stillRunning(timedOut(attempt), afterGrace(abortGraceMs)));
+  }
+  if (nowMs - sinceMs < finishingMs(abortGraceMs)) return;
+  for (const [fencingToken, { mayFinish, ...hold }] of holds) {
+    if (mayFinish !== true) continue;
+    outbox.commands.push({ kind: 'abort', executionId: lastPartOf(hold.key), fencingToken });
+    holds.set(fencingToken, hold);
   }
   if (nowMs - sinceMs < waitMs) return;
   for (const [fencingToken, hold] of holds) {

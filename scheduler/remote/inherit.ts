@@ -77,7 +77,9 @@ function inherit(
   if (hold !== undefined) {
     if (!held.delete(hold.heldToken)) return false;
     session.holds.set(hold.heldToken, hold);
-    session.outbox.commands.push({ kind: 'abort', executionId, fencingToken: hold.heldToken });
+    // Otherwise `endOverdueAttempts` aborts it.
+    if (hold.mayFinish !== true)
+      session.outbox.commands.push({ kind: 'abort', executionId, fencingToken: hold.heldToken });
     return true;
   }
   const attempt = adopt(sessionContext(context, session), session.runner, entry, held);

@@ -24,6 +24,8 @@ const holdType = t.object({
   execution: t.object({ task: taskDefinitionType, claim: claimType }),
   /** The fencing token of the cancelled attempt. */
   heldToken: t.int,
+  /** The attempt gets `finishingMs` before it is aborted. */
+  mayFinish: t.optional(t.bool),
   /** For a workflow step: the event to write once the cancelled attempt has stopped. */
   step: t.optional(t.object({ end: stepEndType, endedMs: t.int })),
   /** For the child of a durable run: the message to send once the cancelled attempt has stopped. */
@@ -34,14 +36,15 @@ type Hold = Infer<typeof holdType>;
 export type StoredHold = Hold & { readonly key: string; readonly revision: number };
 
 /** Cancels a run. With `mayHold`, a running attempt leaves a placeholder, which occupies its slot until it stops. */
-export function cancelInPlace(before: StoredPlaced, after: RunRecord, mayHold: boolean): Transaction {
+export function cancelInPlace(before: StoredPlaced, after: RunRecord, mayHold: boolean, force = false): Transaction {
   const move = moveOn(before, after);
-  const { executionId, claim, task, stepsBefore, parent } = before.value.execution;
+  const { executionId, claim, task, stepsBefore, parent, isInSaga } = before.value.execution;
   if (!mayHold || claim === null || task.executor.kind === 'workflow') return move;
   const key = placeOf(before.value.execution);
   const hold: Hold = {
     execution: { task: withoutWork(task), claim },
     heldToken: tokenOf(before),
+    ...(isInSaga === true && !force && { mayFinish: true }),
     ...(stepsBefore !== undefined && { step: { end: endOf(after), endedMs: after.finishedMs } }),
     ...(parent !== undefined && { child: { parentId: parent.executionId, message: childEndOf(after)! } }),
   };

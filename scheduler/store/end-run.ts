@@ -36,7 +36,7 @@ export function cancelPlaced(
 ): Transaction {
   if (!force && cancelsItself(before.value.execution))
     return requestCancellation(after.executionId, after.finishedMs, reason);
-  const move = listingEnd(after, cancelInPlace(before, after, state.options.abortGraceMs !== undefined));
+  const move = listingEnd(after, cancelInPlace(before, after, state.options.abortGraceMs !== undefined, force));
   const unread = after.task.durable === true ? [markIfUnread(after.executionId)] : [];
   const stopping = marksStopping(state) ? markStopping(before.value.execution) : [];
   return { ...move, then: [...move.then, ...unread, ...stopping] };

@@ -33,6 +33,8 @@ import {
 } from './state.js';
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
+import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
@@ -150,18 +152,20 @@ function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
  * events. It commits only if the conductor is still the leader and the workflow run is unchanged.
  */
 function moveTransaction(
-  { leadership: { guard } }: LeaderState,
+  { leadership: { guard }, clusterVersion = OLDEST_VERSION }: LeaderState,
   before: StoredPlaced,
   { run, started }: Progress,
   events: readonly KeyValue[],
 ): Transaction {
   assert(run.executionId === before.value.execution.executionId, 'an update must not change the id of its run');
   assert(started.length === 0 || !isTerminal(run.state), 'a run that has ended must not start steps');
+  // An older member cannot read the mark.
+  const isInSaga = clusterVersion > OLDEST_VERSION && started.length > 0 && stepsIn(run.task).some(hasUndo);
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
       ...listingEnd(run, moveOn(before, run)).then,
-      ...started.flatMap((record) => putInPlace(record, 1, 0)),
+      ...started.flatMap((record) => putInPlace(isInSaga ? { ...record, isInSaga } : record, 1, 0)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],

@@ -51,6 +51,8 @@ export type MoveContinuation = { readonly kind: 'move'; readonly runId: string }
 export type ConductorContinuation = MoveContinuation | WakeContinuation | { readonly kind: 'measure' };
 
 export interface ConductorState extends KnowsTime {
+  /** Set by `afterUpgrade`. */
+  readonly clusterVersion?: number;
   readonly options: SchedulerOptions;
   readonly store: StoreClient<ConductorContinuation>;
   leadership: Leadership | null;

@@ -12,6 +12,7 @@ export interface Child extends PreparedChild {
   readonly step: string;
   readonly task: TaskDefinition;
   readonly retryOf?: string;
+  readonly isInSaga?: boolean;
 }
 
 /** The worker has refused a call, or the attempt has ended before the reply. */
@@ -139,10 +140,11 @@ export class AttemptJournal {
       records: records as readonly Plain[],
       ...(consume.length > 0 && { consume }),
       ...(children.length > 0 && {
-        children: children.map(({ step, task, retryOf }) => ({
+        children: children.map(({ step, task, retryOf, isInSaga }) => ({
           step,
           task,
           ...(retryOf !== undefined && { retryOf }),
+          ...(isInSaga && { isInSaga }),
         })),
       }),
       ...(cancel.length > 0 && { cancel }),

@@ -146,6 +146,7 @@ function portOf(
     fencingToken: work.fencingToken,
     isResumed: !isUnstarted,
     isNew: isUnstarted,
+    isInSaga: work.isInSaga,
     dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
     shard: context.shard,
     get records() {
@@ -199,12 +200,14 @@ function requireInput(input: StoredValue): void {
 
 async function prepareChild(
   handler: DurableHandler,
-  { executionId, durable }: DurableAttempt['work'],
+  { executionId, durable, options }: DurableAttempt['work'],
   request: ChildRequest,
 ): Promise<Child> {
   const { step, retryOf } = request;
   const task = await handler.defineChild(request, executionId);
-  const child = { step, task, ...(retryOf !== undefined && { retryOf }) };
+  // A member that sends no `options` would reject the mark.
+  const isInSaga = request.isInSaga && options !== undefined;
+  const child = { step, task, ...(retryOf !== undefined && { retryOf }), ...(isInSaga && { isInSaga }) };
   const error = validateChild(executionId, durable.orderKey, task);
   if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
   return { ...child, taskId: task.id, runId: childRunId(durable.scope, step, task.id), length: jsonLength(child) };

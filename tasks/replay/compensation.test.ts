@@ -57,7 +57,7 @@ test('a cancellation aborts steps and children, waits for them, and then compens
         try {
           await Promise.all([
             run.call('child', child, null),
-            step('obeys', ({ signal }) => delay(1_000, signal)),
+            step('obeys', ({ signal }) => delay(50_000, signal)),
             step('finishes', () => delay(1_000).then(() => 'late')),
           ]);
         } finally {
@@ -94,7 +94,7 @@ test('a step that outlasts the grace period is compensated, but the compensation
   expect(outcome).toMatchObject({ state: 'CANCELLED', undo: 'UNDO_FAILED', effects: ['undo stuck: undefined'] });
 });
 
-test('a function that returns aborts the losers of a race, and compensates nothing', async () => {
+test('a function that returns aborts the losers of a race', async () => {
   const { outcome, problem } = await runTrial((scheduler, effect) => {
     const slow = scheduler.handle('slow', (_input: null, { signal }: StepContext) =>
       delay(1_000, signal).catch(() => effect('child aborted')),
@@ -102,7 +102,7 @@ test('a function that returns aborts the losers of a race, and compensates nothi
     return scheduler.durable('main', (_input: null, run: DurableContext) =>
       Promise.race([
         run.call('child', slow, null),
-        sagaOf(run, effect)('step', ({ signal }) => delay(1_000, signal).catch(() => effect('step aborted'))),
+        run.step('step', ({ signal }) => delay(1_000, signal).catch(() => effect('step aborted'))),
         run.sleep('deadline', { ms: 10 }).then(() => 'too late'),
       ]),
     );

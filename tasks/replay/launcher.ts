@@ -37,6 +37,8 @@ export class Launcher {
    * compensation.
    */
   recordsOrigins = false;
+  /** Set once the function has made a call with an `undo`. */
+  hasUndo = false;
   readonly #attempts = new Set<StepAttempt>();
   /** The steps that wait for their `started` record to be written. */
   readonly #starting = new Map<Operation, Work>();
@@ -58,6 +60,11 @@ export class Launcher {
 
   get isIdle(): boolean {
     return this.#attempts.size === 0 && this.#preparingChildren === 0;
+  }
+
+  /** Whether a compensation may follow if the run stops. */
+  get #isInSaga(): boolean {
+    return this.hasUndo || this.attachment.port.isInSaga === true;
   }
 
   /** Whether another child may be prepared. Each holds a copy of its input until it is written. */
@@ -118,7 +125,9 @@ export class Launcher {
   }
 
   abortAll(message: string): void {
-    for (const attempt of this.#attempts) attempt.abort(message);
+    for (const attempt of this.#attempts)
+      if (this.#isInSaga) attempt.abortLater(message);
+      else attempt.abort(message);
   }
 
   abandonAll(message: string): void {
@@ -154,7 +163,7 @@ export class Launcher {
     try {
       // `finally` waits for the previous child, which keeps the records in the order of the calls.
       const child = await this.attachment.port
-        .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf })
+        .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf, isInSaga: this.#isInSaga })
         .finally(() => previous);
       const { runId, taskId } = child;
       if (!this.isStopping) this.writer.add(this.#started(operation, { runId, taskId }), { child });

@@ -30,7 +30,7 @@ export type Request = { readonly undo?: Undo | undefined } & (
   | ({ readonly kind: 'step' | 'undo' } & Work)
   | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
   | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
-  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf'>)
+  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'isInSaga'>)
 );
 
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */

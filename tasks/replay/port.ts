@@ -19,6 +19,8 @@ export interface ChildRequest {
   readonly options: Pick<CallOptions, 'priority' | 'fairnessKey' | 'orderKey'>;
   /** See `Earlier.child`. */
   readonly retryOf?: string | undefined;
+  /** See `DurablePort.isInSaga`. */
+  readonly isInSaga: boolean;
 }
 
 /** A child run that an append can create. The port adds the fields that it needs for that. */
@@ -52,6 +54,8 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly isResumed: boolean;
   /** Whether the function's first turn may take the new branch of a patch. Default: unless `isResumed`. */
   readonly isNew?: boolean;
+  /** Whether the run's parent or workflow may run a compensation after it. */
+  readonly isInSaga?: boolean | undefined;
   readonly records: readonly JournalRecord[];
   /** Aborted when the worker loses the run. A cancellation is a message instead. */
   readonly signal: AbortSignal;

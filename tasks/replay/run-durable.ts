@@ -192,6 +192,7 @@ class Execution {
     }
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
+    this.#launcher.hasUndo ||= operation.request.undo !== undefined;
     this.#deliveries.requested(operation);
     // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
     if (operation.ended === undefined) this.#add(operation);

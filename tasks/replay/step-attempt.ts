@@ -1,5 +1,5 @@
 import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-time.js';
-import { PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
+import { finishingMs, PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
 import { withSignal } from '../../service/executors/function/lazy-signal.js';
 import { resultOfSnooze } from '../../service/executors/function/snooze.js';
 import { adviceOfError, deniesEffect } from '../../service/executors/retry-advice.js';
@@ -30,6 +30,7 @@ export class StepAttempt implements CodeOwner {
   #controller: AbortController | undefined;
   #abortReason: AbortReason | undefined;
   #timer: NodeJS.Timeout | undefined;
+  #abortTimer: NodeJS.Timeout | undefined;
   #isOver = false;
 
   constructor(
@@ -67,11 +68,15 @@ export class StepAttempt implements CodeOwner {
     this.#abort({ name: 'AbortError', message });
   }
 
+  /** Lets the attempt finish, so that no request of it is in flight when a compensation starts. */
+  abortLater(message: string): void {
+    this.#abortTimer ??= setTimeout(() => this.abort(message), finishingMs(this.timing.abortGraceMs));
+  }
+
   /** Aborts the attempt without waiting for it, or reporting its end. */
   abandon(message: string): void {
     this.abort(message);
-    this.#isOver = true;
-    clearTimeout(this.#timer);
+    this.#release();
   }
 
   /** Called for an uncaught error in the step's code. Returns whether that has ended the attempt. */
@@ -138,8 +143,13 @@ export class StepAttempt implements CodeOwner {
 
   #end(end: AttemptEnd): void {
     if (this.#isOver) return;
+    this.#release();
+    this.done(end);
+  }
+
+  #release(): void {
     this.#isOver = true;
     clearTimeout(this.#timer);
-    this.done(end);
+    clearTimeout(this.#abortTimer);
   }
 }

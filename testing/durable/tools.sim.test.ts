@@ -144,7 +144,7 @@ describe('searchRaces', () => {
     const booking = (needsResult: boolean) =>
       defining(async (run, effect) => {
         await run.sleep('queue', { ms: DAY_MS });
-        await run.step('book', ({ signal }) => (effect('booked'), delay(50, signal).then(() => 'seat')), {
+        await run.step('book', ({ signal }) => (effect('booked'), delay(40_000, signal).then(() => 'seat')), {
           undo: (seat) => (seat !== undefined || !needsResult) && effect('released'),
         });
       });

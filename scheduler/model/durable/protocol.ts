@@ -80,9 +80,16 @@ export const journalCallType = t.variants({
     records: t.array(t.plain),
     /** The ids of the messages to remove from the inbox. */
     consume: t.optional(t.array(t.string)),
-    /** The runs to create. `step` must be unique within the journal. See `childRunId` and `RunRecord.retryOf`. */
+    /** The runs to create. `step` must be unique within the journal. See `childRunId`, and `RunRecord` for the options. */
     children: t.optional(
-      t.array(t.object({ step: t.string, task: taskDefinitionType, retryOf: t.optional(t.string) })),
+      t.array(
+        t.object({
+          step: t.string,
+          task: taskDefinitionType,
+          retryOf: t.optional(t.string),
+          isInSaga: t.optional(t.bool),
+        }),
+      ),
     ),
     /** The children to cancel. Each still sends its `child-ended` message. */
     cancel: t.optional(t.array(t.object({ step: t.string, taskId: t.string }))),

@@ -53,6 +53,14 @@ export type AttemptResult = WorkResult &
 
 export type AttemptFailure = Extract<AttemptResult, { readonly ok: false }>;
 
+/**
+ * How long a saga that stops lets running work finish before it aborts that work. Aborting a request does not stop its
+ * server, so the compensation could arrive before the effect.
+ */
+export function finishingMs(abortGraceMs: number): number {
+  return Math.min(30_000, abortGraceMs);
+}
+
 export function afterGrace(abortGraceMs: number): string {
   return `after \`abortGraceMs\` (${abortGraceMs})`;
 }
@@ -127,6 +135,8 @@ export const workInputType = t.object({
   checkpointTypes: t.optional(t.plain),
   /** Set if the run is durable. */
   durable: t.optional(durableWorkType),
+  /** For a durable run: see `RunRecord.isInSaga`. */
+  isInSaga: t.optional(t.bool),
   details: t.optional(runDetailsType),
   /** For a function: the run's own options, except `OF_OTHER_WORK`. Absent if the member cannot amend a run. */
   options: t.optional(handlerOptionsType),
@@ -149,6 +159,7 @@ export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, o
       : { executionId, taskId, attempt, fencingToken, nominalMs, timeoutMs, executor, simulate, details, options };
   if (run.retryOf !== undefined) input = { ...input, idempotencyKey: run.retryOf };
   if (task.durable === true) input = { ...input, durable: durableWorkOf(run, startedMs) };
+  if (task.durable === true && run.isInSaga === true) input = { ...input, isInSaga: true };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (run.progress !== undefined) input = { ...input, checkpoint: run.progress.value };
   if (run.progress?.types !== undefined) input = { ...input, checkpointTypes: run.progress.types };

@@ -152,6 +152,8 @@ export const runRecordType = t.object({
   strippedFields: t.optional(t.array(strippedFieldsType)),
   /** For a workflow step: whether it has a compensation. */
   canBeUndone: t.optional(t.bool),
+  /** For a workflow step or a child: a compensation may follow it, so a cancellation first lets its attempt finish. */
+  isInSaga: t.optional(t.bool),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */
   undo: t.optional(compensationType),
   /** For a run that a durable run has created: that run, and its step. */

@@ -4,6 +4,7 @@ import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { requeued } from '../../model/durable/durable-run.js';
+import { finishingMs } from '../../model/executors/work.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
@@ -211,7 +212,8 @@ function cancelled(
   if (attempt?.phase === 'running' && state.options.abortGraceMs !== undefined) {
     attempt.hold = hold;
     context.observe(preempted(attempt, 'the run was cancelled'));
-    return machine.abort(context, state, attempt);
+    if (hold.mayFinish !== true) return machine.abort(context, state, attempt);
+    return machine.abortLater(context, state, attempt, finishingMs(state.options.abortGraceMs));
   }
   if (known !== undefined) unassigned(context, state, known);
   release(context, state, hold, attempt?.after?.history.at(-1)?.isStillRunning === true);
@@ -228,9 +230,11 @@ export function endExpiredAttempts(context: RunnerContext, state: RunnerState): 
   state.checkedMs = nowMs;
   let soonestMs = Infinity;
   for (const attempt of state.attempts.values()) {
-    if (attempt.hold !== undefined || (attempt.phase !== 'running' && attempt.phase !== 'prefetched')) continue;
+    if (attempt.phase !== 'running' && attempt.phase !== 'prefetched') continue;
+    if (attempt.hold !== undefined && attempt.abortedMs !== undefined) continue;
     const leftMs = leaseLeftMs(state, attempt.execution.task.leaseMs, nowMs);
     if (leftMs > 0) soonestMs = Math.min(soonestMs, leftMs);
+    else if (attempt.hold !== undefined) machine.abort(context, state, attempt);
     else if (attempt.phase === 'prefetched') giveBack(context, state, attempt);
     else {
       context.cancelWork(attempt.workId);

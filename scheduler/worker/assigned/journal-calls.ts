@@ -10,6 +10,7 @@ import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js
 import { doneKey, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { runIn } from '../../store/stored-run.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { attemptTimeMs } from '../attempt/machine.js';
 import { holdInboxCalls, inboxProbed, inboxRead } from './inbox-calls.js';
 import { attemptOfCall, idOf, refuse, refuseAsLost, sendReplies } from './journal-replies.js';
@@ -79,6 +80,8 @@ function append(
     nowMs,
     positionMs: positionMs ?? nowMs,
     heldBytes: heldBytesOf(attempt),
+    // A remote worker asks for the mark only if its `start` command has shown that the cluster was upgraded.
+    marksSagas: state.clusterVersion !== OLDEST_VERSION,
   };
   const valid = appendTransaction(attempt.assignment, call, circumstances);
   if (typeof valid === 'string') return refuse(state, call, valid);

@@ -107,7 +107,8 @@ describe.each([
 
   it('is not reported as compensated if it outlasts the grace period, and a retry compensates it again', () => {
     const member = start();
-    member.passMs(GRACE_MS, 20);
+    // A cancelled step first gets the same time to finish.
+    member.passMs(isCancelled ? 2 * GRACE_MS : GRACE_MS, 20);
     member.endOldestWork();
     member.endOldestWork();
     member.passMs(100, 5);

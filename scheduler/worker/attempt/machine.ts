@@ -106,6 +106,12 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     this.#scheduleOverdueCheck(context, state, attempt, attempt.abortedMs);
   }
 
+  abortLater(context: MachineContext<M>, state: S, attempt: A, delayMs: number): void {
+    const nowMs = context.nowMs();
+    attempt.abortDueMs = nowMs + delayMs;
+    this.#scheduleOverdueCheck(context, state, attempt, nowMs);
+  }
+
   /** Aborts attempts that have timed out, and stops waiting for aborted attempts whose grace period has ended. */
   endOverdue(context: MachineContext<M>, state: S): void {
     const nowMs = context.nowMs();
@@ -285,10 +291,10 @@ function withJournalBytes(after: RunRecord, { execution, journalBytes = 0 }: Att
   return hasGrown ? { ...after, journalBytes } : after;
 }
 
-function overdueMsOf({ isSole, options }: BaseWorkerState, { startedMs, timeoutMs, abortedMs }: Attempt): number {
-  if (isSole) return Infinity;
-  const endMs = abortedMs === undefined ? startedMs + timeoutMs : abortedMs + (options.abortGraceMs ?? 0);
-  return endMs + OVERDUE_GRACE_MS;
+function overdueMsOf({ isSole, options }: BaseWorkerState, attempt: Attempt): number {
+  const { startedMs, timeoutMs, abortedMs, abortDueMs = Infinity } = attempt;
+  if (abortedMs !== undefined) return isSole ? Infinity : abortedMs + (options.abortGraceMs ?? 0) + OVERDUE_GRACE_MS;
+  return isSole ? abortDueMs : Math.min(abortDueMs, startedMs + timeoutMs + OVERDUE_GRACE_MS);
 }
 
 export function timedOut({ timeoutMs }: Attempt): AttemptFailure {

@@ -63,6 +63,8 @@ export interface Attempt {
   timeoutMs: number;
   /** The monotonic time at which the attempt was aborted. The phase stays `running` until the handler stops. */
   abortedMs?: number;
+  /** For a cancelled attempt that may finish first: the monotonic time at which to abort it. */
+  abortDueMs?: number;
   /** The record to write to the store. Null until the attempt has ended. */
   after: RunRecord | null;
   /** Progress that is newer than `execution.progress`. It comes from this attempt or from an earlier, lost attempt. */
