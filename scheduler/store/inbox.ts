@@ -98,16 +98,38 @@ export function notRequired(message: InboxMessage): InboxMessage {
 }
 
 /** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */
-export function unlessSignalIsRequired(runId: string, { compare, then, else: reads }: Transaction): Transaction {
-  const prefixes = requiredPrefixes(runId);
-  const areRead = prefixes.map((key): Compare => ({ key, prefix: true, target: 'create', operator: '=', operand: 0 }));
-  const probes = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1, keysOnly: true }));
-  return { compare: [...compare, ...areRead], then, else: [...reads, ...probes] };
+export function unlessSignalIsRequired(runId: string, transaction: Transaction): Transaction {
+  return unlessAnyKey(requiredPrefixes(runId), transaction);
 }
 
 export function hasRequiredSignal(runId: string, results: readonly OperationResult[]): boolean {
+  return hasAnyKey(requiredPrefixes(runId), results);
+}
+
+/** Extends the transaction that stores a durable run's failure. `hasCancellation` explains a failed comparison. */
+export function unlessCancelled(runId: string, transaction: Transaction): Transaction {
+  return unlessAnyKey([inboxKey(runId, CANCEL_MESSAGE)], transaction);
+}
+
+export function hasCancellation(runId: string, results: readonly OperationResult[]): boolean {
+  return hasAnyKey([inboxKey(runId, CANCEL_MESSAGE)], results);
+}
+
+function unlessAnyKey(prefixes: readonly string[], { compare, then, else: reads }: Transaction): Transaction {
+  const areAbsent = prefixes.map((key): Compare => ({
+    key,
+    prefix: true,
+    target: 'create',
+    operator: '=',
+    operand: 0,
+  }));
+  const probes = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1, keysOnly: true }));
+  return { compare: [...compare, ...areAbsent], then, else: [...reads, ...probes] };
+}
+
+function hasAnyKey(prefixes: readonly string[], results: readonly OperationResult[]): boolean {
   const keys = results.flatMap((result) => (result.kind === 'range' ? result.found.map(({ key }) => key) : []));
-  return requiredPrefixes(runId).some((prefix) => keys.some((key) => key.startsWith(prefix)));
+  return prefixes.some((prefix) => keys.some((key) => key.startsWith(prefix)));
 }
 
 /** Finds the key of one message after `after`, if there is any. */

@@ -1,5 +1,6 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import {
+  CANCEL_MESSAGE,
   childRunId,
   hasUnreadSignal,
   notRequired,
@@ -133,6 +134,17 @@ class JournalCopy {
     if (records.length === 0) throw lost(source.executionId);
     await this.#requireCompensated(readFailedRun(records, false).calls);
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
+    if (!(await this.#wasCancelled(run))) return;
+    // The journal may only know of a failure, and the new run must not end as one.
+    const body = { kind: 'cancel', reason: `${run.executionId} was cancelled` } as const;
+    await this.#copy(this.retryId, 0, [], [{ id: CANCEL_MESSAGE, sequence: 0, atMs: run.finishedMs, body }]);
+  }
+
+  /** A run that has lost too many workers fails even if it was asked to cancel itself. */
+  async #wasCancelled({ executionId, state, undo }: RunRecord): Promise<boolean> {
+    if (undo?.outcome !== 'lost') return state === 'CANCELLED';
+    for await (const { body } of this.#inbox(executionId)) if (body.kind === 'cancel') return true;
+    return false;
   }
 
   /** Decides everything before anything is written, so a refusal leaves nothing behind and a preview is exact. */
@@ -215,7 +227,10 @@ class JournalCopy {
     const old = await this.#read(run);
     if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
       throw lost(executionId);
-    const hasThrown = state === 'FAILED' && history.at(-1)?.outcome === 'failed' && !hasUnreadSignal(run);
+    const last = history.at(-1);
+    // A failed attempt ends its run as CANCELLED if a cancellation has come in the meantime.
+    const hasFailed = last?.outcome === 'failed' && (state === 'FAILED' || last.endedMs === run.finishedMs);
+    const hasThrown = hasFailed && !hasUnreadSignal(run);
     if (mayBeHalfUndone(run, old, hasThrown))
       throw new NotPrepared(
         `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
@@ -292,14 +307,18 @@ class JournalCopy {
 
   /** The failed run has already reported an unread signal, so its retry may succeed without reading it. */
   async #copySignals(failed: RunRecord, nextId: string): Promise<void> {
-    const { executionId } = failed;
+    for await (const message of this.#inbox(failed.executionId))
+      if (message.body.kind === 'signal')
+        await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
+  }
+
+  async *#inbox(executionId: string): AsyncGenerator<InboxMessage> {
     for (let after: number | undefined = 0; after !== undefined;) {
       const { messages, hasMore }: AnswerOf<'inbox'> = await this.#send(
         { type: 'read-inbox', executionId, after },
         'inbox',
       );
-      for (const message of messages.filter(({ body }) => body.kind === 'signal'))
-        await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
+      yield* messages;
       after = hasMore ? messages.at(-1)?.sequence : undefined;
     }
   }

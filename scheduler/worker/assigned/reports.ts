@@ -7,7 +7,7 @@ import type { RunRecord, Stored } from '../../model/run/records.js';
 import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
-import { hasRequiredSignal, unlessSignalIsRequired } from '../../store/inbox.js';
+import { hasCancellation, hasRequiredSignal, unlessCancelled, unlessSignalIsRequired } from '../../store/inbox.js';
 import { detachInput } from '../../store/inputs.js';
 import { lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
@@ -27,7 +27,7 @@ import {
 } from './state.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
 import { operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
-import { settleLoans, withGrowth } from './room.js';
+import { isTooLarge, settleLoans, withGrowth } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
 
 /** The state machine for assigned attempts. The store accepts a result unless the run was reclaimed or cancelled. */
@@ -58,7 +58,10 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
       else: otherwise,
     });
     const mayBeSignalled = after.state === 'SUCCEEDED' && after.task.durable === true && after.task.dedupeKey !== '';
-    const report = mayBeSignalled ? unlessSignalIsRequired(after.executionId, always) : always;
+    const mayBeCancelled = after.state === 'FAILED' && after.task.durable === true && !isTooLarge(state.store, attempt);
+    let report = always;
+    if (mayBeSignalled) report = unlessSignalIsRequired(after.executionId, always);
+    else if (mayBeCancelled) report = unlessCancelled(after.executionId, always);
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
     if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
     else transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
@@ -73,11 +76,15 @@ function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undef
 }
 
 export function reportSettled(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {
-  const isUnread = outcome.kind === 'lost' && hasRequiredSignal(id.executionId, outcome.results);
-  const refused = isUnread ? findAttempt(state, id, 'reporting') : undefined;
-  if (refused?.after?.state === 'SUCCEEDED') {
-    refused.after = withUnreadSignal(refused.execution, refused.after, context.random('retry-jitter'));
-    return machine.report(context, state, refused);
+  const refused = outcome.kind === 'lost' ? findAttempt(state, id, 'reporting') : undefined;
+  if (outcome.kind === 'lost' && refused?.after) {
+    const { execution, after } = refused;
+    if (after.state === 'SUCCEEDED' && hasRequiredSignal(id.executionId, outcome.results))
+      refused.after = withUnreadSignal(execution, after, context.random('retry-jitter'));
+    // The attempt has still failed. But the cancellation was accepted, so no retry of failed runs may pick the run up.
+    else if (after.state === 'FAILED' && hasCancellation(id.executionId, outcome.results))
+      refused.after = { ...after, state: 'CANCELLED' };
+    if (refused.after !== after) return machine.report(context, state, refused);
   }
   const attempt = machine.reportSettled(context, state, id, outcome);
   if (attempt !== undefined) forgetIfDeleted(state, attempt.key);

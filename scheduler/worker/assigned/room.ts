@@ -107,9 +107,14 @@ export function gatedAppend(
   return { ...transaction, then };
 }
 
+/** Whether the run's cancellation may have come from `gatedAppend`, and not from a user. */
+export function isTooLarge(store: StoreClient, attempt: AssignedAttempt): boolean {
+  return heldBytesOf(attempt) >= capacityOf(store);
+}
+
 /** A run that was stopped for its size has failed. */
 export function failedIfTooLarge(store: StoreClient, attempt: AssignedAttempt, result: AttemptResult): AttemptResult {
-  if (result.durable?.kind !== 'cancelled' || heldBytesOf(attempt) < capacityOf(store)) return result;
+  if (result.durable?.kind !== 'cancelled' || !isTooLarge(store, attempt)) return result;
   return { ...result, durable: { ...result.durable, kind: 'failed' } };
 }
 
