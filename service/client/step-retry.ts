@@ -238,7 +238,10 @@ class JournalCopy {
     const failed = readFailedRun(old, hasThrown);
     // The function has returned, and will do so again without starting a step.
     const onlyReplays = hasUnreadSignal(run) && this.repeat.length === 0;
-    return { old, failed: onlyReplays ? { ...failed, caughtTurn: Infinity } : failed };
+    if (!onlyReplays) return { old, failed };
+    // It has done without the steps that were compensated, so their failures are kept.
+    const calls = failed.calls.map(({ isUndone: _isUndone, ...call }) => call);
+    return { old, failed: { ...failed, calls, caughtTurn: Infinity } };
   }
 
   /** A child that did not succeed has left no effect if it never began its work, or has undone all of it. */
@@ -372,7 +375,7 @@ class JournalCopy {
 /** Whether a forced cancellation may have ended the run after it had begun to compensate. */
 function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly JournalRecord[], hasThrown: boolean): boolean {
   const stop = records.find((record) => record.type === 'stopped');
-  if (stop === undefined || stop.cause === 'finished') return false;
+  if (stop === undefined || stop.cause === 'finished') return owesUndoOfFailure(records);
   if (stop.cause === 'failed' && !hasThrown) return true;
   if (undo !== undefined) return false;
   // A stored journal may not say which steps have an `undo`. Any step may then have one, unless the run ended by itself.
@@ -384,6 +387,17 @@ function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly Journal
     return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
   };
   return stop.owesUndo === true || records.some(mayOwe);
+}
+
+/** A step that has failed in doubt is compensated while its function goes on. */
+function owesUndoOfFailure(records: readonly JournalRecord[]): boolean {
+  const owed = new Set<string>();
+  for (const record of records) {
+    if (record.type !== 'ended') continue;
+    if (record.error !== undefined && record.owesUndo === true) owed.add(record.step);
+    else if (record.kind === 'undo' && record.error === undefined) owed.delete(record.step);
+  }
+  return owed.size > 0;
 }
 
 function listOf(names: readonly string[], max = NAMED_MAX): string {

@@ -22,8 +22,9 @@ test('a failure compensates in reverse order, except for steps that deny an effe
   });
   expect(outcome).toMatchObject({ state: 'FAILED', reason: 'step "threw": declined', undo: 'UNDONE' });
   expect(outcome.effects).toEqual([
-    'undo threw: undefined',
+    // The function has caught this failure, so it was compensated before the next step.
     'undo timed out: undefined',
+    'undo threw: undefined',
     'undo slow: slow',
     'undo fast: fast',
   ]);
@@ -70,8 +71,8 @@ test('a cancellation aborts steps and children, waits for them, and then compens
   expect(outcome).toMatchObject({ state: 'CANCELLED', reason: 'cancelled by the test', undo: 'UNDONE' });
   expect(outcome.effects).toEqual([
     'undo in the child',
-    'undo finishes: late',
     'undo obeys: undefined',
+    'undo finishes: late',
     'undo first: first',
   ]);
 });

@@ -11,10 +11,15 @@ const RESULT_LOST =
 /**
  * The compensations that a run owes. Each step with an `undo` that has had its effect, or may have had it, is owed one.
  * They run one at a time, for the latest step first: after `reserve` and `charge`, the refund precedes the release.
+ *
+ * An effect is *unwanted* if the function never gets its result: the step has failed in doubt, or was still open when
+ * the function ended. It is compensated even if the run goes on or succeeds.
  */
 export class Compensations {
   /** The steps to compensate, in the order in which they ended. */
   #owed: Operation[] = [];
+  /** The steps of `#owed` whose effects are unwanted. */
+  readonly #unwanted = new Set<Operation>();
   /** The compensation that `next` returned last. */
   #current: Operation | undefined;
   /** The step that `#current` compensates. */
@@ -43,6 +48,40 @@ export class Compensations {
     return this.#owed.length === 0 && this.#current === undefined;
   }
 
+  /** The compensation that has started, and has not ended. */
+  get open(): Operation | undefined {
+    return this.#current?.ended === undefined ? this.#current : undefined;
+  }
+
+  get owesUnwanted(): boolean {
+    return this.#unwanted.size > 0 || this.open !== undefined;
+  }
+
+  /** Whether a compensation has ended, but may have left a step's effect in place. */
+  get hasFailed(): boolean {
+    const ended = this.#current?.ended;
+    return (
+      ended !== undefined &&
+      (ended.error !== undefined || this.#stillRunning.some((step) => !this.#owed.includes(step)))
+    );
+  }
+
+  /**
+   * Whether this call must wait for the compensation of an earlier failure. That compensation has no result to go by,
+   * so it could mistake the call's effect for its own.
+   */
+  blocks({ kind, calledInTurn }: Operation): boolean {
+    if (!this.owesUnwanted || (kind !== 'step' && kind !== 'call')) return false;
+    const precedes = (step: Operation | undefined): boolean => step !== undefined && step.turn < calledInTurn;
+    return (this.open !== undefined && precedes(this.#compensated)) || this.#unwanted.values().some(precedes);
+  }
+
+  /** A worker of 0.5.0 does not wait. It is then too late to compensate the failures that precede its call. */
+  callStarted({ kind, calledInTurn }: Operation): void {
+    if (kind !== 'step' && kind !== 'call') return;
+    for (const step of this.#unwanted) if (step.turn < calledInTurn) this.#unwanted.delete(step);
+  }
+
   /** Valid once `next` has returned undefined. */
   get result(): Compensation | undefined {
     const error = this.#current?.ended?.error;
@@ -61,12 +100,15 @@ export class Compensations {
     return { state: 'UNDO_FAILED', reason };
   }
 
-  stepEnded(operation: Operation, ended: Ended): void {
+  /** @param isLate The function has ended without this outcome. */
+  stepEnded(operation: Operation, ended: Ended, isLate = false): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (operation.request.undo === undefined || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);
+    // After a failure from an earlier run or release, the function may already have gone on.
+    if (isLate || (error !== undefined && ended.owesUndo === true && !operation.isKept)) this.#unwanted.add(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
   }
@@ -79,19 +121,30 @@ export class Compensations {
     this.isResumed = true;
     // Such a retry is refused until every child has been compensated.
     this.#uncompensatedChild = undefined;
+    const owedCount = this.#owed.length;
     const hasFailed = this.#current?.ended?.error !== undefined;
     if (hasFailed && this.#compensated !== undefined) this.#owed.push(this.#compensated);
     this.#owed.push(...this.#stillRunning.splice(0).filter((operation) => !this.#owed.includes(operation)));
+    for (const step of this.#owed.slice(owedCount)) this.#unwanted.add(step);
     // A retry never has the omitted results, so their steps would block the other compensations forever.
     this.#skipped ??= this.#owed.findLast(({ outcome }) => outcome.isResultOmitted);
     this.#owed = this.#owed.filter(({ outcome }) => outcome.isResultOmitted !== true);
-    this.#current = undefined;
+    for (const step of this.#unwanted) if (step.outcome.isResultOmitted === true) this.#unwanted.delete(step);
+    this.#current = this.open;
   }
 
-  /** Returns the next compensation. There is none after one has failed, because earlier steps may depend on it. */
-  next(): Operation | undefined {
-    const compensated = this.#current?.ended?.error === undefined ? this.#owed.pop() : undefined;
+  /**
+   * Returns the next compensation. There is none after one has failed, because earlier steps may depend on it.
+   * @param recorded In a replay, the step of the next record. An unwanted effect's turn depends on timing.
+   */
+  next(which: 'all' | 'unwanted', recorded?: string): Operation | undefined {
+    if (this.open !== undefined || this.#current?.ended?.error !== undefined) return undefined;
+    const compensated =
+      (recorded === undefined ? undefined : this.#unwanted.values().find(({ step }) => step === recorded)) ??
+      (which === 'all' ? this.#owed.at(-1) : this.#owed.findLast((step) => this.#unwanted.has(step)));
     if (compensated === undefined) return undefined;
+    this.#owed.splice(this.#owed.lastIndexOf(compensated), 1);
+    this.#unwanted.delete(compensated);
     if (this.#compensated !== undefined) this.#omitted.delete(this.#compensated);
     this.#compensated = compensated;
     this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);

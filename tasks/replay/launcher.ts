@@ -5,8 +5,9 @@ import type { JournalWriter } from './journal-writer.js';
 import type { Operation, Request, Work } from './operation.js';
 import type { Attachment } from './port.js';
 import { outcomeOf, recordError } from '../../service/journal/recorded-values.js';
-import { canBeCut, labelOf, type Ended, type Started } from '../../service/journal/records.js';
+import { canBeCut, labelOf, type Ended, type Started, type Stopped } from '../../service/journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
+import { STOP_MESSAGES } from './stopping.js';
 import type { ReadyWait } from './waits.js';
 
 /** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
@@ -39,7 +40,7 @@ export class Launcher {
   recordsOrigins = false;
   /** Set once the function has made a call with an `undo`. */
   hasUndo = false;
-  readonly #attempts = new Set<StepAttempt>();
+  readonly #attempts = new Map<StepAttempt, Operation>();
   /** The steps that wait for their `started` record to be written. */
   readonly #starting = new Map<Operation, Work>();
   /**
@@ -124,14 +125,21 @@ export class Launcher {
     this.writer.add(this.#ended(operation, { error: { name: 'AbortError', message }, attempts: operation.attempts }));
   }
 
-  abortAll(message: string): void {
-    for (const attempt of this.#attempts)
-      if (this.#isInSaga) attempt.abortLater(message);
+  /** Stops the running steps. A run that has finished only waits for those that it has to compensate. */
+  stopSteps(cause: Stopped['cause']): void {
+    const message = STOP_MESSAGES[cause];
+    for (const [attempt, { kind, request }] of this.#attempts) {
+      if (kind === 'undo') continue;
+      if (cause === 'finished' && request.undo === undefined) {
+        attempt.abandon(message);
+        this.#attempts.delete(attempt);
+      } else if (this.#isInSaga) attempt.abortLater(message);
       else attempt.abort(message);
+    }
   }
 
   abandonAll(message: string): void {
-    for (const attempt of this.#attempts) attempt.abandon(message);
+    for (const attempt of this.#attempts.keys()) attempt.abandon(message);
     this.#attempts.clear();
   }
 
@@ -202,7 +210,7 @@ export class Launcher {
       this.#attemptEnded(operation, end, startedMs, policy.retry, idempotencyKey);
       this.changed();
     });
-    this.#attempts.add(attempt);
+    this.#attempts.set(attempt, operation);
     const { aroundStep } = options;
     const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
     operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));

@@ -31,7 +31,7 @@ import {
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { StepWindow } from './step-window.js';
-import { STOP_MESSAGES, stopOf, type Stop } from './stopping.js';
+import { STOP_MESSAGES, stopOf, UNWANTED_EFFECT, type Stop } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -62,7 +62,8 @@ export function runDurable<Input, Child extends PreparedChild>(
  * and the function gets the outcome (`#deliver`).
  *
  * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stop`). It then
- * ends those operations (`#windDown`), and runs any compensations (`#compensateOrEnd`).
+ * ends those operations (`#windDown`), and runs any compensations (`#compensateOrEnd`). A step that has failed in
+ * doubt is compensated earlier, before the function's later calls start.
  *
  * `#run` is the main loop: it applies the durable records, and then calls `#advance`. If only waits are left, the run
  * is *suspended* and frees its slot. A later attempt on this worker can continue it without a replay (`#resume`). If
@@ -80,7 +81,7 @@ class Execution {
   readonly #window = new StepWindow(() => !this.#writer.isIdle, this.#changes.notify);
   readonly #waits = new Waits();
   readonly #compensations = new Compensations();
-  /** The operations that have no recorded outcome, by step id. */
+  /** The function's calls that have no recorded outcome, by step id. */
   readonly #open = new Map<string, Operation>();
   /** The open operations that have to be started, or started again. */
   readonly #runnable = new Set<Operation>();
@@ -195,14 +196,9 @@ class Execution {
     this.#launcher.hasUndo ||= operation.request.undo !== undefined;
     this.#deliveries.requested(operation);
     // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
-    if (operation.ended === undefined) this.#add(operation);
-    else this.#compensations.stepEnded(operation, operation.ended);
-  }
-
-  #add(operation: Operation): Operation {
+    if (operation.ended !== undefined) return this.#compensations.stepEnded(operation, operation.ended);
     this.#open.set(operation.step, operation);
     this.#runnable.add(operation);
-    return operation;
   }
 
   /** Whether the function may get another outcome. */
@@ -276,13 +272,16 @@ class Execution {
   }
 
   #operationOf({ step, kind }: Started | Retrying | Ended): Operation | undefined {
-    const operation = this.#open.get(step) ?? (kind === 'undo' ? this.#nextCompensation() : undefined);
+    const operation =
+      kind === 'undo' ? (this.#compensations.open ?? this.#nextCompensation(step)) : this.#open.get(step);
     return operation?.step === step && operation.kind === kind ? operation : undefined;
   }
 
-  #nextCompensation(): Operation | undefined {
-    const compensation = this.#compensations.next();
-    return compensation && this.#add(compensation);
+  #nextCompensation(recorded?: string): Operation | undefined {
+    const hasFailed = this.#stopped !== undefined && this.#stopped.cause !== 'finished';
+    const compensation = this.#compensations.next(hasFailed ? 'all' : 'unwanted', recorded);
+    if (compensation !== undefined) this.#runnable.add(compensation);
+    return compensation;
   }
 
   #mismatch(recorded: string, awaited: Iterable<Operation> = this.#open.values()): void {
@@ -291,6 +290,7 @@ class Execution {
   }
 
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
+    if (record.type === 'started') this.#compensations.callStarted(operation);
     if (record.type === 'started' && this.#launcher.startRecorded(operation, record)) return undefined;
     this.#runnable.delete(operation);
     this.#waits.remove(operation);
@@ -299,10 +299,12 @@ class Execution {
     // This execution is not running the step, so the record is from an earlier one. The launcher decides what to do.
     if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
-    else {
-      this.#open.delete(operation.step);
+    else if (operation.kind !== 'undo') {
+      const isLate = this.#function.end !== undefined;
+      // A step that was never awaited must fail the run, and not be compensated as if it had lost a race.
+      if (!isLate || operation.request.undo === undefined) this.#open.delete(operation.step);
       this.#launcher.recordsOrigins ||= canBeCut(record);
-      this.#compensations.stepEnded(operation, record);
+      this.#compensations.stepEnded(operation, record, isLate);
       this.#deliveries.ended(operation);
       return this.#deliver();
     }
@@ -315,8 +317,7 @@ class Execution {
       return this.#mismatch('the end of the function');
     this.#stopped = record;
     this.#launcher.isStopping = true;
-    if (record.cause === 'finished') this.#launcher.abandonAll(STOP_MESSAGES.finished);
-    else this.#launcher.abortAll(STOP_MESSAGES[record.cause]);
+    this.#launcher.stopSteps(record.cause);
   }
 
   /** Does everything that is possible now, and then ends the execution or waits for a change. */
@@ -330,6 +331,8 @@ class Execution {
       return nextTurn();
     }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
+    if (!this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise())
+      this.#nextCompensation();
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
@@ -341,7 +344,8 @@ class Execution {
     if (this.#isReadingInbox) await this.#changes.next(undefined);
     else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
       await this.#changes.next(this.#timeoutMsUntil(dueMs));
-    else if (this.#runnable.size > 0 || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
+    else if (this.#runnable.values().some((one) => !this.#compensations.blocks(one)) || this.#writer.withholdsChildren)
+      this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#awaitsForeignPromise()) await this.#waitForForeignPromise();
     else this.#compensateOrEnd();
@@ -360,12 +364,8 @@ class Execution {
   }
 
   #stopIfNeeded(): void {
-    const stop = stopOf(this.#function, this.#deliveries, {
-      cancelReason: this.#waits.cancelReason,
-      open: this.#open,
-      owesCompensations: !this.#compensations.isEmpty,
-      isOnlyCompensating: this.#compensations.isResumed,
-    });
+    const status = { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations };
+    const stop = stopOf(this.#function, this.#deliveries, status);
     if (stop !== undefined) this.#stop(stop);
   }
 
@@ -394,7 +394,7 @@ class Execution {
       if (started?.taskId !== undefined && !this.#cancelled.has(step))
         this.#writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
       // A child compensates its own steps, and must have done so before this run's earlier steps are compensated.
-      if (started?.taskId !== undefined && cause !== 'finished') continue;
+      if (started?.taskId !== undefined && (cause !== 'finished' || request.undo !== undefined)) continue;
       this.#runnable.delete(operation);
       this.#waits.remove(operation);
       if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
@@ -447,7 +447,7 @@ class Execution {
     // Steps also wait while a signal is held back, because that signal may end the function or decide a race.
     const holdsSteps = this.#decisions.size > 0 || this.#waits.holdsSignal || this.#mustYield();
     for (const operation of this.#runnable) {
-      if (this.#isOver() || (holdsSteps && operation.runsCode)) continue;
+      if (this.#isOver() || (holdsSteps && operation.runsCode) || this.#compensations.blocks(operation)) continue;
       if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
       if (operation.kind === 'step' && !this.#window.admit(operation, this.#port.shortage === undefined)) continue;
       this.#runnable.delete(operation);
@@ -481,14 +481,13 @@ class Execution {
   }
 
   #compensateOrEnd(): void {
-    const stopped = this.#stopped;
-    if (stopped === undefined || stopped.cause === 'finished') {
-      const { end } = this.#function;
-      assert(end !== undefined, 'a function that awaits nothing has ended');
-      return this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);
-    }
     if (this.#nextCompensation() !== undefined) return;
-    const undo = this.#compensations.result;
-    this.#end({ type: stopped.cause, reason: stopped.reason, ...(undo && { undo }) });
+    const { cause = 'finished', reason = '' } = this.#stopped ?? {};
+    const { result: undo, hasFailed } = this.#compensations;
+    if (cause !== 'finished') return this.#end({ type: cause, reason, ...(undo && { undo }) });
+    if (hasFailed) return this.#end({ type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) });
+    const { end } = this.#function;
+    assert(end !== undefined, 'a function that awaits nothing has ended');
+    this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);
   }
 }

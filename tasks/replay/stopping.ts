@@ -1,4 +1,5 @@
 import type { Stopped } from '../../service/journal/records.js';
+import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
 import { failureReason, limitReason, staleFailureReason } from './reasons.js';
@@ -14,13 +15,13 @@ export const STOP_MESSAGES = {
   cancelled: 'the run was cancelled',
 };
 
+export const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
+
 interface RunStatus {
   readonly cancelReason: string | undefined;
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
-  readonly owesCompensations: boolean;
-  /** The run retries one that ended before it could compensate. */
-  readonly isOnlyCompensating: boolean;
+  readonly compensations: Compensations;
 }
 
 /**
@@ -34,9 +35,11 @@ interface RunStatus {
 export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status: RunStatus): Stop | undefined {
   const { end, exceededLimit } = durable;
   const { retried, recordedFailure } = deliveries;
-  if (status.isOnlyCompensating) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
-  if (end === undefined && status.cancelReason !== undefined)
+  const { compensations } = status;
+  if (compensations.isResumed) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
+  if ((end === undefined || compensations.owesUnwanted) && status.cancelReason !== undefined)
     return { cause: 'cancelled', reason: status.cancelReason };
+  if (compensations.hasFailed) return { cause: 'failed', reason: UNWANTED_EFFECT };
   const mistake = durable.mistake(status.open);
   if (mistake !== undefined) return { cause: 'failed', reason: mistake, isMistake: true };
   if (end === undefined)
@@ -45,7 +48,7 @@ export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
     return { cause: 'failed', reason: staleFailureReason(end.error, recordedFailure) };
-  const hasWorkLeft = status.open.size > 0 || status.owesCompensations;
+  const hasWorkLeft = status.open.size > 0 || !compensations.isEmpty;
   const hasFailedStep = durable.handledTurns !== undefined;
   const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
