@@ -51,5 +51,5 @@ test('a failed child is compensated, unless it has thrown PermanentFailure', asy
   });
   await scheduler.start();
   await expect((await parent.submit(null)).result()).rejects.toThrow('step "declined": no');
-  expect(undo.mock.calls).toEqual([['half'], ['lost'], ['slow']]);
+  expect(undo.mock.calls).toEqual([['slow'], ['lost'], ['half']]);
 });

@@ -48,7 +48,8 @@ export interface AttemptOptions {
 /** How a step or a child run is compensated. */
 export interface UndoOptions<Result> {
   /**
-   * Reverses the effect if the run fails or is cancelled. Compensations run one at a time, newest first.
+   * Reverses the effect if the run fails or is cancelled. Compensations run one at a time, newest first. A step whose
+   * failure the function catches, or that is still open when the function returns, is compensated even if the run succeeds.
    *
    * `result` is undefined if the step has failed, because it may still have had its effect. Only a step that threw
    * `PermanentFailure` in every attempt is not compensated. A compensation must be idempotent, and must succeed when

@@ -21,7 +21,7 @@ export const durableCompensations = durableCases({
       { calls: 'a2 b2 c2 d2' },
     ],
   },
-  // A step that timed out, or whose result cannot be stored, is compensated without a result.
+  // A step that timed out, or whose result cannot be stored, is compensated without a result, before the next step.
   unknownOutcomes: {
     async main({ run, ledger, undoing }) {
       const once = { ...ONCE, timeoutMs: 100, ...undoing('late') };
@@ -45,7 +45,7 @@ export const durableCompensations = durableCases({
       expect('the errors of steps with unknown outcomes', errors, ['TimeoutError', 'Error', 'TypeError']);
       fail();
     },
-    rounds: [{ calls: 'code -code? -doubt? -late?', end: 'FAILED' }],
+    rounds: [{ calls: '-late? -doubt? code -code?', end: 'FAILED' }],
   },
   // A compensation is retried like its step, unless it has options of its own.
   undoOptions: {
