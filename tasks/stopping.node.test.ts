@@ -55,6 +55,29 @@ describe.each(BACKENDS)('%s', (_, cluster) => {
     expect(undo).toHaveBeenCalledOnce();
   });
 
+  it('a cancelled saga lets the work of its descendants finish', async () => {
+    const { scheduler } = testScheduler(await cluster());
+    const calls: string[] = [];
+    const cancelled = Promise.withResolvers<void>();
+    const work = async (signal: AbortSignal): Promise<void> => {
+      calls.push('starts');
+      await cancelled.promise.then(() => wait(500));
+      calls.push(signal.aborted ? 'aborted' : 'ends');
+    };
+    const card = scheduler.handle('card', (_input: null, { signal }) => work(signal));
+    const pay = scheduler.durable('pay', (_input: null, run) =>
+      Promise.all([run.call('card', card, null), run.step('voucher', ({ signal }) => work(signal))]),
+    );
+    const undo = (): number => calls.push('undo');
+    const order = scheduler.durable('order', (_input: null, run) => run.call('pay', pay, null, { undo }));
+    await scheduler.start();
+    const run = await order.submit(null);
+    await vi.waitUntil(() => calls.length === 2, POLLING);
+    await run.cancel().then(() => cancelled.resolve());
+    await expect(run.result()).rejects.toMatchObject({ state: 'CANCELLED' });
+    expect(calls).toEqual(['starts', 'starts', 'ends', 'ends', 'undo']);
+  });
+
   it.each([-1, 1.5, '30s'])('rejects an abortGraceMs of %j', async (abortGraceMs) => {
     const start = async (): Promise<void> => testScheduler({ ...(await cluster()), abortGraceMs }).scheduler.start();
     await expect(start()).rejects.toThrow(/^abortGraceMs: /);

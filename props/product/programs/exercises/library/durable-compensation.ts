@@ -69,15 +69,14 @@ export const durableCompensations = durableCases({
     },
     rounds: [{ calls: '-b -b -a -a', end: 'FAILED' }],
   },
-  // When `a` fails, the run waits for its running step and compensates it. So is the step in its backoff.
+  // When `a` fails, the run lets its running step finish, and compensates it. So is the step in its backoff.
   unfinishedSteps: {
     main: ({ run, ledger, step, undoing }) =>
       Promise.all([
         run.step(
           'slow',
           async (context) => {
-            await outcomeOf(untilAborted(context.signal));
-            await sleep(300);
+            await sleep(1_000, undefined, { signal: context.signal });
             return ledger.call('slow', context);
           },
           undoing('slow'),

@@ -175,6 +175,11 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
   await (ending === 'cancel' || ending === 'force'
     ? run.cancel({ force: ending === 'force' })
     : run.signal('end', null));
+  // The parent has compensations, so it gives its running child time to finish.
+  if (ending === 'cancel' || ending === 'throw') {
+    await expectSoon(`the children that ${ending} stops`, () => count('CANCELLED'), 5);
+    child.gate.open();
+  }
   expect(
     `the parent after ${ending}`,
     await outcomeOf(run.result()),

@@ -152,8 +152,7 @@ async function cancelledSaga(scheduler: Scheduler): Promise<void> {
     [],
     async (_input, _before, context) => {
       started.open();
-      await outcomeOf(untilAborted(context.signal));
-      await sleep(2_200);
+      await sleep(3_000, undefined, { signal: context.signal });
       return ledger.call('slow', context);
     },
     { leaseMs: 1_500, ...undoing('slow') },
