@@ -40,7 +40,7 @@ async function failedChildren(scheduler: Scheduler): Promise<void> {
     expect("a child with its parent's order key", await outcomeOf(sharing), 'TaskRejected');
     fail();
   });
-  await ledger.play(() => parent.submit(null, { orderKey: ledger.name }), [{ calls: '-slow? -code?', end: 'FAILED' }]);
+  await ledger.play(() => parent.submit(null, { orderKey: ledger.name }), [{ calls: '-code? -slow?', end: 'FAILED' }]);
 }
 
 /** Children with one order key start in the order of their calls, each with its input as it was at the call. */
