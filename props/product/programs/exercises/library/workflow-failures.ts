@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
-import { expect, expectMs, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
+import { expect, expectMs, fail, Gate, ONCE, untilAborted } from '../expect.js';
 import { endOf, Ledger, typed, type Keyed } from './ledger.js';
 
 type StepFunction = (input: string, before: unknown, context: Keyed) => unknown;
