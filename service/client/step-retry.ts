@@ -1,5 +1,6 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import {
+  CANCEL_MESSAGE,
   childRunId,
   hasUnreadSignal,
   notRequired,
@@ -133,6 +134,17 @@ class JournalCopy {
     if (records.length === 0) throw lost(source.executionId);
     await this.#requireCompensated(readFailedRun(records, false).calls);
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
+    if (!(await this.#wasCancelled(run))) return;
+    // The journal may only know of a failure, and the new run must not end as one.
+    const body = { kind: 'cancel', reason: `${run.executionId} was cancelled` } as const;
+    await this.#copy(this.retryId, 0, [], [{ id: CANCEL_MESSAGE, sequence: 0, atMs: run.finishedMs, body }]);
+  }
+
+  /** A run that has lost too many workers fails even if it was asked to cancel itself. */
+  async #wasCancelled({ executionId, state, undo }: RunRecord): Promise<boolean> {
+    if (undo?.outcome !== 'lost') return state === 'CANCELLED';
+    for await (const { body } of this.#inbox(executionId)) if (body.kind === 'cancel') return true;
+    return false;
   }
 
   /** Decides everything before anything is written, so a refusal leaves nothing behind and a preview is exact. */
@@ -215,7 +227,10 @@ class JournalCopy {
     const old = await this.#read(run);
     if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
       throw lost(executionId);
-    const hasThrown = state === 'FAILED' && history.at(-1)?.outcome === 'failed' && !hasUnreadSignal(run);
+    const last = history.at(-1);
+    // A failed attempt ends its run as CANCELLED if a cancellation has come in the meantime.
+    const hasFailed = last?.outcome === 'failed' && (state === 'FAILED' || last.endedMs === run.finishedMs);
+    const hasThrown = hasFailed && !hasUnreadSignal(run);
     if (mayBeHalfUndone(run, old, hasThrown))
       throw new NotPrepared(
         `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
@@ -223,7 +238,10 @@ class JournalCopy {
     const failed = readFailedRun(old, hasThrown);
     // The function has returned, and will do so again without starting a step.
     const onlyReplays = hasUnreadSignal(run) && this.repeat.length === 0;
-    return { old, failed: onlyReplays ? { ...failed, caughtTurn: Infinity } : failed };
+    if (!onlyReplays) return { old, failed };
+    // It has done without the steps that were compensated, so their failures are kept.
+    const calls = failed.calls.map(({ isUndone: _isUndone, ...call }) => call);
+    return { old, failed: { ...failed, calls, caughtTurn: Infinity } };
   }
 
   /** A child that did not succeed has left no effect if it never began its work, or has undone all of it. */
@@ -292,14 +310,18 @@ class JournalCopy {
 
   /** The failed run has already reported an unread signal, so its retry may succeed without reading it. */
   async #copySignals(failed: RunRecord, nextId: string): Promise<void> {
-    const { executionId } = failed;
+    for await (const message of this.#inbox(failed.executionId))
+      if (message.body.kind === 'signal')
+        await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
+  }
+
+  async *#inbox(executionId: string): AsyncGenerator<InboxMessage> {
     for (let after: number | undefined = 0; after !== undefined;) {
       const { messages, hasMore }: AnswerOf<'inbox'> = await this.#send(
         { type: 'read-inbox', executionId, after },
         'inbox',
       );
-      for (const message of messages.filter(({ body }) => body.kind === 'signal'))
-        await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
+      yield* messages;
       after = hasMore ? messages.at(-1)?.sequence : undefined;
     }
   }
@@ -353,7 +375,7 @@ class JournalCopy {
 /** Whether a forced cancellation may have ended the run after it had begun to compensate. */
 function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly JournalRecord[], hasThrown: boolean): boolean {
   const stop = records.find((record) => record.type === 'stopped');
-  if (stop === undefined || stop.cause === 'finished') return false;
+  if (stop === undefined || stop.cause === 'finished') return owesUndoOfFailure(records);
   if (stop.cause === 'failed' && !hasThrown) return true;
   if (undo !== undefined) return false;
   // A stored journal may not say which steps have an `undo`. Any step may then have one, unless the run ended by itself.
@@ -365,6 +387,17 @@ function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly Journal
     return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
   };
   return stop.owesUndo === true || records.some(mayOwe);
+}
+
+/** A step that has failed in doubt is compensated while its function goes on. */
+function owesUndoOfFailure(records: readonly JournalRecord[]): boolean {
+  const owed = new Set<string>();
+  for (const record of records) {
+    if (record.type !== 'ended') continue;
+    if (record.error !== undefined && record.owesUndo === true) owed.add(record.step);
+    else if (record.kind === 'undo' && record.error === undefined) owed.delete(record.step);
+  }
+  return owed.size > 0;
 }
 
 function listOf(names: readonly string[], max = NAMED_MAX): string {

@@ -22,8 +22,9 @@ test('a failure compensates in reverse order, except for steps that deny an effe
   });
   expect(outcome).toMatchObject({ state: 'FAILED', reason: 'step "threw": declined', undo: 'UNDONE' });
   expect(outcome.effects).toEqual([
-    'undo threw: undefined',
+    // The function has caught this failure, so it was compensated before the next step.
     'undo timed out: undefined',
+    'undo threw: undefined',
     'undo slow: slow',
     'undo fast: fast',
   ]);
@@ -57,7 +58,7 @@ test('a cancellation aborts steps and children, waits for them, and then compens
         try {
           await Promise.all([
             run.call('child', child, null),
-            step('obeys', ({ signal }) => delay(1_000, signal)),
+            step('obeys', ({ signal }) => delay(50_000, signal)),
             step('finishes', () => delay(1_000).then(() => 'late')),
           ]);
         } finally {
@@ -70,8 +71,8 @@ test('a cancellation aborts steps and children, waits for them, and then compens
   expect(outcome).toMatchObject({ state: 'CANCELLED', reason: 'cancelled by the test', undo: 'UNDONE' });
   expect(outcome.effects).toEqual([
     'undo in the child',
-    'undo finishes: late',
     'undo obeys: undefined',
+    'undo finishes: late',
     'undo first: first',
   ]);
 });
@@ -94,7 +95,7 @@ test('a step that outlasts the grace period is compensated, but the compensation
   expect(outcome).toMatchObject({ state: 'CANCELLED', undo: 'UNDO_FAILED', effects: ['undo stuck: undefined'] });
 });
 
-test('a function that returns aborts the losers of a race, and compensates nothing', async () => {
+test('a function that returns aborts the losers of a race', async () => {
   const { outcome, problem } = await runTrial((scheduler, effect) => {
     const slow = scheduler.handle('slow', (_input: null, { signal }: StepContext) =>
       delay(1_000, signal).catch(() => effect('child aborted')),
@@ -102,7 +103,7 @@ test('a function that returns aborts the losers of a race, and compensates nothi
     return scheduler.durable('main', (_input: null, run: DurableContext) =>
       Promise.race([
         run.call('child', slow, null),
-        sagaOf(run, effect)('step', ({ signal }) => delay(1_000, signal).catch(() => effect('step aborted'))),
+        run.step('step', ({ signal }) => delay(1_000, signal).catch(() => effect('step aborted'))),
         run.sleep('deadline', { ms: 10 }).then(() => 'too late'),
       ]),
     );

@@ -21,7 +21,7 @@ export const durableCompensations = durableCases({
       { calls: 'a2 b2 c2 d2' },
     ],
   },
-  // A step that timed out, or whose result cannot be stored, is compensated without a result.
+  // A step that timed out, or whose result cannot be stored, is compensated without a result, before the next step.
   unknownOutcomes: {
     async main({ run, ledger, undoing }) {
       const once = { ...ONCE, timeoutMs: 100, ...undoing('late') };
@@ -45,7 +45,7 @@ export const durableCompensations = durableCases({
       expect('the errors of steps with unknown outcomes', errors, ['TimeoutError', 'Error', 'TypeError']);
       fail();
     },
-    rounds: [{ calls: 'code -code? -doubt? -late?', end: 'FAILED' }],
+    rounds: [{ calls: '-late? -doubt? code -code?', end: 'FAILED' }],
   },
   // A compensation is retried like its step, unless it has options of its own.
   undoOptions: {
@@ -69,15 +69,14 @@ export const durableCompensations = durableCases({
     },
     rounds: [{ calls: '-b -b -a -a', end: 'FAILED' }],
   },
-  // When `a` fails, the run waits for its running step and compensates it. So is the step in its backoff.
+  // When `a` fails, the run lets its running step finish, and compensates it. So is the step in its backoff.
   unfinishedSteps: {
     main: ({ run, ledger, step, undoing }) =>
       Promise.all([
         run.step(
           'slow',
           async (context) => {
-            await outcomeOf(untilAborted(context.signal));
-            await sleep(300);
+            await sleep(1_000, undefined, { signal: context.signal });
             return ledger.call('slow', context);
           },
           undoing('slow'),

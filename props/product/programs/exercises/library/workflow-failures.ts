@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
-import { expect, expectMs, fail, Gate, ONCE, outcomeOf, untilAborted } from '../expect.js';
+import { expect, expectMs, fail, Gate, ONCE, untilAborted } from '../expect.js';
 import { endOf, Ledger, typed, type Keyed } from './ledger.js';
 
 type StepFunction = (input: string, before: unknown, context: Keyed) => unknown;
@@ -152,8 +152,7 @@ async function cancelledSaga(scheduler: Scheduler): Promise<void> {
     [],
     async (_input, _before, context) => {
       started.open();
-      await outcomeOf(untilAborted(context.signal));
-      await sleep(2_200);
+      await sleep(3_000, undefined, { signal: context.signal });
       return ledger.call('slow', context);
     },
     { leaseMs: 1_500, ...undoing('slow') },
