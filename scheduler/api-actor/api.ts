@@ -10,7 +10,7 @@ import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
 import { REGISTRY_ACTOR } from '../requests/services.js';
 import { LOOKUPS_MAX } from '../store/find-run.js';
 import { followPausedTasks } from '../store/paused-tasks.js';
-import { copyJournal, journalCopied, retryKeyRead } from './durable/retry-from-step.js';
+import { copyJournal, journalCopied, retryKeyRead, signalKeysRead } from './durable/retry-from-step.js';
 import { admissionSettled } from './submit/admission.js';
 import { changeTask, listPausedTasks, pauseSettled } from './pauses.js';
 import { listQuotas, quotaSettled, setQuota } from './quotas.js';
@@ -169,6 +169,7 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   }),
   'signal-group': signalGroupSettled,
   'copy-journal': unlessFailed(journalCopied),
+  'free-signal-keys': unlessFailed(signalKeysRead),
   'retry-key': unlessFailed(retryKeyRead),
   journal: unlessFailed(journalListed),
   inbox: unlessFailed(inboxListed),

@@ -31,6 +31,8 @@ export type SignalContinuation = Caller & {
   readonly addressedTo: string;
   /** Set if the run is a retry: the id of the first run, under which the signal's key is remembered. */
   readonly retryOf?: string;
+  /** An ended run that has got a signal with this key. The signal is a duplicate unless an open run lacks it. */
+  readonly duplicateOf?: string;
   /** Set if the run has continued as new. */
   readonly isContinued?: true;
   readonly signal: Signal;
@@ -55,12 +57,18 @@ export type SignalGroupContinuation = {
 /** With `waiting`, the transaction has only measured a store that seemed full. */
 export type CopyContinuation = Caller & { readonly kind: 'copy-journal'; readonly waiting?: RequestOf<'copy-journal'> };
 
-/** Reads the holder of the dedupe key that a retry from a failed step is about to take. */
+/** Pages through the signal keys of a run, and deletes those that its retry must accept again. */
+export type FreeKeysContinuation = Caller &
+  NonNullable<RequestOf<'copy-journal'>['freeKeys']> & { readonly kind: 'free-signal-keys'; readonly retryId: string };
+
+/** Reads the holder of the dedupe key that the retry of a durable run is about to take. */
 export type RetryKeyContinuation = Submitter & {
   readonly kind: 'retry-key';
   readonly execution: RunRecord;
   readonly failedId: string;
-  readonly holderId?: string;
+  /** The first of the runs that the failed run has continued, or its own id. */
+  readonly firstId: string;
+  readonly holderId: string;
 };
 
 export type JournalContinuation = Caller & {
@@ -244,6 +252,7 @@ export type ApiContinuation =
   | SignalContinuation
   | SignalGroupContinuation
   | CopyContinuation
+  | FreeKeysContinuation
   | RetryKeyContinuation
   | JournalContinuation
   | InboxContinuation

@@ -36,6 +36,11 @@ export const durableRequests = {
     at: t.int,
     records: t.array(t.plain),
     messages: t.array(inboxMessageType),
+    /**
+     * Instead of writing, frees the signal keys that are remembered under `runId`: those of the listed messages, or
+     * with `others`, all the other keys.
+     */
+    freeKeys: t.optional(t.object({ runId: t.string, messageIds: t.array(t.string), others: t.bool })),
   },
 };
 

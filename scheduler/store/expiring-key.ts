@@ -19,7 +19,7 @@ const expiringKeyType = t.object({
 });
 export type ExpiringKey = Infer<typeof expiringKeyType>;
 
-/** Reads the record that names the run's retry from a failed step. It lasts while that retry is open. */
+/** Reads the record that names the run's retry. It lasts at least while that retry is open. */
 export function readSuccessor(runId: string): Operation {
   return { kind: 'get', key: successorKey(runId) };
 }

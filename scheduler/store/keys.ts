@@ -138,6 +138,8 @@ export const rolledBackKey = (name: string): string => `${KEYS.rolledBack}${name
 export const expiringKey = (runId: string): string => `${KEYS.expiringKeys}${runId}`;
 /** The record of a signal that was stored. It expires like a dedupe key. */
 export const signalKey = (runId: string, name: string): string => `${expiringKey(runId)}!${name}`;
+/** Remembers that a run has got a signal whose key has this hash. */
+export const signalDedupeKey = (runId: string, hash: string): string => signalKey(runId, `~${hash}`);
 /** Whether an expiring key is a receipt, which deduplicates a resend: `<task>=<submission>` or `<run>!=<signal>`. */
 export const isReceiptKey = (key: string): boolean => /^[^~!=]+=[^!]+$|!=/.test(key);
 export const durablePrefix = (runId: string): string => `${KEYS.durable}${runId}/`;
@@ -151,7 +153,7 @@ export const inboxKey = (runId: string, messageId: string): string => `${inboxPr
 export const childrenPrefix = (runId: string): string => `${durablePrefix(runId)}c/`;
 /** Covers the submissions that came with a run's unread signals. Each key ends with the id of that signal's message. */
 export const submissionsPrefix = (runId: string): string => `${durablePrefix(runId)}s/`;
-/** Names the run that retries this one from its failed step, and gets its signals. */
+/** Names the run that retries this one, and gets its signals. */
 export const successorKey = (runId: string): string => signalKey(runId, 'next');
 export const wakeKey = (name: string, runId: string): string => `${KEYS.wakes}${name}/${runId}`;
 export const pausedRunKey = (runId: string): string => `${KEYS.durableEvents}paused/${runId}`;

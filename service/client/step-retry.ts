@@ -22,6 +22,7 @@ import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/fa
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
+import { keysToFree } from '../journal/retried-signals.js';
 import { findRetry } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import type { AnswerOf, AskScheduler, RequestFailure, SchedulerReply } from './replies.js';
@@ -32,6 +33,8 @@ import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from
 /** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
 const PATH_SEPARATOR = ' > ';
 const NAMED_MAX = 20;
+
+type CopyRequest = Extract<SchedulerRequest, { type: 'copy-journal' }>;
 
 class NotPrepared extends Error {
   /** @param failure Set if a request has failed, so that trying again may help. */
@@ -110,6 +113,7 @@ interface Plan {
   readonly journals: readonly {
     readonly failed: RunRecord;
     readonly nextId: string;
+    readonly old: readonly JournalRecord[];
     readonly records: JournalRecord[];
   }[];
   readonly steps: readonly PreviewedStep[];
@@ -133,6 +137,7 @@ class JournalCopy {
     if (records.length === 0) throw lost(source.executionId);
     await this.#requireCompensated(readFailedRun(records, false).calls);
     await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
+    await this.#copySignals(run, this.retryId);
   }
 
   /** Decides everything before anything is written, so a refusal leaves nothing behind and a preview is exact. */
@@ -143,19 +148,18 @@ class JournalCopy {
     if (unknown.length > 0)
       throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
     if (plan.obstacles.length === 0) return this.#requireSameRetry(plan).then(() => plan);
-    throw new NotPrepared(
-      `${listOf(plan.obstacles)} came after the failure or after a compensated step, and may have had an effect that was not undone. ` +
-        'Check those effects. Then name in repeat the steps to run again with new keys, including any earlier step that they have reversed',
-    );
+    throw new NotPrepared(describeObstacles(plan));
   }
 
   /** The first append of the retry's journal is never overwritten. It decides which request may write the rest. */
   async write(plan: Plan): Promise<void> {
     await this.#copy(this.retryId, 0, inAppends(plan.journals[0]!.records)[0]!, []);
     await this.#requireSameRetry(plan);
-    await mapInBatches(plan.journals, async ({ failed, nextId, records }) => {
+    await mapInBatches(plan.journals, async (journal) => {
+      const { failed, nextId, records } = journal;
       await this.#write(nextId, records);
-      await this.#copySignals(failed, nextId);
+      const freeKeys = keysToFree(failed, journal, await this.#copySignals(failed, nextId));
+      await this.#copy(nextId, 0, [], [], { freeKeys });
     });
   }
 
@@ -196,7 +200,7 @@ class JournalCopy {
     const children = prepared.flatMap(({ inner }) => inner ?? []);
     const byId = new Map(prepared.map((one) => [one.step.id, one]));
     return {
-      journals: [{ failed: run, nextId, records }, ...children.flatMap(({ journals }) => journals)],
+      journals: [{ failed: run, nextId, old, records }, ...children.flatMap(({ journals }) => journals)],
       steps: failed.calls.flatMap((call) => {
         const { step, inner } = byId.get(call.id) ?? {};
         if (step === undefined || !wasMade(call)) return [];
@@ -290,18 +294,22 @@ class JournalCopy {
     throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  /** The failed run has already reported an unread signal, so its retry may succeed without reading it. */
-  async #copySignals(failed: RunRecord, nextId: string): Promise<void> {
+  /** Returns the messages' ids. If the run has failed for an unread signal, its retry may succeed without reading it. */
+  async #copySignals(failed: RunRecord, nextId: string): Promise<string[]> {
     const { executionId } = failed;
+    const ids: string[] = [];
     for (let after: number | undefined = 0; after !== undefined;) {
       const { messages, hasMore }: AnswerOf<'inbox'> = await this.#send(
         { type: 'read-inbox', executionId, after },
         'inbox',
       );
-      for (const message of messages.filter(({ body }) => body.kind === 'signal'))
+      for (const message of messages.filter(({ body }) => body.kind === 'signal')) {
         await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
+        ids.push(message.id);
+      }
       after = hasMore ? messages.at(-1)?.sequence : undefined;
     }
+    return ids;
   }
 
   async find(executionId: string): Promise<RunRecord | null> {
@@ -335,9 +343,15 @@ class JournalCopy {
     }
   }
 
-  async #copy(executionId: string, at: number, records: JournalRecord[], messages: InboxMessage[]): Promise<void> {
+  async #copy(
+    executionId: string,
+    at: number,
+    records: JournalRecord[],
+    messages: InboxMessage[],
+    more: Pick<CopyRequest, 'freeKeys'> = {},
+  ): Promise<void> {
     await this.#send(
-      { type: 'copy-journal', executionId, retryId: this.retryId, at, records, messages },
+      { type: 'copy-journal', executionId, retryId: this.retryId, at, records, messages, ...more },
       'journal-copied',
     );
   }
@@ -365,6 +379,22 @@ function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly Journal
     return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
   };
   return stop.owesUndo === true || records.some(mayOwe);
+}
+
+function describeObstacles({ obstacles, steps }: Plan): string {
+  const waits = new Set(steps.flatMap(({ kind, path }) => (kind === 'signal' ? path.join(PATH_SEPARATOR) : [])));
+  const { effects, signals } = Object.groupBy(obstacles, (name) => (waits.has(name) ? 'signals' : 'effects'));
+  const late = 'came after the failure or after a compensated step';
+  return [
+    effects &&
+      `${listOf(effects)} ${late}, and may have had an effect that was not undone. ` +
+        'Check those effects. Then name in repeat the steps to run again with new keys, including any earlier step that they have reversed',
+    signals &&
+      `${listOf(signals)} ${late}, and a signal from that time may be about work that was undone. ` +
+        'Name each such signal in repeat, and send it again to the new run if it still applies. It can have the same key',
+  ]
+    .filter((part) => part !== undefined)
+    .join('. ');
 }
 
 function listOf(names: readonly string[], max = NAMED_MAX): string {

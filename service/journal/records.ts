@@ -59,6 +59,8 @@ export type Ended = OfStep &
      * function. Only a retry needs this, so it is recorded only from the first outcome that can be a cut.
      */
     readonly after?: string;
+    /** The id of the inbox message that a `waitFor` has taken. A stored record may lack it. */
+    readonly messageId?: string;
     /** The step must be compensated if the run does not succeed. */
     readonly owesUndo?: true;
     /** The child's own compensation has failed. */

@@ -9,7 +9,8 @@ const REMEDIES = Object.freeze({
   'handler-missing': 'runs wait until a process registers this function; check its spelling, or cancel the runs',
   'worker-unreachable':
     'this worker reaches the store but does not respond to this node; check the connection between the two',
-  'signals-unread': 'the run ended before it waited for these signals; send them to another run if they still matter',
+  'signals-unread':
+    'the run ended before it waited for these signals; a retry that continues the run gets them, and any other run needs them sent again',
   'schedule-not-understood': 'use the same Node version as the other members; until then, they plan this schedule',
 });
 

@@ -108,7 +108,7 @@ export class Launcher {
   endWait({ operation, message }: ReadyWait): void {
     if (message === undefined) return this.writer.add(this.#ended(operation, {}));
     const { body } = message;
-    const outcome = outcomeOf(body);
+    const outcome = { ...outcomeOf(body), ...(body.kind === 'signal' && { messageId: message.id }) };
     this.writer.add(this.#ended(operation, outcome), { consume: message.id });
   }
 

@@ -1,22 +1,37 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
-import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
+import { readStore, transact, type Completed, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { packedText } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { runIdOfScope, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
+import { firstRunIdOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { newRun } from '../../model/run/run.js';
 import { dedupedRunId } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
-import { reject, callerOf, respond } from '../../requests/responses.js';
+import { reject, callerOf, respond, type Submitter } from '../../requests/responses.js';
 import { retryDueMs } from '../../retries/index.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
-import { doneKey, expiringKey, inboxKey, journalKey, openKey, signalKey, successorKey } from '../../store/keys.js';
+import {
+  doneKey,
+  expiringKey,
+  inboxKey,
+  journalKey,
+  openKey,
+  signalDedupeKey,
+  signalKey,
+  successorKey,
+} from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
-import type { CopyContinuation, RetryContinuation, RetryKeyContinuation } from '../continuations.js';
+import type {
+  CopyContinuation,
+  FreeKeysContinuation,
+  RetryContinuation,
+  RetryKeyContinuation,
+} from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
+import { keyHashIn } from './signal-lines.js';
 import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
 /*
@@ -26,6 +41,8 @@ import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
 /** A journal that was copied for a retry is kept at least this long, and until the retry has ended. */
 const PREPARED_MS = 3_600_000;
+const KEYS_PAGE = 1_000;
+const DELETES_MAX = 50;
 
 export function copyJournal(
   context: ApiContext,
@@ -33,7 +50,9 @@ export function copyJournal(
   request: RequestOf<'copy-journal'>,
   caller = callerOf(context),
 ): void {
-  const { executionId, retryId, at, records, messages } = request;
+  const { executionId, retryId, at, records, messages, freeKeys } = request;
+  if (freeKeys !== undefined)
+    return freeSignalKeys(context, state, { kind: 'free-signal-keys', retryId, ...freeKeys, ...caller }, []);
   if (wouldOverfill(state.store)) {
     const measuring = { kind: 'copy-journal', waiting: request, ...caller } as const;
     return transact(context, state.store, { compare: [], then: [], else: [] }, measuring);
@@ -49,9 +68,37 @@ export function copyJournal(
     then.push(isStart ? { kind: 'txn', compare: [isAbsent(key)], then: [write], else: [] } : write);
   }
   for (const { id, atMs, body } of messages) then.push(put(inboxKey(executionId, id), { atMs, body }));
-  // Once the retry exists, only its worker may write.
-  const compare = [isAbsent(openKey(retryId)), isAbsent(doneKey(retryId))];
-  transact(context, state.store, { compare, then, else: [] }, { kind: 'copy-journal', ...caller });
+  transact(context, state.store, beforeRetry(retryId, then), { kind: 'copy-journal', ...caller });
+}
+
+/** Once the retry exists, only its worker may write. */
+function beforeRetry(retryId: string, then: readonly Operation[]): Transaction {
+  return { compare: [isAbsent(openKey(retryId)), isAbsent(doneKey(retryId))], then, else: [] };
+}
+
+/** Deletes `keys`, and reads the keys that follow `after`. */
+function freeSignalKeys(
+  context: ApiContext,
+  { store }: ApiState,
+  request: FreeKeysContinuation,
+  keys: readonly string[],
+  after?: string,
+): void {
+  const prefix = signalDedupeKey(request.runId, '');
+  const from = after !== undefined && { from: `${after}\u0000` };
+  const deletes = keys.map((key): Operation => ({ kind: 'delete', key }));
+  const page: Operation = { kind: 'range', prefix, limit: KEYS_PAGE, keysOnly: true, ...from };
+  transact(context, store, beforeRetry(request.retryId, [...deletes, page]), request);
+}
+
+export function signalKeysRead(context: ApiContext, state: ApiState, settled: Completed<FreeKeysContinuation>): void {
+  const { continuation: request, results } = settled;
+  const page = results.at(-1);
+  if (page?.kind !== 'range' || page.found.length === 0) return respond(context, request, { type: 'journal-copied' });
+  const listed = new Set(request.messageIds.map((id) => signalDedupeKey(request.runId, keyHashIn(id))));
+  const keys = page.found.map(({ key }) => key);
+  const freed = keys.filter((key) => listed.has(key) !== request.others).slice(0, DELETES_MAX);
+  freeSignalKeys(context, state, request, freed, (freed.length === DELETES_MAX ? freed : keys).at(-1));
 }
 
 export function journalCopied(context: ApiContext, state: ApiState, settled: Completed<CopyContinuation>): void {
@@ -83,11 +130,24 @@ export function retryFromFailedStep(
       createdMs,
       notBeforeMs: retryDueMs(run, createdMs),
     }),
-    retryOf: run.retryOf ?? runIdOfScope(scopeOf(run)),
+    retryOf: firstRunIdOf(run),
     ...(trace && { trace }),
     ...(failure && { failure }),
   };
-  readKey(context, state, { kind: 'retry-key', execution, failedId, ...caller });
+  createSuccessor(context, state, caller, run, execution);
+}
+
+/** Creates the retry of a durable run. It takes that run's place, so signals for that run's id or key reach it. */
+export function createSuccessor(
+  context: ApiContext,
+  state: ApiState,
+  { submissionId, replyTo }: Submitter,
+  failed: RunRecord,
+  execution: RunRecord,
+): void {
+  const firstId = firstRunIdOf(failed);
+  const ids = { failedId: failed.executionId, firstId, holderId: firstId };
+  readKey(context, state, { kind: 'retry-key', execution, ...ids, submissionId, replyTo });
 }
 
 function whyNotRetried({ parent }: RunRecord, { task }: RequestOf<'retry-run'>): string | undefined {
@@ -101,16 +161,15 @@ function keyIdOf({ task }: RunRecord): string {
 }
 
 function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
-  const { execution: run, holderId = run.retryOf! } = request;
+  const { execution: run, holderId } = request;
   const keys = [openKey(holderId), openKey(run.executionId), doneKey(run.executionId)];
   const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
-  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs], { ...request, holderId });
+  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs], request);
 }
 
-/** Creates the retry. It takes the place of the failed run, so signals for that run's id or key reach it. */
 export function retryKeyRead(context: ApiContext, state: ApiState, settled: Completed<RetryKeyContinuation>): void {
   const { continuation: request, results } = settled;
-  const { execution: run, failedId } = request;
+  const { execution: run, failedId, firstId } = request;
   const { executionId, task, createdMs, retryOf } = run;
   const [entry, openHolder, open, done] = results.map(foundIn);
   const holderId = expiringKeyIn(entry)?.executionId;
@@ -118,17 +177,22 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   if (takesKey && holderId !== undefined && holderId !== request.holderId)
     return readKey(context, state, { ...request, holderId });
   // Once a plain key has expired, a new run can have the id of the first run.
-  if ((open ?? done) === undefined && openHolder !== undefined) {
+  const isHeld = (open ?? done) === undefined && openHolder !== undefined;
+  if (isHeld && retryOf !== undefined) {
     const reason = `its key now belongs to ${request.holderId}; retry when that run has ended`;
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
   }
   const keyId = keyIdOf(run);
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
-  // A retry that started afresh has the task's key in its definition, but the key still belongs to the first run.
-  const ids = new Set([failedId, retryOf!, ...(hasReusableKey(task) ? [keyId] : [])]);
-  const keys = [...[...ids].map(successorKey), ...(takesKey ? [expiringKey(keyId)] : [])];
+  const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
+  if (isHeld) ids.delete(keyId);
+  // Once the dedupe key is free, a signal's key leads to the run that got the signal, and from there to this retry.
+  const lasting = hasReusableKey(task) ? { ...record, untilMs: createdMs + DURABLE_LIMITS.signalKeyMs } : record;
+  const successors = [...ids].map((id) => put(successorKey(id), id === keyId ? record : lasting));
+  // A retry that starts afresh shares nothing with the holder, so it runs without the key.
+  if (isHeld) return createManualRun(context, state, request, run, { compare: [], then: successors });
   createManualRun(context, state, request, run, {
-    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(retryOf!))],
-    then: keys.map((key) => put(key, record)),
+    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(firstId))],
+    then: takesKey ? [...successors, put(expiringKey(keyId), record)] : successors,
   });
 }

@@ -7,13 +7,13 @@ import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
-import { hashOf } from '../../model/user-key.js';
+import { HASH_LENGTH, hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { LONG_SIGNAL, messageIdOf, putMessage, REQUIRED_SIGNAL } from '../../store/inbox.js';
-import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
+import { inboxKey, openKey, signalDedupeKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import type { ApiContext, ApiState, SignalLine } from '../state.js';
@@ -53,7 +53,7 @@ export function receiptsOf({
   addressedTo,
   retryOf = executionId,
 }: Addressed): readonly string[] {
-  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalKey(retryOf, `~${hashOf(key)}`)])];
+  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalDedupeKey(retryOf, hashOf(key))])];
 }
 
 /** One receipt is enough if a resent request reaches the same run again, as a submission does. */
@@ -91,6 +91,11 @@ function idOf(request: Addressed, atMs: number, index: number): string {
   const { id, key = '' } = request.signal;
   const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + (isRequired(request) ? REQUIRED_SIGNAL : '');
   return start + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
+}
+
+/** The end of a message's id is the hash of the signal's key, if the signal has one. */
+export function keyHashIn(messageId: string): string {
+  return messageId.slice(-HASH_LENGTH);
 }
 
 function messageWrites(request: Addressed, atMs: number, index = 0): readonly Operation[] {

@@ -134,10 +134,11 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   const { executionId, submission } = request;
   const receipts = settled.results.slice(0, receiptsOf(request).length);
   const results = settled.results.slice(receipts.length);
-  const [receipt] = receipts.flatMap((result) => expiringKeyIn(foundIn(result)) ?? []);
+  const [ofRequest, ofKey] = receipts.map((result) => expiringKeyIn(foundIn(result)));
   const [holder, successor] = results.slice(0, 2).map((result) => expiringKeyIn(foundIn(result)));
-  if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
   const { open, done, execution: run, movedTo } = findRun(results.slice(4));
+  const receipt = ofRequest ?? (open && ofKey);
+  if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
   if (done === undefined && run !== undefined) {
     const { retryOf, continued } = run;
@@ -148,14 +149,19 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     const addressed: SignalContinuation = continued === undefined ? request : { ...request, isContinued: true };
     return storeSignal(context, state, addressed, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
   }
+  const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
   const own = submission?.execution;
-  if (open === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
+  if ((open ?? duplicateOf) === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
   const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
-  const next = (isKey ? holder : undefined) ?? successor;
+  const next = (isKey && holder?.executionId !== executionId ? holder : undefined) ?? successor;
   const { retryOf: _retryOf, isContinued: _isContinued, ...anyRun } = request;
-  if (open === undefined && next !== undefined)
-    return lookUp(context, state, { ...anyRun, executionId: next.executionId });
+  // A retry may lack a signal that this run has got. Each hop leads to a newer run, so it does not count as a try.
+  if (open === undefined && next !== undefined) {
+    const hop = { executionId: next.executionId, triesLeft: LOOKUPS_MAX };
+    return lookUp(context, state, { ...anyRun, ...hop, ...(duplicateOf !== undefined && { duplicateOf }) });
+  }
+  if (duplicateOf !== undefined) return confirm(context, request, duplicateOf, true);
   const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(done && { code: 'ended', reason }) });
 }

@@ -18,7 +18,7 @@ import {
   startsAfresh,
 } from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
-import { retryFromFailedStep } from '../durable/retry-from-step.js';
+import { createSuccessor, retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';
@@ -74,7 +74,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query.repeat);
   if (typeof retry === 'string') return refuse(retry);
-  createManualRun(context, state, request, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });
+  const execution = { ...retry, ...(trace && { trace }), ...(failure && { failure }) };
+  if (isFresh && run.task.durable === true) createSuccessor(context, state, request, run, execution);
+  else createManualRun(context, state, request, execution);
 }
 
 export const NO_FINISHED_RUN =

@@ -106,6 +106,11 @@ export function runIdOfScope(scope: string): string {
   return scope.split('.').slice(0, -2).join('.');
 }
 
+/** The id of the run that a chain of retries continues. */
+export function firstRunIdOf(run: RunRecord): string {
+  return run.retryOf ?? runIdOfScope(scopeOf(run));
+}
+
 export function durableWorkOf(run: RunRecord, startedMs: number): DurableWork {
   const { attempt, snooze, resumes, retryOf, task, room } = run;
   // A borrower must read its empty journal, because the reply says how little room it has.
