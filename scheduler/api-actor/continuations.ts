@@ -235,6 +235,8 @@ export type CreateContinuation = Submitter & {
   readonly isDebounced?: true;
   /** Set if the record of the run's dedupe key has been read, and holds the key no more. */
   readonly isKeyFree?: true;
+  /** Set if the run that this submission duplicates has got a signal with the same key. */
+  readonly hasSignalled?: true;
   /** Set for a retry, and for a schedule's task that is run once on request. It is added to the transaction. */
   readonly manual?: FurtherWrites;
   /** Set if the namespace's quota had no room for the run. */

@@ -1,5 +1,6 @@
 import type { KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import { t } from '../../runtime/schema/schema.js';
+import { resubmissionId } from '../model/run/ids.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { taskDefinitionType } from '../model/task.js';
 import { hashOf } from '../model/user-key.js';
@@ -44,7 +45,7 @@ export function nextAction(
     // A cancellation also applies to the signals that came before it.
     const isCancelled = run?.state === 'CANCELLED' && createRevision < (foundIn(cancel!)?.createRevision ?? Infinity);
     if (submission === undefined || isCancelled) return { kind: 'resubmit', key };
-    const submissionId = `signal-${hashOf(key)}`;
+    const submissionId = resubmissionId(hashOf(key));
     return { kind: 'resubmit', key, request: { type: 'submit', submissionId, keepsSchedule: true, ...submission } };
   }
   const entries = entriesIn(inbox);

@@ -76,6 +76,39 @@ describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with
   });
 });
 
+describe.each([{ dedupeWhileOpen: true }, { dedupeForMs: 1_000 }])('once its key is free, with %j,', (options) => {
+  test.each(['started', 'joined'])('a submission is a duplicate if its signal has %s a run', async (how) => {
+    const { scheduler, order, submit } = await openShop(options);
+    if (how === 'joined') await order.submit(null, { key: 'o' });
+    const first = await submit();
+    await first.result();
+    await scheduler.advance('23h');
+    expect(await submit()).toMatchObject({ id: first.id, isDuplicate: true });
+    const next = await submit('e2');
+    expect(await submit()).toMatchObject({ id: first.id, isDuplicate: true });
+    expect(await next.result()).toEqual(['e2']);
+    await scheduler.advance('3h');
+    expect(await (await submit()).result()).toEqual(['e1']);
+  });
+});
+
+test('an unread signal with a key starts the next run, once', async () => {
+  const { scheduler } = await open();
+  const items: unknown[] = [];
+  const body = async (_input: null, run: DurableContext): Promise<void> => {
+    const item = await run.waitFor('add');
+    await run.step('add', () => items.push(item));
+    await run.sleep('close', { ms: 1_000 });
+  };
+  const cart = scheduler.durable('cart', body, { dedupeWhileOpen: true });
+  for (let round = 0; round < 2; round++) {
+    for (const key of ['mug', 'pen'])
+      await cart.submitWithSignal(null, { name: 'add', payload: key, key }, { key: 'a' });
+    await scheduler.advance('1h');
+  }
+  expect(items).toEqual(['mug', 'pen']);
+});
+
 test('the refusal of a retry says what to do about a signal', async () => {
   const run = await (await openShop({})).failIn('ship');
   const refusal = run.retry();

@@ -4,9 +4,10 @@ import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { taskIdOf } from '../../model/run/ids.js';
+import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
+import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
 import { HASH_LENGTH, hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
@@ -26,8 +27,9 @@ import { LARGE_BYTES } from '../../store/inputs.js';
  * group also writes the run's signal record, and commits only if no other group has done so since the inbox was counted.
  */
 
-/** A signal takes up to four operations, and a transaction in a batch may have 64. */
 const GROUP_MAX = 15;
+/** A transaction in a batch may have 64 operations, and a group ends with two reads. */
+const WRITES_MAX = 61;
 /** A larger submission is not stored beside its signal, so it cannot be repeated if the run ends first. */
 const SUBMISSION_BYTES = 512 * 1024;
 /** A run may have this many unread messages however full the store is, because a signal may let it finish. */
@@ -62,6 +64,20 @@ function receiptsToWrite(request: Addressed): readonly string[] {
   return receiptsOf(request).slice(isRedirected ? 0 : -1);
 }
 
+/** Where a submission's signal key is remembered beyond its run, because the dedupe key can pass to another run. */
+export function sharedReceiptOf(task: TaskDefinition, signal: Signal | undefined): string | undefined {
+  const { key = '' } = signal ?? {};
+  if (key === '' || task.dedupeKey === '' || !hasReusableKey(task)) return undefined;
+  return signalDedupeKey(dedupedRunId(task.id, task.dedupeKey), hashOf(key));
+}
+
+function sharedReceiptWrites(request: Addressed, task: TaskDefinition, atMs: number): Operation[] {
+  const { executionId, signal } = request;
+  const key = sharedReceiptOf(task, signal);
+  if (key === undefined || receiptsOf(request).includes(key)) return [];
+  return [put(key, { executionId, untilMs: atMs + DURABLE_LIMITS.signalKeyMs } satisfies ExpiringKey)];
+}
+
 export function isLongSignal({ value, types = null }: Signal): boolean {
   return Math.max(jsonLength(value), jsonLength(types)) > LIMITS.shortValueLength;
 }
@@ -82,7 +98,8 @@ export function countsIn(results: readonly OperationResult[]): Pick<SignalLine, 
 
 /** The writes that add a signal to a run that is being created. */
 export function signalWrites({ executionId, task }: RunRecord, signal: Signal, atMs: number): readonly Operation[] {
-  const writes = messageWrites({ executionId, addressedTo: executionId, signal }, atMs);
+  const request = { executionId, addressedTo: executionId, signal };
+  const writes = [...messageWrites(request, atMs), ...sharedReceiptWrites(request, task, atMs)];
   return task.durable === true ? writes : [...writes, putSignalRecord(executionId, false, atMs)];
 }
 
@@ -132,10 +149,11 @@ function isRequired(request: Addressed): boolean {
 /** Stores the submission that a signal came with. See `durable/unread-signals.ts`. */
 function submissionWrites(request: SignalContinuation, atMs: number, index: number): readonly Operation[] {
   const { executionId, signal, submission } = request;
-  if (submission === undefined || !isRepeatable(request)) return [];
-  return [
-    put(submissionsPrefix(executionId) + idOf(request, atMs, index), { task: submission.execution.task, signal }),
-  ];
+  if (submission === undefined) return [];
+  const { task } = submission.execution;
+  const writes = sharedReceiptWrites(request, task, atMs);
+  if (!isRepeatable(request)) return writes;
+  return [...writes, put(submissionsPrefix(executionId) + idOf(request, atMs, index), { task, signal })];
 }
 
 /** Adds a signal to a run that was found open. */
@@ -201,7 +219,7 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
     const own = receiptsToWrite(request);
     const writes = [...messageWrites(request, atMs, index), ...submissionWrites(request, atMs, index)];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
-    if (own.some((key) => receipts.includes(key))) break;
+    if (own.some((key) => receipts.includes(key)) || then.length + writes.length > WRITES_MAX) break;
     // Only the first signal was checked against the limits for long signals and for a full store.
     const isAlone = isLongSignal(request.signal) || request.reserveHolders !== undefined;
     if (index > 0 && (bytes > BATCH_BYTES || isAlone)) break;

@@ -75,6 +75,7 @@ export function signalExisting(
     triesLeft: LOOKUPS_MAX,
     replyTo: submission.replyTo,
     submission,
+    ...(submission.hasSignalled === true && { duplicateOf: executionId }),
   };
   releaseLoad(submission);
   lookUp(context, state, { kind: 'signal', ...request });

@@ -3,13 +3,14 @@ import { readStore, type Completed, type Transaction } from '../../../protocols/
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
-import { dedupedRunId } from '../../model/run/ids.js';
+import { dedupedRunId, isResubmissionId } from '../../model/run/ids.js';
 import { doneKey, expiringKey, openKey, successorKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import { hasReusableKey } from '../../model/task.js';
 import { latestCreatedMs } from '../../retention/remembered-key.js';
 import { runIn } from '../../store/stored-run.js';
 import type { RunRecord } from '../../model/run/records.js';
+import { sharedReceiptOf } from '../durable/signal-lines.js';
 import { accept, createQueued, conflictReads, scheduleAllowing } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
@@ -36,9 +37,16 @@ export function createUnlessKeyIsHeld(
     { kind: 'get', key: doneKey(plainId), keysOnly: execution.task.dedupeForMs === undefined },
     { kind: 'get', key: successorKey(plainId) },
   ];
+  const receipt = receiptToCheck(submission);
+  if (receipt !== undefined) reads.unshift({ kind: 'get', key: receipt });
   if (holderId === undefined) return readStore(context, store, reads, lookup);
   reads.push({ kind: 'get', key: openKey(holderId), keysOnly: true });
   readStore(context, store, reads, { ...lookup, holderId });
+}
+
+/** The conductor repeats a submission because no run has read its signal, so that is not a duplicate. */
+function receiptToCheck({ submissionId, execution, signal }: CreateContinuation): string | undefined {
+  return signal === undefined || isResubmissionId(submissionId) ? undefined : sharedReceiptOf(execution.task, signal);
 }
 
 export function keysOf({ executionId, task }: RunRecord): readonly [ofKey: string, ofSubmission: string] {
@@ -49,10 +57,14 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
   const { continuation, results } = settled;
   const { submission, duplicateOf } = continuation;
   if (settled.kind !== 'done') return createUnlessKeyIsHeld(context, state, submission);
-  const [key, noted, open, done, schedule, plainOpen, plainDone, plainRetry, openHolder] = results.map(foundIn);
+  const entries = results.map(foundIn);
+  const receipt = receiptToCheck(submission) === undefined ? undefined : expiringKeyIn(entries.shift());
+  const [key, noted, open, done, schedule, plainOpen, plainDone, plainRetry, openHolder] = entries;
   const { executionId, task, createdMs } = submission.execution;
   const isReusable = hasReusableKey(task);
   const own = (open ?? done) && executionId;
+  if (receipt !== undefined)
+    return accept(context, state, { ...submission, hasSignalled: true }, receipt.executionId, true);
   const known = duplicateOf ?? own ?? expiringKeyIn(isReusable ? noted : undefined)?.executionId;
   if (known !== undefined) return accept(context, state, submission, known, true);
   const last = expiringKeyIn(key ?? plainRetry);

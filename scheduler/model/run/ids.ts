@@ -65,6 +65,15 @@ export function rootRunIdOf(runId: string): string {
   return end < 0 ? runId : runId.slice(0, end);
 }
 
+/** The id with which the conductor repeats a submission whose signal was not read. */
+export function resubmissionId(hash: string): string {
+  return `signal-${hash}`;
+}
+
+export function isResubmissionId(submissionId: string): boolean {
+  return /^signal-[\da-f]{32}$/.test(submissionId);
+}
+
 const DECLARED_PREFIX = 'definition-';
 
 /**
