@@ -118,7 +118,7 @@ export interface SubmitOptions {
   /** Runs at this time, as an alternative to `delayMs`. A time in the past means now. */
   readonly at?: Date;
   /**
-   * A deduplication key: any string of up to 1 KiB. Submissions of one task with the same key share one run, even after
+   * A deduplication key: any non-empty string of up to 1 KiB. Submissions of one task with the same key share one run, even after
    * that run has ended. See `dedupeWhileOpen` and `dedupeForMs`.
    */
   readonly key?: string;
@@ -294,10 +294,11 @@ export function definitionOf(
   input: StoredValue,
   schedule: Schedule,
   options: RunOptions,
-  dedupeKey = '',
+  key?: string,
 ): TaskDefinition {
   const { retry, rollout, attributes, fairnessKey, orderKey, route, onFailure } = options;
   const { dedupeForMs, dedupeWhileOpen, ...others } = fieldValues(FIELDS.task, options);
+  const dedupeKey = key === undefined ? '' : nonEmptyKeyOf('key', key);
   // Do not reorder the fields: their order affects the stored bytes. The dedupe options apply only to a submission with
   // a key.
   return {
@@ -307,15 +308,15 @@ export function definitionOf(
     executor: functionCall(handler, input),
     retry: retryOver(DEFAULT_RETRY, retry),
     ...fieldValues(FIELDS.work, options),
-    dedupeKey: keyOf('key', dedupeKey),
+    dedupeKey,
     simulate: DEFAULT_SIMULATE,
     ...(dedupeForMs !== undefined && dedupeKey !== '' && { dedupeForMs }),
     ...(dedupeWhileOpen !== undefined && dedupeKey !== '' && { dedupeWhileOpen }),
     ...(rollout && { rollout: rolloutOf(handler, rollout) }),
     ...(attributes && { attributes }),
     ...others,
-    ...(fairnessKey !== undefined && { fairnessKey: flowKeyOf('fairnessKey', fairnessKey) }),
-    ...(orderKey !== undefined && { orderKey: flowKeyOf('orderKey', orderKey) }),
+    ...(fairnessKey !== undefined && { fairnessKey: nonEmptyKeyOf('fairnessKey', fairnessKey) }),
+    ...(orderKey !== undefined && { orderKey: nonEmptyKeyOf('orderKey', orderKey) }),
     ...limitsOf(handler, options),
     ...(route !== undefined && { route }),
     ...(onFailure !== undefined && { onFailure: notificationOf(onFailure) }),
@@ -344,8 +345,8 @@ function limitOf(name: string, limit: LimitOptions): StartLimit {
   return { ...withConcurrency(limit, FIELDS.limit.atOnce, 'limit.'), key };
 }
 
-/** Like `keyOf`, for a fairness key or an order key, which cannot be empty. */
-function flowKeyOf(option: string, key: unknown): string {
+/** Like `keyOf`, for a key that cannot be empty. */
+function nonEmptyKeyOf(option: string, key: unknown): string {
   if (key === '') throw new TaskRejected(`${option}: is empty; give a key, or omit the option`);
   return keyOf(option, key);
 }

@@ -138,6 +138,8 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     options: Omit<SubmitOptions, 'transaction'> = {},
   ): Promise<Run<Result, Signals>> {
     const { client, runs } = this.submitter;
+    if ('key' in options && (options.key as unknown) === undefined)
+      throw new TaskRejected('key: is undefined, so every call would start a new run; give a key, or omit the option');
     const stored = signalOf(client(), signal);
     const task = await this.#define(input, options);
     if ((options as SubmitOptions).transaction !== undefined)
@@ -163,6 +165,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
   ): Promise<void> {
     requireKnown(options, { key: true, namespace: true });
     const { namespace = '', ...own } = options;
+    if (runKey === '') throw new TaskRejected('runKey: is empty; give the key that the run was submitted with');
     const runId = dedupedRunId(qualified(namespace, this.name), keyOf('runKey', runKey));
     await sendSignal(this.submitter.client, runId, [name, payload, own]);
   }

@@ -7,7 +7,7 @@ import { requireKnown } from '../task-options.js';
 /** The options of a signal. */
 export interface SignalOptions {
   /**
-   * A deduplication key, such as the id of a webhook event: any string of up to 1 KiB. The run ignores further
+   * A deduplication key, such as the id of a webhook event: any non-empty string of up to 1 KiB. The run ignores further
    * signals with this key. After `continueAsNew` or a retry, it may do so for only 24 hours.
    */
   readonly key?: string;
@@ -22,10 +22,12 @@ export interface InitialSignal extends SignalOptions {
 /** Validates a signal and encodes its payload. Throws `TaskRejected`. */
 export function signalOf(client: SubmittingClient, given: InitialSignal): Signal {
   requireKnown(given, { name: true, payload: true, key: true }, 'signal');
-  const { name, payload, key = '' } = given;
+  const { name, payload, key } = given;
   if (typeof name !== 'string') throw new TaskRejected(`signal: the name must be a string, got ${typeof name}`);
-  if (typeof key !== 'string') throw new TaskRejected(`signal: the key must be a string, got ${typeof key}`);
-  return { id: client.nextSubmissionId(), name, ...storedInput(payload, 'payload'), ...(key !== '' && { key }) };
+  if (key === '') throw new TaskRejected('signal: the key is empty; give a key, or omit the option');
+  if (key !== undefined && typeof key !== 'string')
+    throw new TaskRejected(`signal: the key must be a string, got ${typeof key}`);
+  return { id: client.nextSubmissionId(), name, ...storedInput(payload, 'payload'), ...(key !== undefined && { key }) };
 }
 
 export async function sendSignal(
