@@ -11,6 +11,7 @@ import {
   OF_OTHER_WORK,
   optionsOf,
   validateLimitCount,
+  WORKFLOW_SUFFIX,
   type HandlerOptions,
   type Shard,
   type StoredValue,
@@ -165,6 +166,7 @@ const DECLARE_TRIES = 100;
 export class HandlerDeclarations {
   readonly #unsent: { readonly name: string; readonly options: HandlerOptions }[] = [];
   readonly #given = new Map<string, TaskOptions>();
+  readonly #workflows = new Set<string>();
   #sent = Promise.resolve();
 
   get longestLeaseMs(): number {
@@ -176,6 +178,17 @@ export class HandlerDeclarations {
 
   optionsOf(name: string): TaskOptions | undefined {
     return this.#given.get(name);
+  }
+
+  /** Whether this process has a workflow with this name, and no handler. */
+  isWorkflow(name: string): boolean {
+    return this.#workflows.has(name) && !this.#given.has(name);
+  }
+
+  addWorkflow(name: string): void {
+    if (this.#workflows.has(name) || this.#given.has(name)) return;
+    this.#workflows.add(name);
+    this.#unsent.push({ name: name + WORKFLOW_SUFFIX, options: {} });
   }
 
   add(name: string, options: TaskOptions): void {

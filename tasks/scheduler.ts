@@ -108,6 +108,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       client,
       runs: this.#runs,
       clock: nodeClock(time),
+      isWorkflow: (name) => this.#declarations.isWorkflow(name),
       ...(time !== undefined && { realClock: nodeClock() }),
     };
   }
@@ -272,7 +273,10 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       route: true,
       onFailure: true,
     };
-    const register = (step: string, work: TaskFunction): void => this.#register(step, strippingInput(schema, work));
+    const register = (step: string, work: TaskFunction): void => {
+      this.#declarations.addWorkflow(name);
+      this.#register(step, strippingInput(schema, work));
+    };
     return new Workflow(name, checkedOptions(options, known), register, this.#submitter, schema);
   }
 

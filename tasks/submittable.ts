@@ -12,6 +12,8 @@ export interface Submitter {
   readonly clock: Clock;
   /** Set if `clock` is virtual. */
   readonly realClock?: Clock;
+  /** Whether this process knows the name only as that of a workflow. */
+  readonly isWorkflow?: (name: string) => boolean;
 }
 
 /** The members that `Task` and `Workflow` have in common. */

@@ -5,6 +5,7 @@ import {
   fannedOut,
   inNamespace,
   namespaceOf,
+  notAHandler,
   qualified,
   type FanOut,
   type StoredValue,
@@ -67,6 +68,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
 
   /** Marks the definition as durable, or wraps it in the workflow that runs its shards or its broadcast. */
   #withKind(task: TaskDefinition): TaskDefinition {
+    if (this.submitter.isWorkflow?.(this.name) === true) throw new TaskRejected(notAHandler(this.name));
     if (this.fanOut === undefined) return this.kind === 'durable' ? { ...task, durable: true } : task;
     // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
     const { heartbeatMs: _heartbeatMs, ...whole } = task;

@@ -14,11 +14,13 @@ import {
   hasOptionsOf,
   missingOptions,
   missingOrder,
+  notAHandler,
   notForSchedules,
   OF_KEY,
   OF_OTHER_WORK,
   OF_SUBMISSION,
   optionsOf,
+  WORKFLOW_SUFFIX,
   type HandlerOptions,
 } from '../model/handler-options.js';
 import { LIMITS } from '../model/limits.js';
@@ -84,6 +86,14 @@ export function withDeclaredOptions(state: ApiState, task: TaskDefinition): Task
   return { ...task, ...optionsOf(missing, clusterVersion > OLDEST_VERSION ? [] : ['outerLimit', ...OF_KEY]) };
 }
 
+/** Rejects a task that calls a workflow as if it were a handler. Its run would wait forever, and hold its key. */
+export function validateDeclaredKind(state: ApiState, task: TaskDefinition): string | undefined {
+  const { executor } = fannedStepOf(task) ?? task;
+  if (executor.kind !== 'function') return undefined;
+  const asWorkflow = { ...executor, name: executor.name + WORKFLOW_SUFFIX };
+  return declaredFor(state, namespaceOf(task.id), asWorkflow) && notAHandler(executor.name);
+}
+
 /** Rejects a schedule or a workflow that would call a handler without the order that the handler has declared. */
 export function validateDeclaredOrder(state: ApiState, task: TaskDefinition): string | undefined {
   const isSchedule = task.schedule.kind === 'cron';
@@ -107,11 +117,16 @@ export function declareHandlers(context: ApiContext, state: ApiState, request: R
   if (isTooLarge || handlers.length > DECLARED_MAX)
     return reject(context, caller, `handlers: give at most ${DECLARED_MAX}, with shorter names and options`);
   const stored = entriesOf(state.store, MIRROR);
-  const byKey = new Map(handlers.map(({ name, options }) => [handlerKey(namespace, name), options]));
-  const then = [...byKey].flatMap(([key, given]): Operation[] => {
-    const options = optionsOf(given, [...OF_OTHER_WORK, 'outerLimit']);
-    if (knowsHandlers(state) && plainEqual(options, stored.get(key)?.value ?? {})) return [];
-    return [Object.keys(options).length === 0 ? { kind: 'delete', key } : put(key, options)];
+  const byKey = new Map<string, HandlerOptions | null>();
+  for (const { name, options: given } of handlers) {
+    const [key, options] = [handlerKey(namespace, name), optionsOf(given, [...OF_OTHER_WORK, 'outerLimit'])];
+    const isWorkflow = name.endsWith(WORKFLOW_SUFFIX);
+    byKey.set(key, isWorkflow || Object.keys(options).length > 0 ? options : null);
+    if (!isWorkflow) byKey.set(key + WORKFLOW_SUFFIX, null);
+  }
+  const then = [...byKey].flatMap(([key, options]): Operation[] => {
+    if (knowsHandlers(state) && plainEqual(options, stored.get(key)?.value ?? null)) return [];
+    return [options === null ? { kind: 'delete', key } : put(key, options)];
   });
   if (then.length === 0 || !state.options.assigns) return context.reply({ type: 'handlers-declared' });
   transact(context, state.store, { compare: [], then, else: [] }, { kind: 'declare', ...caller });

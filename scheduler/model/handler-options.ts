@@ -43,6 +43,13 @@ export const OF_SUBMISSION = Object.freeze<OptionName[]>([...OF_KEY, 'orderKey']
 /** They name other work, and can hold its secrets. They are never declared, and never sent to a worker. */
 export const OF_OTHER_WORK = Object.freeze<OptionName[]>(['onFailure', 'rollout']);
 
+/** A workflow is declared like a handler without options, under its name and this suffix. */
+export const WORKFLOW_SUFFIX = '+';
+
+export function notAHandler(name: string): string {
+  return `${name} is a workflow, so no handler would run this task; submit or schedule the object that scheduler.workflow() returns`;
+}
+
 /** The options that do not have their default values, except for those in `omitted`. */
 export function optionsOf(task: HandlerOptions, omitted: readonly string[] = []): HandlerOptions {
   const options: Record<string, unknown> = {};

@@ -152,10 +152,12 @@ export {
   hasOptionsOf,
   missingOptions,
   missingOrder,
+  notAHandler,
   OF_KEY,
   OF_OTHER_WORK,
   optionsOf,
   validateLimitCount,
+  WORKFLOW_SUFFIX,
   type Amendment,
   type HandlerOptions,
 } from './handler-options.js';

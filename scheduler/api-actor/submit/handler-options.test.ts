@@ -87,3 +87,17 @@ it.each([{ orderKey: 'account' }, { debounceMs: 10 }])(
     expect(submit(options)).toMatchObject({ type: 'accepted' });
   },
 );
+
+it('rejects a call of a declared workflow, until a handler is declared under its name', () => {
+  const member = new Member();
+  const declare = (name: string): void => {
+    member.ask('n1/scheduler', { type: 'declare-handlers', handlers: [{ name, options: {} }] } as Message);
+    member.passMs(100);
+  };
+  const rejection = { type: 'rejected', reason: expect.stringContaining('mail is a workflow') as string };
+  declare('mail+');
+  expect(member.ask('n1/scheduler', KEYED)).toMatchObject(rejection);
+  expect((member.ask('n1/scheduler', batchOf([KEYED])) as SubmittedMany).others[0]?.answer).toMatchObject(rejection);
+  declare('mail');
+  expect(member.ask('n1/scheduler', KEYED)).toEqual(createdAnswer(KEYED));
+});

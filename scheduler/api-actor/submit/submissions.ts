@@ -10,7 +10,7 @@ import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
 import { accept, createInOrder, createQueued, retryAmong, validateSubmissionId, scheduleAllowing } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
-import { knowsHandlers, validateDeclaredOrder, withDeclaredOptions } from '../workers.js';
+import { knowsHandlers, validateDeclaredKind, validateDeclaredOrder, withDeclaredOptions } from '../workers.js';
 import { debouncedRunSettled } from './debounce.js';
 import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
@@ -39,6 +39,7 @@ export function submit(context: ApiContext, state: ApiState, request: RequestOf<
   const reason =
     validateSubmissionId(submissionId) ??
     findDefinitionFault(task, context.calendar) ??
+    validateDeclaredKind(state, task) ??
     validateDeclaredOrder(state, task) ??
     validateDispatcherFields(state, task);
   if (reason !== undefined) return rejectSubmission(context, submitter, reason);
@@ -63,7 +64,10 @@ export function submitMany(context: ApiContext, state: ApiState, request: Submit
   if (runs.length === 0 || runs.length > BATCH_MAX || !isPlainCall(request.task))
     return reject(context, { replyTo }, `submit-many takes 1 to ${BATCH_MAX} plain function calls; use submit instead`);
   const complete = withDeclaredOptions(state, request.task);
-  const definitionError = findDefinitionFault(complete, context.calendar) ?? validateDispatcherFields(state, complete);
+  const definitionError =
+    findDefinitionFault(complete, context.calendar) ??
+    validateDeclaredKind(state, complete) ??
+    validateDispatcherFields(state, complete);
   const hasOtherIds = hasReusableKey(complete) !== hasReusableKey(request.task);
   const responses = { missing: runs.length, hasOtherIds, others: [] };
   submissionsIn(request).forEach(({ submissionId, task: given }, index) => {
