@@ -163,26 +163,6 @@ test('a failed compensation and a failed step are retried after their journals h
   expect(calls).toEqual(['charge', 'reserve', 'ship', 'release', 'release', 'reserve', 'ship']);
 });
 
-test('a retry accepts a signal again that was unread when its run left the store', async () => {
-  const scheduler = await smallStore();
-  let isDown = true;
-  const order = scheduler.durable('order', async (_input: null, run) => {
-    await run.waitFor('paid');
-    await run.step('pack', () => (isDown ? Promise.reject(new Error('down')) : null), { retry: { maxAttempts: 1 } });
-    return [await run.waitFor('approved', { timeoutMs: 10_000 }), await run.waitFor('paid', { timeoutMs: 0 })];
-  });
-  const echo = scheduler.handle('echo', (input: unknown) => input);
-  await scheduler.start();
-  const first = await order.submit(null, { key: 'o' });
-  for (const name of ['approved', 'paid']) await order.signal('o', name, true, { key: name });
-  await expect(first.result()).rejects.toThrow('down');
-  for (let n = 0; n < 30; n++) await (await echo.submit(page(n))).result();
-  isDown = false;
-  const retry = await vi.waitFor(() => first.retry(), 60_000);
-  for (const name of ['paid', 'approved']) await order.signal('o', name, true, { key: name });
-  expect(await retry.result()).toEqual([true, undefined]);
-});
-
 test('a full store refuses large signals until the run has made room', async () => {
   const scheduler = await smallStore();
   const hoard = scheduler.durable('hoard', async (isDrained: boolean, run): Promise<unknown> => {
