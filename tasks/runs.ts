@@ -58,9 +58,9 @@ export interface Run<Result, Signals = AnySignals> {
    */
   progress<Value = Plain>(step?: string): Promise<RunProgress<Value> | undefined>;
   /**
-   * Explains in one sentence why a due run, or one `step` of a workflow, has not started, or what a durable run is
-   * waiting for. Undefined if it is not waiting, or is only waiting for a free worker slot. This call may read every
-   * run in progress, so do not poll it. Rejects with `SchedulerUnavailable`.
+   * Explains in one sentence why a due run, or one `step` of a workflow, has not started, or what a durable run or
+   * a workflow's compensation is waiting for. Undefined if it is not waiting, or is only waiting for a free worker
+   * slot. This call may read every run in progress, so do not poll it. Rejects with `SchedulerUnavailable`.
    */
   heldBack(step?: string): Promise<string | undefined>;
   /**

@@ -146,7 +146,7 @@ export { ONE_OPERATOR, type Comparison, type Condition } from './workflow/condit
 export { fannedOut, fannedStepOf, workflowOf, type FanOut } from './workflow/fan-out.js';
 export { notStarted, type Branch, type Shard, type StepEnd, type StepRun, type StepState } from './workflow/steps.js';
 export { allSteps, hasUndo, stepsIn } from './workflow/sub-workflows.js';
-export { definitionsBelow, mapBranches } from './workflow/tree.js';
+export { branchesOf, definitionsBelow, mapBranches } from './workflow/tree.js';
 export {
   handlerOptionsType,
   hasOptionsOf,

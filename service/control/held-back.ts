@@ -1,5 +1,14 @@
 import type { Quota, TaskDefinition } from '../../scheduler/index.js';
-import { isRouted, namespaceOf, waitOf, type RunRecord, ownLimitsOf } from '../../scheduler/model/index.js';
+import {
+  branchesOf,
+  isRouted,
+  isUndoId,
+  namespaceOf,
+  rootRunIdOf,
+  waitOf,
+  type RunRecord,
+  ownLimitsOf,
+} from '../../scheduler/model/index.js';
 import { awaitsOrderKey, orderQueueOf } from '../../scheduler/store/index.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
 import type { ControlReply, ControlRequestBody, ControlResult, Result } from './control-protocol.js';
@@ -51,7 +60,25 @@ export async function readHeldBack(
       (isForWorker(run) ? reasonToWait(run, cluster) : (pauseReason(run.task, cluster) ?? roomReason(run, cluster)));
     if (reason !== undefined) held.set(run.executionId, reason);
   }
-  return held;
+  const compensating = due.filter((run) => run.undo?.state === 'UNDOING' && !held.has(run.executionId));
+  return new Map([...held, ...(await readCompensations(ask, compensating, nowMs))]);
+}
+
+/** A workflow that compensates stays RUNNING. Explains it by its first open compensation, if that is held back. */
+async function readCompensations(
+  ask: Ask,
+  workflows: readonly RunRecord[],
+  nowMs: number,
+): Promise<readonly (readonly [runId: string, reason: string])[]> {
+  const undos: RunRecord[] = [];
+  for (const { steps = [] } of workflows) {
+    const open = branchesOf(steps).find(({ undo }) => undo?.state === 'RUNNING' && isUndoId(undo.executionId))?.undo;
+    if (open === undefined) continue;
+    const { execution } = (await ask({ verb: 'show', executionId: open.executionId })) as Result<'shown'>;
+    if (execution !== null) undos.push(execution);
+  }
+  const reasons = await readHeldBack(ask, undos, nowMs);
+  return [...reasons].map(([id, reason]) => [rootRunIdOf(id), `waits for its compensation ${id}: ${reason}`]);
 }
 
 function durableReason(run: RunRecord): string | undefined {
