@@ -63,10 +63,11 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
   const { executionId, task, createdMs } = submission.execution;
   const isReusable = hasReusableKey(task);
   const own = (open ?? done) && executionId;
+  const known = duplicateOf ?? own ?? expiringKeyIn(isReusable ? noted : undefined)?.executionId;
+  // A resent request gets the response of its first copy, even if the signal has moved on to another run.
+  if (known !== undefined) return accept(context, state, submission, known, true);
   if (receipt !== undefined)
     return accept(context, state, { ...submission, hasSignalled: true }, receipt.executionId, true);
-  const known = duplicateOf ?? own ?? expiringKeyIn(isReusable ? noted : undefined)?.executionId;
-  if (known !== undefined) return accept(context, state, submission, known, true);
   const last = expiringKeyIn(key ?? plainRetry);
   if (last?.whileOpen === true && last.executionId !== continuation.holderId) {
     return createUnlessKeyIsHeld(context, state, submission, last.executionId);
