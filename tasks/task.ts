@@ -5,6 +5,7 @@ import {
   fannedOut,
   inNamespace,
   namespaceOf,
+  notAHandler,
   qualified,
   type FanOut,
   type StoredValue,
@@ -67,6 +68,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
 
   /** Marks the definition as durable, or wraps it in the workflow that runs its shards or its broadcast. */
   #withKind(task: TaskDefinition): TaskDefinition {
+    if (this.submitter.isWorkflow?.(this.name) === true) throw new TaskRejected(notAHandler(this.name));
     if (this.fanOut === undefined) return this.kind === 'durable' ? { ...task, durable: true } : task;
     // For a sharded or broadcast task, `heartbeatMs` applies to each child run. The parent sends no heartbeats.
     const { heartbeatMs: _heartbeatMs, ...whole } = task;
@@ -138,6 +140,8 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     options: Omit<SubmitOptions, 'transaction'> = {},
   ): Promise<Run<Result, Signals>> {
     const { client, runs } = this.submitter;
+    if ('key' in options && (options.key as unknown) === undefined)
+      throw new TaskRejected('key: is undefined, so every call would start a new run; give a key, or omit the option');
     const stored = signalOf(client(), signal);
     const task = await this.#define(input, options);
     if ((options as SubmitOptions).transaction !== undefined)
@@ -163,6 +167,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
   ): Promise<void> {
     requireKnown(options, { key: true, namespace: true });
     const { namespace = '', ...own } = options;
+    if (runKey === '') throw new TaskRejected('runKey: is empty; give the key that the run was submitted with');
     const runId = dedupedRunId(qualified(namespace, this.name), keyOf('runKey', runKey));
     await sendSignal(this.submitter.client, runId, [name, payload, own]);
   }

@@ -147,16 +147,18 @@ export { ONE_OPERATOR, type Comparison, type Condition } from './workflow/condit
 export { fannedOut, fannedStepOf, workflowOf, type FanOut } from './workflow/fan-out.js';
 export { notStarted, type Branch, type Shard, type StepEnd, type StepRun, type StepState } from './workflow/steps.js';
 export { allSteps, hasUndo, stepsIn } from './workflow/sub-workflows.js';
-export { definitionsBelow, mapBranches } from './workflow/tree.js';
+export { branchesOf, definitionsBelow, mapBranches } from './workflow/tree.js';
 export {
   handlerOptionsType,
   hasOptionsOf,
   missingOptions,
   missingOrder,
+  notAHandler,
   OF_KEY,
   OF_OTHER_WORK,
   optionsOf,
   validateLimitCount,
+  WORKFLOW_SUFFIX,
   type Amendment,
   type HandlerOptions,
 } from './handler-options.js';
