@@ -7,7 +7,8 @@ import { functionCall, withExpandedInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import type { RequestOf } from '../requests/messages.js';
 import { randomStream } from '../../runtime/random.js';
-import { submittedRunId } from '../model/run/ids.js';
+import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
+import { isChildRunId, runIdOfScope } from '../model/durable/durable-run.js';
 
 /* A retry resumes a failed compensation, continues the run, or starts afresh. */
 
@@ -29,6 +30,22 @@ export function correctedTask(run: RunRecord, request: RetryRequest): TaskDefini
 export function startsAfresh(run: RunRecord, request: RetryRequest): boolean {
   if (resumesCompensation(run)) return false;
   return request.fresh === true || run.state === 'SUCCEEDED' || !hasSameInput(run.task, correctedTask(run, request));
+}
+
+/** The reasons to refuse a retry that the run's record alone shows. */
+export function whyNotRetriable(run: RunRecord): string | undefined {
+  if (run.stepsBefore !== undefined)
+    return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
+  if (resumesCompensation(run)) return undefined;
+  // The parent may have compensated the work that its child relies on, and the parent's retry runs the child again.
+  if (run.parent !== undefined) return `it is a child of ${run.parent.executionId}; retry that run instead`;
+  const firstId = firstRunIdOf(run);
+  return isChildRunId(firstId) ? `it continues the child ${firstId}; retry the parent of that run instead` : undefined;
+}
+
+/** The id of the run that `run` continues, through any number of retries. Its own id if it continues none. */
+export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): string {
+  return retryOf ?? (resumes === undefined ? executionId : runIdOfScope(resumes.scope));
 }
 
 /** A corrected command, address or header is still the same work. */

@@ -69,8 +69,11 @@ export function retryFromFailedStep(
 ): void {
   const caller = { submissionId, replyTo };
   const { executionId: failedId, task, generation, nominalMs, trace, failure } = run;
-  const reason = whyNotRetried(run, query);
-  if (reason !== undefined) return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
+  if (query.task !== undefined) {
+    const reason =
+      'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`';
+    return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
+  }
   const retryId = stepRetryId(run);
   if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
   const createdMs = clusterMs(context, state);
@@ -88,12 +91,6 @@ export function retryFromFailedStep(
     ...(failure && { failure }),
   };
   readKey(context, state, { kind: 'retry-key', execution, failedId, ...caller });
-}
-
-function whyNotRetried({ parent }: RunRecord, { task }: RequestOf<'retry-run'>): string | undefined {
-  if (parent !== undefined) return `it is a step of ${parent.executionId}; retry that run instead, or pass \`fresh\``;
-  if (task === undefined) return undefined;
-  return 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`';
 }
 
 function keyIdOf({ task }: RunRecord): string {

@@ -5,7 +5,7 @@ import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
-import { rootRunIdOf, submittedRunId } from '../../model/run/ids.js';
+import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
@@ -16,6 +16,7 @@ import {
   resumesCompensation,
   retryDueMs,
   startsAfresh,
+  whyNotRetriable,
 } from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { retryFromFailedStep } from '../durable/retry-from-step.js';
@@ -59,6 +60,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const task = correctedTask(run, query);
   const isFresh = startsAfresh(run, query);
   const reason =
+    whyNotRetriable(run) ??
     validateChanges(run, task, query) ??
     (isFresh ? validateFreshStart(run, query) : validateContinuation(run, task, query)) ??
     findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
@@ -104,8 +106,6 @@ function resumedJournal(next: RunRecord, run: RunRecord): RunRecord {
 
 function validateChanges(run: RunRecord, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
   const isWorkflow = run.task.executor.kind === 'workflow';
-  if (run.stepsBefore !== undefined)
-    return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
   if (task.id !== run.task.id || isWorkflow !== (task.executor.kind === 'workflow'))
     return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;
   if (input !== undefined && task.executor.kind !== 'function') {

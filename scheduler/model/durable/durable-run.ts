@@ -135,6 +135,10 @@ export function childRunId(scope: string, step: string, taskId: string): string 
   return submittedRunId(taskId, `child-${hashOf(`${scope} ${step}`)}`);
 }
 
+export function isChildRunId(runId: string): boolean {
+  return /=child-[\da-f]{32}$/.test(runId);
+}
+
 /** The id of the run that retries `run` from its failed step. It is derived, so that there is only one such run. */
 export function stepRetryId({ executionId, createdMs, task }: RunRecord): string {
   return submittedRunId(task.id, `resumed-${hashOf(`${executionId} ${createdMs}`)}`);

@@ -38,22 +38,9 @@ export function RetryActions({ run }: Props): VNode | null {
     retry({ fromFailedStep: 'true', repeat: repeatOf(String(form.get('repeat') ?? '')) });
   if (undo === undefined ? resumes !== undefined : undo.state === 'UNDO_FAILED')
     return <Action label="Resume compensation" icon={Undo2} perform={resume} />;
-  const ofParent = parent && (
-    <Notice tone="warning" title="This is a child run">
-      <p>
-        Its parent does not get the result. To continue the parent, retry{' '}
-        <a href={runHref(parent.executionId)}>{parent.executionId}</a> instead.
-      </p>
-    </Notice>
-  );
+  if (parent !== undefined) return null;
   const isWorkflow = task.executor.kind === 'workflow';
-  if (!isWorkflow && task.durable !== true) {
-    return (
-      <Action label="Retry" icon={RotateCcw} {...(parent && { dialog: `Retry ${executionId}?` })} perform={resume}>
-        {ofParent}
-      </Action>
-    );
-  }
+  if (!isWorkflow && task.durable !== true) return <Action label="Retry" icon={RotateCcw} perform={resume} />;
   return (
     <>
       <Action
@@ -62,7 +49,6 @@ export function RetryActions({ run }: Props): VNode | null {
         dialog={`Retry ${executionId} from its ${isWorkflow ? 'failed steps' : 'failed step'}?`}
         perform={resume}
       >
-        {ofParent}
         {isWorkflow ? <WorkflowRetry /> : <DurableRetry run={run} />}
       </Action>
       <Action
@@ -72,7 +58,6 @@ export function RetryActions({ run }: Props): VNode | null {
         dialog={`Retry ${executionId} from the start?`}
         perform={() => retry({ fresh: 'true' })}
       >
-        {ofParent}
         <Notice tone="warning" title="Effects repeat">
           <p>{REPEAT_WARNING}</p>
         </Notice>
