@@ -68,7 +68,7 @@ export interface RetryRunOptions {
   readonly fresh?: boolean;
   /** The steps of a durable run or a workflow that count as undone. They run again with new keys. */
   readonly repeat?: readonly string[];
-  /** Rejects a retry that would start from the top, such as that of a run which has succeeded. */
+  /** Rejects a retry that would start from the top, such as one with a different input. */
   readonly fromFailedStep?: boolean;
 }
 

@@ -90,7 +90,7 @@ export interface Run<Result, Signals = AnySignals> {
   /**
    * Retries a finished run as a new run. A run that failed or was cancelled is continued: finished steps are kept, and
    * only work that was undone gets new idempotency keys. If a compensation has failed, the new run only resumes it.
-   * With `fresh` or a new input, or after a success, the new run starts from the top with new keys.
+   * With `fresh` or a new input, the new run starts from the top with new keys. A run that succeeded needs `fresh`.
    *
    * Repeating the call returns the same new run, with `isDuplicate` set. If that run has failed too, retry that run.
    * @throws TaskRejected if the run is unfinished or no longer stored, or if continuing it could repeat an effect.

@@ -29,18 +29,21 @@ export function correctedTask(run: RunRecord, request: RetryRequest): TaskDefini
  */
 export function startsAfresh(run: RunRecord, request: RetryRequest): boolean {
   if (resumesCompensation(run)) return false;
-  return request.fresh === true || run.state === 'SUCCEEDED' || !hasSameInput(run.task, correctedTask(run, request));
+  return request.fresh === true || !hasSameInput(run.task, correctedTask(run, request));
 }
 
 /** The reasons to refuse a retry that the run's record alone shows. */
-export function whyNotRetriable(run: RunRecord): string | undefined {
+export function whyNotRetriable(run: RunRecord, fresh = false): string | undefined {
   if (run.stepsBefore !== undefined)
     return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
   if (resumesCompensation(run)) return undefined;
   // The parent may have compensated the work that its child relies on, and the parent's retry runs the child again.
   if (run.parent !== undefined) return `it is a child of ${run.parent.executionId}; retry that run instead`;
   const firstId = firstRunIdOf(run);
-  return isChildRunId(firstId) ? `it continues the child ${firstId}; retry the parent of that run instead` : undefined;
+  if (isChildRunId(firstId)) return `it continues the child ${firstId}; retry the parent of that run instead`;
+  return run.state === 'SUCCEEDED' && !fresh
+    ? 'it has succeeded, so there is nothing to retry; to repeat its effects, pass `fresh`'
+    : undefined;
 }
 
 /** The id of the run that `run` continues, through any number of retries. Its own id if it continues none. */

@@ -10,7 +10,7 @@ import {
 } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { correctedTask, resumedCompensationId, startsAfresh } from '../../scheduler/retries/index.js';
+import { correctedTask, resumedCompensationId, startsAfresh, whyNotRetriable } from '../../scheduler/retries/index.js';
 import { isNamed, isObject, refusalOf, repeatedSteps } from '../../scheduler/workflows/index.js';
 import { findRetry, freshSubmissionId } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
@@ -35,9 +35,11 @@ export async function retryOnce(ask: AskScheduler, send: SendRetry, request: Ret
     if (run === null || isRememberedKey(run)) return send(request);
     // The run can end before the API actor reads it, and its retry would then skip the checks below.
     if (!isTerminal(run.state)) return refused(request, `it is still ${run.state}; wait for it to end, or cancel it`);
+    const reason = whyNotRetriable(run, request.fresh);
+    if (reason !== undefined) return refused(request, reason);
     const isAfresh = startsAfresh(run, request);
     // The stored input has its schema's defaults. So the caller's original input can look like a new one.
-    const isNewByInput = isAfresh && request.fresh !== true && run.state !== 'SUCCEEDED';
+    const isNewByInput = isAfresh && request.fresh !== true;
     if (isNewByInput && mayBeSameInput(run.task, correctedTask(run, request)))
       return refused(
         request,

@@ -37,7 +37,7 @@ export function retryUnlessRetried(ask: AskScheduler, run: RunRecord, options: R
     const earlier = await findRetry(find, run);
     if (earlier !== null)
       return { executionId, error: null, retriedAs: earlier.executionId, skipped: 'already-retried' };
-    if (dryRun === true) return { executionId, error: whyNotRetriable(run) ?? null };
+    if (dryRun === true) return { executionId, error: whyNotRetriable(run, fresh) ?? null };
     // The id of a run with a key can be used again, and a retry would then take the newer run.
     const newest = task.dedupeKey === '' ? run : await find(executionId);
     if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };

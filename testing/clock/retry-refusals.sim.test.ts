@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Run } from '../../tasks/index.js';
+import type { DurableContext, Run, StepContext } from '../../tasks/index.js';
 import { open } from './retry-from-step.fixture.js';
 
 const ONCE = { retry: { maxAttempts: 1 } };
@@ -33,4 +33,43 @@ test('a child that has finished its compensation is not retried without its pare
   const [child] = await Array.fromAsync(scheduler.runs({ task: 'ship' }));
   const compensated = await ended(scheduler.run(child!.id).retry());
   await expect(compensated.retry()).rejects.toThrow(`it continues the child ${child!.id}`);
+});
+
+/** An order of each kind, which charges and then ships. */
+async function orderOf(kind: 'plain' | 'durable' | 'workflow', options = {}) {
+  const setup = await open();
+  const { scheduler, call, step } = setup;
+  const work = (name: string) => (_input: number, _before: unknown, context: unknown) =>
+    call(name, context as StepContext);
+  const plain = (_input: number, context: unknown) =>
+    ['charge', 'ship'].map((name) => call(name, context as StepContext));
+  const durable = (_input: number, run: DurableContext) => step(run, 'charge').then(() => step(run, 'ship'));
+  const order: { submit(input: number, options?: object): Promise<Run<unknown>> } =
+    kind === 'workflow'
+      ? scheduler
+          .workflow<number>('order', options)
+          .step('charge', [], work('charge'))
+          .step('ship', ['charge'], work('ship'))
+      : kind === 'plain'
+        ? scheduler.handle('order', plain, options)
+        : scheduler.durable('order', durable, options);
+  const failed = async (submission = {}): Promise<Run<unknown>> => {
+    setup.down.add('ship');
+    const run = await ended(order.submit(0, submission));
+    setup.down.clear();
+    setup.calls.length = 0;
+    return run;
+  };
+  return { ...setup, order, failed };
+}
+
+const KINDS = ['plain', 'durable', 'workflow'] as const;
+
+test.each(KINDS)('a %s run that has succeeded runs again only with fresh', async (kind) => {
+  const { order, calls } = await orderOf(kind);
+  const run = await ended(order.submit(0));
+  for (const options of [{}, { fromFailedStep: true }, ...(kind === 'workflow' ? [] : [{ input: 1 }])])
+    await expect(run.retry(options)).rejects.toThrow(/it has succeeded.*pass `fresh`/);
+  await ended(run.retry({ fresh: true }));
+  expect(calls).toEqual(['charge 1', 'ship 1', 'charge 2', 'ship 2']);
 });

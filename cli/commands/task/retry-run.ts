@@ -40,7 +40,7 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
     if (result.isDuplicate) {
       const [without, advice] = file === undefined ? ['', ''] : [', and this file was not applied', ' with the file'];
       output.note(
-        `${runId} was already retried as ${result.executionId}${without}. To go on after that run has ended, retry it${advice}.`,
+        `${runId} was already retried as ${result.executionId}${without}. If that run fails too, retry it${advice}.`,
       );
       return file === undefined ? EXIT.fine : REFUSED;
     }

@@ -60,9 +60,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const task = correctedTask(run, query);
   const isFresh = startsAfresh(run, query);
   const reason =
-    whyNotRetriable(run) ??
+    whyNotRetriable(run, query.fresh) ??
     validateChanges(run, task, query) ??
-    (isFresh ? validateFreshStart(run, query) : validateContinuation(run, task, query)) ??
+    (isFresh ? validateFreshStart(query) : validateContinuation(run, task, query)) ??
     findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
   if (reason !== undefined) return refuse(reason);
   const hasJournal = run.task.durable === true && !isFresh;
@@ -120,16 +120,9 @@ function validateChanges(run: RunRecord, task: TaskDefinition, { input }: Reques
   return undefined;
 }
 
-function validateFreshStart(run: RunRecord, query: RequestOf<'retry-run'>): string | undefined {
-  const { fresh, fromFailedStep, repeat } = query;
-  const hasSucceeded = run.state === 'SUCCEEDED';
-  if (fromFailedStep === true || repeat !== undefined) {
-    const why = hasSucceeded ? 'it has succeeded' : '`fresh` or a new input starts from the top';
-    return `${why}, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``;
-  }
-  return hasSucceeded && fresh !== true && run.task.executor.kind === 'workflow'
-    ? 'it has succeeded, so there is nothing to retry; pass `fresh` to run all its steps again'
-    : undefined;
+function validateFreshStart({ fromFailedStep, repeat }: RequestOf<'retry-run'>): string | undefined {
+  if (fromFailedStep !== true && repeat === undefined) return undefined;
+  return `\`fresh\` or a new input starts from the top, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``;
 }
 
 function validateContinuation(run: RunRecord, task: TaskDefinition, query: RequestOf<'retry-run'>): string | undefined {

@@ -78,7 +78,7 @@ function drawReplays(random: Random, cluster: Cluster): readonly WorkItem[] {
   const ask = requester(random, cluster);
   const plain = { ...task(REPLAYED, { schedule: { kind: 'now' } }), executor: scripted({}) };
   const executionId = submittedRunId(REPLAYED, 's0');
-  const retry = { type: 'retry-run', executionId, submissionId: 'retry-refused' } as const;
+  const retry = { type: 'retry-run', executionId, submissionId: 'retry-refused', fresh: true } as const;
   const shell = { kind: 'shell', command: 'true' } as const;
   const versions = [{ name: 'v2', weight: 50, executor: pickOne(random, [shell, plain.executor]) }];
   const refused: readonly SchedulerRequest[] = [
@@ -91,7 +91,7 @@ function drawReplays(random: Random, cluster: Cluster): readonly WorkItem[] {
   ];
   return [
     ask(random.between(1_000, 5_000), { type: 'submit', submissionId: 's0', task: plain }),
-    ask(cluster.faultMs, { ...retry, submissionId: 'retry-1', input: REPLAY_INPUT }),
+    ask(cluster.faultMs, { ...retry, submissionId: 'retry-1', input: REPLAY_INPUT, fresh: true }),
     ...refused.map((request) =>
       ask(random.between(1_000, cluster.faultMs + 5_000), request, ['not-retried', 'rejected']),
     ),
