@@ -92,8 +92,9 @@ export interface Run<Result, Signals = AnySignals> {
    * only work that was undone gets new idempotency keys. If a compensation has failed, the new run only resumes it.
    * With `fresh` or a new input, the new run starts from the top with new keys. A run that succeeded needs `fresh`.
    *
-   * Repeating the call returns the same new run, with `isDuplicate` set. If that run has failed too, retry that run.
-   * @throws TaskRejected if the run is unfinished or no longer stored, or if continuing it could repeat an effect.
+   * A run has at most one retry. Repeating the call returns it, with `isDuplicate` set. If it fails too, retry it.
+   * @throws TaskRejected if the run is unfinished or no longer stored, is a child, already has a different retry, or if
+   * continuing it could repeat an effect.
    */
   retry(options?: RetryRunOptions): Promise<Run<Result, Signals>>;
   /** The run that retries this one. Undefined if there is none in the history. Rejects with `SchedulerUnavailable`. */

@@ -60,6 +60,7 @@ export type RetryKeyContinuation = Submitter & {
   readonly kind: 'retry-key';
   readonly execution: RunRecord;
   readonly failedId: string;
+  readonly rivalId: string;
   readonly holderId?: string;
 };
 
@@ -229,6 +230,8 @@ export type CreateContinuation = Submitter & {
   readonly isKeyFree?: true;
   /** Set for a retry, and for a schedule's task that is run once on request. It is added to the transaction. */
   readonly manual?: FurtherWrites;
+  /** For a retry: the id that the other kind of retry of the same run has. Only one of the two may exist. */
+  readonly rivalId?: string;
   /** Set if the namespace's quota had no room for the run. */
   readonly refusal?: string;
   /** Identifies the dispatcher that reserved a worker slot for this run. Null if no slot was reserved. */

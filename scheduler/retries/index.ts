@@ -3,6 +3,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { hasStarted } from '../model/run/attempt-effect.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
+import { hashOf } from '../model/user-key.js';
 import { functionCall, withExpandedInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import type { RequestOf } from '../requests/messages.js';
@@ -66,6 +67,15 @@ function inputIn(executor: Executor): Plain {
 /** A delayed run that was cancelled before it started keeps its due time. Any other retry is due immediately. */
 export function retryDueMs(run: RunRecord, nowMs: number): number {
   return run.task.schedule.kind === 'delay' && !hasStarted(run) ? Math.max(nowMs, run.notBeforeMs) : nowMs;
+}
+
+/** The submission id of the retry that starts afresh. */
+export function freshSubmissionId({ createdMs, executionId }: RunRecord): string {
+  return `retry-${hashOf(`${executionId} ${createdMs}`)}`;
+}
+
+export function freshRetryId(run: RunRecord): string {
+  return submittedRunId(run.task.id, freshSubmissionId(run));
 }
 
 const RANDOM_MAX = 0x7fff_ffff;

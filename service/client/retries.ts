@@ -3,16 +3,22 @@ import type { Plain } from '../../runtime/schema/data.js';
 import {
   isTerminal,
   stepRunId,
-  submittedRunId,
   withExpandedInput,
   type RunRecord,
   type TaskDefinition,
 } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { correctedTask, resumedCompensationId, startsAfresh, whyNotRetriable } from '../../scheduler/retries/index.js';
+import {
+  correctedTask,
+  freshRetryId,
+  freshSubmissionId,
+  resumedCompensationId,
+  startsAfresh,
+  whyNotRetriable,
+} from '../../scheduler/retries/index.js';
 import { isNamed, isObject, refusalOf, repeatedSteps } from '../../scheduler/workflows/index.js';
-import { findRetry, freshSubmissionId } from './find-retry.js';
+import { findRetry } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, resultOf, runFinder, type AskScheduler, type SchedulerReply } from './replies.js';
 import { prepareJournal } from './step-retry.js';
@@ -51,14 +57,17 @@ export async function retryOnce(ask: AskScheduler, send: SendRetry, request: Ret
       if (needed === undefined) return first;
       return (await prepareJournal(ask, sent, needed)) ?? send({ ...sent, hasJournal: true });
     };
-    return (isAfresh ? repeatAfresh : continueRun)(ask, sendWithJournal, request, run);
+    if (!isAfresh) return createOrFind(ask, sendWithJournal, request, run);
+    // The API actor refuses these, even if there is an earlier retry.
+    if (request.fromFailedStep === true || request.repeat !== undefined) return send(request);
+    return createOrFind(ask, send, { ...request, submissionId: freshSubmissionId(run) }, run);
   });
   const accepted = resultOf(reply, 'accepted');
   return accepted === undefined ? reply : { ok: true, result: { ...accepted, submissionId: request.submissionId } };
 }
 
-/** A run that has any retry is never continued again, because that retry may have undone or repeated its work. */
-async function continueRun(
+/** A run has at most one retry, because that retry may have undone or repeated its work. */
+async function createOrFind(
   ask: AskScheduler,
   send: SendRetry,
   request: RetryRequest,
@@ -69,53 +78,23 @@ async function continueRun(
   if (earlier === null) {
     const reason = await findDurableSteps(ask, request, run);
     const reply = reason === undefined ? await send(request) : refused(request, reason);
-    // A concurrent request may have won with another definition.
+    // A different concurrent request may have won.
     if (resultOf(reply, 'accepted')?.isDuplicate === true) earlier = await findRetry(find, run);
     if (earlier === null) return reply;
   }
-  const asksForMore =
-    (request.fresh ?? request.task ?? request.input) !== undefined &&
-    (request.fresh === true || !hasSameWork(earlier.task, correctedTask(run, request)));
-  return asksForMore
-    ? refused(request, `it was already retried as ${earlier.executionId}; retry that run instead`)
-    : duplicate(earlier);
+  return isAnsweredBy(earlier, request, run)
+    ? duplicate(earlier)
+    : refused(request, `it was already retried as ${earlier.executionId}; if that run fails too, retry it instead`);
 }
 
-/**
- * A run can start afresh once for each input or definition. The first such retry gets the id that `findRetry` looks
- * for. The id of a later one includes a hash of its input and definition, so that repeating that request finds it too.
- */
-async function repeatAfresh(
-  ask: AskScheduler,
-  send: SendRetry,
-  request: RetryRequest,
-  run: RunRecord,
-): Promise<SchedulerReply> {
-  const task = correctedTask(run, request);
-  const findOrCreate = async (submissionId: string): Promise<SchedulerReply | RunRecord> => {
-    const find = (): Promise<RunRecord | null> => runFinder(ask)(submittedRunId(run.task.id, submissionId));
-    const earlier = await find();
-    if (earlier !== null) return earlier;
-    const reply = await send({ ...request, submissionId });
-    return (resultOf(reply, 'accepted')?.isDuplicate === true && (await find())) || reply;
-  };
-  // The API actor refuses these, even if there is an earlier retry.
-  if (request.fromFailedStep === true || request.repeat !== undefined) return send(request);
-  let found = await findOrCreate(freshSubmissionId(run));
-  if (!('ok' in found) && isRememberedKey(found))
-    return refused(request, `it was already retried as ${found.executionId}, which has left the history`);
-  if ('ok' in found) return found;
-  if (hasSameWork(found.task, task)) return duplicate(found);
-  // `continueAsNew` has replaced the input that the earlier request gave.
-  const hasLostInput = found.continued !== undefined;
-  if (hasLostInput && (request.input ?? request.task) === undefined) return duplicate(found);
-  if (hasLostInput || mayBeSameInput(found.task, task))
-    return refused(
-      request,
-      `it was already retried as ${found.executionId}, possibly with this input; retry that run instead`,
-    );
-  found = await findOrCreate(freshSubmissionId(run, JSON.stringify(withExpandedInput(task).executor)));
-  return 'ok' in found ? found : duplicate(found);
+/** Whether the request asks for nothing that the earlier retry does not do. */
+function isAnsweredBy(earlier: RunRecord, request: RetryRequest, run: RunRecord): boolean {
+  const asksForNewKeys = request.fresh === true || startsAfresh(run, request);
+  if (asksForNewKeys && earlier.executionId !== freshRetryId(run)) return false;
+  // `continueAsNew` replaces the input that the earlier request gave.
+  if ((request.task ?? request.input) === undefined && (!asksForNewKeys || earlier.continued !== undefined))
+    return true;
+  return hasSameWork(earlier.task, correctedTask(run, request));
 }
 
 function mayBeSameInput(left: TaskDefinition, right: TaskDefinition): boolean {
@@ -140,7 +119,7 @@ function haveSameValues(left: Plain, right: Plain): boolean {
  * safe only for new work, and only if the function's own compensation has not failed.
  */
 async function findDurableSteps(ask: AskScheduler, request: RetryRequest, run: RunRecord): Promise<string | undefined> {
-  if (resumedCompensationId(run) !== undefined) return undefined;
+  if (resumedCompensationId(run) !== undefined || startsAfresh(run, request)) return undefined;
   const functions = repeatedSteps(run, correctedTask(run, request)).filter(
     (step) => step.definition.executor.kind === 'function' && !isNamed(step, request.repeat ?? []),
   );

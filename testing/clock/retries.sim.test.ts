@@ -74,14 +74,14 @@ describe('the retry of a plain run', () => {
     expect((await first.retry({ fresh: true })).id).toBe(retry.id);
   });
 
-  it('gets a new key with `fresh`, with a new input, and after a success', async () => {
+  it('gets a new key with `fresh` and with a new input', async () => {
     const { first, callsOf, errors } = await failedCharge();
-    expect(await callsOf(first.retry({ fresh: true }))).toEqual(['charge 2']);
+    const second = await first.retry({ fresh: true });
+    expect(await callsOf(second)).toEqual(['charge 2']);
     errors.clear();
-    const corrected = await first.retry({ input: 6 });
+    const corrected = await second.retry({ input: 6 });
     expect(await callsOf(corrected)).toEqual(['charge 3']);
-    await expect(corrected.retry({ fromFailedStep: true })).rejects.toThrow('it has succeeded');
-    expect(await callsOf(corrected.retry())).toEqual(['charge 4']);
+    expect(await callsOf(corrected.retry({ fresh: true }))).toEqual(['charge 4']);
   });
 
   it.each([{}, { fresh: true }, { input: 6 }])('has one effect if it is asked for twice with %o', async (options) => {
@@ -101,15 +101,9 @@ describe('the retry of a plain run', () => {
     const task = scheduler.handle('charge', (_input, context) => call('charge', context), { schema });
     const first = await task.submit({ cents: 5 });
     await callsOf(first);
-    expect(await callsOf(first.retry({ input: { cents: 6 } }))).toEqual(['charge 2']);
-    await expect(first.retry({ input: { cents: 6 } })).rejects.toThrow('already retried');
-    expect(await callsOf(first.retry({ input: { cents: 7 } }))).toEqual(['charge 3']);
-  });
-
-  it('runs each of several new inputs once', async () => {
-    const { first } = await failedCharge();
-    const runs = await Promise.all([6, 7, 8, 7].map((input) => first.retry({ input })));
-    expect(runs.map(({ id }) => runs.findIndex((run) => run.id === id))).toEqual([0, 1, 2, 1]);
+    const retry = (cents: number) => first.retry({ input: { cents }, fresh: true });
+    expect(await callsOf(retry(6))).toEqual(['charge 2']);
+    for (const cents of [6, 7]) await expect(retry(cents)).rejects.toThrow('already retried');
   });
 
   it('rejects options that do not apply', async () => {
@@ -128,9 +122,9 @@ it('a durable run is continued, unless the retry is fresh', async () => {
   });
   const first = await order.submit(null);
   await callsOf(first);
-  errors.clear();
-  expect(await callsOf(first.retry())).toEqual([expect.stringMatching(/^ship/)]);
-  expect(await callsOf(first.retry({ fresh: true }))).toEqual(['charge 2', expect.stringMatching(/^ship/)]);
+  const second = await first.retry();
+  expect(await callsOf(second)).toEqual([expect.stringMatching(/^ship/)]);
+  expect(await callsOf(second.retry({ fresh: true }))).toEqual(['charge 2', expect.stringMatching(/^ship/)]);
 });
 
 describe('the retry of a workflow', () => {

@@ -73,3 +73,23 @@ test.each(KINDS)('a %s run that has succeeded runs again only with fresh', async
   await ended(run.retry({ fresh: true }));
   expect(calls).toEqual(['charge 1', 'ship 1', 'charge 2', 'ship 2']);
 });
+
+test.each(KINDS)('a %s run that was continued is not also retried afresh', async (kind) => {
+  const run = await (await orderOf(kind)).failed();
+  const retry = await ended(run.retry());
+  await expect(run.retry({ fresh: true })).rejects.toThrow(`already retried as ${retry.id}`);
+});
+
+test.each(KINDS)('different concurrent requests create one retry of a %s run', async (kind) => {
+  const requests = [{}, { fresh: true }, ...(kind === 'workflow' ? [] : [{ input: 1 }, { input: 2 }])];
+  const { scheduler, failed, calls } = await orderOf(kind);
+  for (const first of requests.keys()) {
+    const run = await failed();
+    const inOrder = [...requests.slice(first), ...requests.slice(0, first)];
+    const outcomes = await Promise.all(inOrder.map((options) => run.retry(options).then(({ id }) => id, String)));
+    await scheduler.advance('1m');
+    const { id } = (await run.retriedBy())!;
+    expect(outcomes).toEqual(requests.map(() => expect.stringContaining(id)));
+    expect(calls.filter((name) => name.startsWith('ship'))).toHaveLength(1);
+  }
+});

@@ -10,7 +10,7 @@ import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond } from '../../requests/responses.js';
-import { retryDueMs } from '../../retries/index.js';
+import { freshRetryId, retryDueMs } from '../../retries/index.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { doneKey, expiringKey, inboxKey, journalKey, openKey, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
@@ -90,7 +90,7 @@ export function retryFromFailedStep(
     ...(trace && { trace }),
     ...(failure && { failure }),
   };
-  readKey(context, state, { kind: 'retry-key', execution, failedId, ...caller });
+  readKey(context, state, { kind: 'retry-key', execution, failedId, rivalId: freshRetryId(run), ...caller });
 }
 
 function keyIdOf({ task }: RunRecord): string {

@@ -4,7 +4,8 @@ import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/c
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { askToRetry, rejectSubmission, type Submitter } from '../../requests/responses.js';
-import { KEYS } from '../../store/keys.js';
+import type { ExpiringKey } from '../../store/expiring-key.js';
+import { KEYS, signalKey } from '../../store/keys.js';
 import { foundIn, put, readRun } from '../../store/operations.js';
 import type { CreateContinuation, FurtherWrites, RefusalContinuation, SpaceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
@@ -45,12 +46,19 @@ export function createIfRoom(context: ApiContext, state: ApiState, submission: C
 export function createManualRun(
   context: ApiContext,
   state: ApiState,
-  caller: Submitter,
+  caller: Submitter & Pick<CreateContinuation, 'rivalId'>,
   run: RunRecord,
   further: FurtherWrites = { compare: [], then: [] },
 ): void {
   const execution = state.options.assigns ? { ...run, task: withOpaqueInput(run.task) } : run;
-  const { submissionId, replyTo } = caller;
+  const { submissionId, replyTo, rivalId } = caller;
+  const then = [...further.then];
+  // The transactions of a batch do not see each other's runs. Rivals write the same record, so they are never batched.
+  if (rivalId !== undefined && state.options.assigns) {
+    const { executionId, createdMs } = run;
+    const record: ExpiringKey = { executionId, untilMs: createdMs };
+    then.push(put(signalKey(rivalId < executionId ? rivalId : executionId, 'retry'), record));
+  }
   createIfRoom(context, state, {
     kind: 'create',
     submissionId,
@@ -58,7 +66,8 @@ export function createManualRun(
     triesLeft: 0,
     slotFrom: null,
     replyTo,
-    manual: further,
+    manual: { ...further, then },
+    ...(rivalId !== undefined && { rivalId }),
   });
 }
 

@@ -5,7 +5,16 @@ import { namespaceOf } from '../../model/namespaces/names.js';
 import { observe } from '../../observations.js';
 import { isToBeRemembered } from '../../retention/remembered-key.js';
 import { expiringKeyIn } from '../../store/expiring-key.js';
-import { expiringKey, idKeys, KEYS, scheduleKey, successorKey, type IdKeys } from '../../store/keys.js';
+import {
+  doneKey,
+  expiringKey,
+  idKeys,
+  KEYS,
+  openKey,
+  scheduleKey,
+  successorKey,
+  type IdKeys,
+} from '../../store/keys.js';
 import { createRun, foundIn, isAbsent, isUnchanged, readRun } from '../../store/operations.js';
 import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey } from '../../store/order-keys.js';
 import { placeNew } from '../../store/places.js';
@@ -136,10 +145,20 @@ export function createQueued(
   const { execution: run, signal } = submission;
   const isPlaced = options.assigns;
   const { compare, then } = isPlaced ? placeNew(run) : createRun(run);
+  const rival = rivalKeys(submission);
   const creation: Transaction = {
-    compare: [...compare, ...schedule.compare, ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : [])],
+    compare: [
+      ...compare,
+      ...schedule.compare,
+      ...rival.map(isAbsent),
+      ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : []),
+    ],
     then: [...then, ...schedule.then, ...(signal ? signalWrites(run, signal, run.createdMs) : [])],
-    else: [...conflictReads(run, isPlaced), ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : [])],
+    else: [
+      ...conflictReads(run, isPlaced),
+      ...rival.map((key): Operation => ({ kind: 'get', key })),
+      ...(inOrder ? [readLastFrom(queue!, inOrder.fromMs)] : []),
+    ],
   };
   const transaction = isPlaced ? withKeyGuards(submission, creation) : creation;
   const followsPrevious = inOrder !== undefined && run.notBeforeMs > inOrder.fromMs;
@@ -164,6 +183,10 @@ export function conflictReads(run: RunRecord, isPlaced = true): readonly Operati
   const schedule = scheduleKey(task.id);
   if (isPlaced) return keyOnlyReads(idKeys(executionId), schedule);
   return [...readRun(executionId), { kind: 'get', key: schedule }];
+}
+
+export function rivalKeys({ rivalId }: CreateContinuation): readonly string[] {
+  return rivalId === undefined ? [] : [openKey(rivalId), doneKey(rivalId)];
 }
 
 /** Like `conflictReads`, but omits the run's record and returns only its key. This keeps batch responses small. */

@@ -12,6 +12,7 @@ import { runIn } from '../../store/stored-run.js';
 import { keysOfRetry, stepsToRetry } from '../../workflows/retry.js';
 import {
   correctedTask,
+  freshRetryId,
   resumedCompensationId,
   resumesCompensation,
   retryDueMs,
@@ -76,7 +77,8 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query.repeat);
   if (typeof retry === 'string') return refuse(retry);
-  createManualRun(context, state, request, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });
+  const caller = { ...request, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
+  createManualRun(context, state, caller, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });
 }
 
 export const NO_FINISHED_RUN =

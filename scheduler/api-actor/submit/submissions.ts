@@ -7,7 +7,15 @@ import { keysAreFull } from '../../retention/key-space.js';
 import { expiringKey, KEYS } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { traceIn, type TraceHeaders } from '../../model/run/trace.js';
-import { accept, createInOrder, createQueued, retryAmong, validateSubmissionId, scheduleAllowing } from './create.js';
+import {
+  accept,
+  createInOrder,
+  createQueued,
+  retryAmong,
+  rivalKeys,
+  validateSubmissionId,
+  scheduleAllowing,
+} from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
 import { knowsHandlers, validateDeclaredOrder, withDeclaredOptions } from '../workers.js';
@@ -132,6 +140,9 @@ function finishSubmission(
   const isDone = settled.kind === 'done';
   const { execution: run, triesLeft } = submission;
   const [open, done, schedule] = settled.results.map(foundIn);
+  const hasRival =
+    !isDone && rivalKeys(submission).some((key) => settled.results.some((one) => foundIn(one)?.key === key));
+  if (hasRival) return accept(context, state, submission, submission.rivalId!, true);
   const retryId = isDone || (open ?? done) ? undefined : retryAmong(run, settled.results);
   const hasRun = (open ?? done ?? retryId) !== undefined;
   const keysFull =
