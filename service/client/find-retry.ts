@@ -1,5 +1,15 @@
-import { isTerminal, stepRetryId, type RunRecord } from '../../scheduler/model/index.js';
-import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
+import {
+  dedupedRunId,
+  hasReusableKey,
+  hasStarted,
+  isTerminal,
+  stepRetryId,
+  type RunRecord,
+} from '../../scheduler/model/index.js';
+import type { PlaceInList } from '../../scheduler/requests/index.js';
+import { firstRunIdOf, freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
+import { resultOrThrow, runFinder, type AskScheduler } from './replies.js';
+import type { Listed } from './run-search.js';
 
 /* The id of a retry is derived from the run that it retries. So nothing is stored to link them. */
 
@@ -11,4 +21,47 @@ export async function findRetry(find: FindRun, run: RunRecord): Promise<RunRecor
   if (!isTerminal(run.state) || run.stepsBefore !== undefined) return null;
   const continued = run.state === 'SUCCEEDED' ? null : await find(resumedCompensationId(run) ?? stepRetryId(run));
   return continued ?? find(freshRetryId(run));
+}
+
+const PAGE_RUNS = 100;
+
+/**
+ * A later run with the same key was submitted for the same work, and has its own idempotency keys. So it takes the place
+ * of a retry. Resolves with the reason to refuse a retry without `fresh`. Call this inside `orFailure`.
+ */
+export async function whySuperseded(ask: AskScheduler, run: RunRecord): Promise<string | undefined> {
+  const { task, executionId, createdMs, resumes } = run;
+  if (task.dedupeKey === '' || resumedCompensationId(run) !== undefined) return undefined;
+  const find = runFinder(ask);
+  const first = firstRunIdOf(run) === executionId ? run : await find(firstRunIdOf(run));
+  // A compensation can be resumed after the later run has ended.
+  const firstMs = Math.min(createdMs, resumes?.createdMs ?? Infinity, first?.createdMs || Infinity);
+  const supersedes = (other: RunRecord): boolean => {
+    if (other.state === 'SUCCEEDED') return other.createdMs >= firstMs;
+    // The API actor checks the open holder of a `dedupeWhileOpen` key, in the transaction that takes the key.
+    const mayHaveEffect = isTerminal(other.state) ? hasStarted(other) : task.dedupeWhileOpen !== true;
+    return other.createdMs > createdMs && mayHaveEffect;
+  };
+  const reasonAmong = (runs: readonly RunRecord[]): string | undefined => {
+    const later = runs.find(supersedes);
+    return (
+      later &&
+      `the later run ${later.executionId} has the same key, so it may do or have done this work; check that run, or pass \`fresh\``
+    );
+  };
+  if (!hasReusableKey(task)) {
+    const holder = await find(dedupedRunId(task.id, task.dedupeKey));
+    return reasonAmong(holder === null ? [] : [holder]);
+  }
+  const query = { type: 'list', task: task.id, key: task.dedupeKey, fromMs: firstMs, limit: PAGE_RUNS } as const;
+  let before: PlaceInList | undefined;
+  do {
+    const { open, done, next, gaps } = resultOrThrow(await ask({ ...query, ...(before && { before }) })) as Listed;
+    const reason = reasonAmong([...open, ...done]);
+    if (reason !== undefined) return reason;
+    if (gaps !== undefined)
+      return 'the archive lacks some later runs, and one may have had the same key; check its effects, and pass `fresh`';
+    before = next;
+  } while (before !== undefined);
+  return undefined;
 }

@@ -35,6 +35,12 @@ class FailedRead extends Error {
   }
 }
 
+/** Call this inside `orFailure`. */
+export function resultOrThrow(reply: SchedulerReply): SchedulerAnswer {
+  if (!reply.ok) throw new FailedRead(reply);
+  return reply.result;
+}
+
 /** Returns a function that looks up a run. Call that function inside `orFailure`. */
 export function runFinder(ask: AskScheduler): (runId: string) => Promise<RunRecord | null> {
   return async (executionId) => {

@@ -18,7 +18,7 @@ import {
   whyNotRetriable,
 } from '../../scheduler/retries/index.js';
 import { isNamed, isObject, refusalOf, repeatedSteps } from '../../scheduler/workflows/index.js';
-import { findRetry } from './find-retry.js';
+import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, resultOf, runFinder, type AskScheduler, type SchedulerReply } from './replies.js';
 import { prepareJournal } from './step-retry.js';
@@ -76,10 +76,12 @@ async function createOrFind(
   const find = runFinder(ask);
   let earlier = await findRetry(find, run);
   if (earlier === null) {
-    const reason = await findDurableSteps(ask, request, run);
+    const superseded = request.fresh === true ? undefined : await whySuperseded(ask, run);
+    const reason = superseded ?? (await findDurableSteps(ask, request, run));
     const reply = reason === undefined ? await send(request) : refused(request, reason);
-    // A different concurrent request may have won.
-    if (resultOf(reply, 'accepted')?.isDuplicate === true) earlier = await findRetry(find, run);
+    // A concurrent request may have won, and its run has the same key.
+    if (superseded !== undefined || resultOf(reply, 'accepted')?.isDuplicate === true)
+      earlier = await findRetry(find, run);
     if (earlier === null) return reply;
   }
   return isAnsweredBy(earlier, request, run)

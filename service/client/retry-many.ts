@@ -1,6 +1,6 @@
 import { rootRunIdOf, type RunRecord } from '../../scheduler/model/index.js';
 import { whyNotRetriable } from '../../scheduler/retries/index.js';
-import { findRetry, type FindRun } from './find-retry.js';
+import { findRetry, whySuperseded, type FindRun } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, outcomeOf, resultOf, runFinder, type AskScheduler, type RunOutcome } from './replies.js';
 
@@ -37,7 +37,10 @@ export function retryUnlessRetried(ask: AskScheduler, run: RunRecord, options: R
     const earlier = await findRetry(find, run);
     if (earlier !== null)
       return { executionId, error: null, retriedAs: earlier.executionId, skipped: 'already-retried' };
-    if (dryRun === true) return { executionId, error: whyNotRetriable(run, fresh) ?? null };
+    if (dryRun === true) {
+      const reason = whyNotRetriable(run, fresh) ?? (fresh === true ? undefined : await whySuperseded(ask, run));
+      return { executionId, error: reason ?? null };
+    }
     // The id of a run with a key can be used again, and a retry would then take the newer run.
     const newest = task.dedupeKey === '' ? run : await find(executionId);
     if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };

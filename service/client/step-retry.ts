@@ -22,9 +22,9 @@ import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/fa
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
-import { findRetry } from './find-retry.js';
+import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
-import type { AnswerOf, AskScheduler, RequestFailure, SchedulerReply } from './replies.js';
+import { orFailure, type AnswerOf, type AskScheduler, type RequestFailure, type SchedulerReply } from './replies.js';
 import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
 
 /* Writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
@@ -91,6 +91,8 @@ export async function previewRetry(
     const earlier = await findRetry((runId) => copy.find(runId), run);
     if (result.type !== 'journal-needed' || earlier !== null)
       return refusedPreview(`it was already retried as ${earlier?.executionId ?? retryId}`);
+    const superseded = await orFailure(() => whySuperseded(ask, run));
+    if (superseded !== undefined) return typeof superseded === 'string' ? refusedPreview(superseded) : superseded;
     return previewOf((await copy.plan(result.run)).steps);
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;

@@ -93,3 +93,42 @@ test.each(KINDS)('different concurrent requests create one retry of a %s run', a
     expect(calls.filter((name) => name.startsWith('ship'))).toHaveLength(1);
   }
 });
+
+const REUSABLE_KEYS = [{ dedupeWhileOpen: true }, { dedupeForMs: 1_000 }];
+
+test.each(KINDS.flatMap((kind) => REUSABLE_KEYS.map((options) => [kind, options] as const)))(
+  'a %s run with %j is not retried after a later run with its key has started',
+  async (kind, options) => {
+    const { scheduler, order, failed } = await orderOf(kind, options);
+    const key = { key: `Order ${'é'.repeat(99)}` };
+    const first = await failed(key);
+    await scheduler.advance('1m');
+    const second = await failed(key);
+    await expect(first.retry()).rejects.toThrow(`${second.id} has the same key`);
+    await scheduler.advance('1m');
+    const third = await ended(order.submit(0, key));
+    await expect(second.retry()).rejects.toThrow(`${third.id} has the same key`);
+    await (await second.retry({ fresh: true })).result();
+    await scheduler.advance('1m');
+    await (await (await failed(key)).retry()).result();
+  },
+);
+
+test('finishing a compensation does not hide a later run with the same key', async () => {
+  const { scheduler, down, step, undoable } = await open();
+  const saga = (_input: null, run: DurableContext) => undoable(run, 'charge').then(() => step(run, 'ship'));
+  const order = scheduler.durable('order', saga, { dedupeWhileOpen: true });
+  down.add('ship').add('undo charge');
+  const first = await ended(order.submit(null, { key: 'k' }));
+  down.clear();
+  const second = await ended(order.submit(null, { key: 'k' }));
+  await expect((await ended(first.retry())).retry()).rejects.toThrow(`${second.id} has the same key`);
+});
+
+test.each(KINDS)('the open retry of a %s run holds its dedupeWhileOpen key', async (kind) => {
+  const { scheduler, order, failed } = await orderOf(kind, { dedupeWhileOpen: true });
+  const first = await failed({ key: 'k' });
+  await scheduler.task('order').pause();
+  const retry = await first.retry();
+  expect((await order.submit(0, { key: 'k' })).id).toBe(retry.id);
+});

@@ -97,18 +97,18 @@ function keyIdOf({ task }: RunRecord): string {
   return dedupedRunId(task.id, task.dedupeKey);
 }
 
-function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
-  const { execution: run, holderId = run.retryOf! } = request;
+export function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
+  const { execution: run, holderId = run.retryOf ?? request.failedId } = request;
   const keys = [openKey(holderId), openKey(run.executionId), doneKey(run.executionId)];
   const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
   readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs], { ...request, holderId });
 }
 
-/** Creates the retry. It takes the place of the failed run, so signals for that run's id or key reach it. */
+/** Creates the retry. One that continues a durable run takes its place, so signals for that run's id or key reach it. */
 export function retryKeyRead(context: ApiContext, state: ApiState, settled: Completed<RetryKeyContinuation>): void {
   const { continuation: request, results } = settled;
   const { execution: run, failedId } = request;
-  const { executionId, task, createdMs, retryOf } = run;
+  const { executionId, task, createdMs, retryOf = failedId } = run;
   const [entry, openHolder, open, done] = results.map(foundIn);
   const holderId = expiringKeyIn(entry)?.executionId;
   const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
@@ -122,10 +122,11 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   const keyId = keyIdOf(run);
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   // A retry that started afresh has the task's key in its definition, but the key still belongs to the first run.
-  const ids = new Set([failedId, retryOf!, ...(hasReusableKey(task) ? [keyId] : [])]);
-  const keys = [...[...ids].map(successorKey), ...(takesKey ? [expiringKey(keyId)] : [])];
+  const ids = new Set([failedId, retryOf, ...(hasReusableKey(task) ? [keyId] : [])]);
+  const successorKeys = task.durable === true && run.retryOf !== undefined ? [...ids].map(successorKey) : [];
+  const keys = [...successorKeys, ...(takesKey ? [expiringKey(keyId)] : [])];
   createManualRun(context, state, request, run, {
-    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(retryOf!))],
+    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(retryOf))],
     then: keys.map((key) => put(key, record)),
   });
 }

@@ -20,7 +20,7 @@ import {
   whyNotRetriable,
 } from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
-import { retryFromFailedStep } from '../durable/retry-from-step.js';
+import { readKey, retryFromFailedStep } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';
@@ -77,8 +77,11 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query.repeat);
   if (typeof retry === 'string') return refuse(retry);
-  const caller = { ...request, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
-  createManualRun(context, state, caller, { ...retry, ...(trace && { trace }), ...(failure && { failure }) });
+  const execution = { ...retry, ...(trace && { trace }), ...(failure && { failure }) };
+  const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
+  if (task.dedupeWhileOpen === true && !resumesCompensation(run))
+    readKey(context, state, { kind: 'retry-key', execution, failedId: executionId, ...caller });
+  else createManualRun(context, state, caller, execution);
 }
 
 export const NO_FINISHED_RUN =
