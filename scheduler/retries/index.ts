@@ -52,6 +52,14 @@ export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): stri
   return retryOf ?? (resumes === undefined ? executionId : runIdOfScope(resumes.scope));
 }
 
+/**
+ * Whether a plain run's handler may have been called with its idempotency key. If not, the retry needs no `retryOf`, and
+ * its handler may turn out to be durable.
+ */
+export function hasUsedKey(run: RunRecord): boolean {
+  return hasStarted(run) || run.retryOf !== undefined;
+}
+
 /** A corrected command, address or header is still the same work. */
 export function hasSameInput(left: { executor: Executor }, right: { executor: Executor }): boolean {
   return plainEqual(inputIn(withExpandedInput(left).executor), inputIn(withExpandedInput(right).executor));

@@ -16,7 +16,7 @@ import {
   storedValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
-import { resumedCompensationId } from '../../scheduler/retries/index.js';
+import { hasUsedKey, resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
@@ -234,7 +234,7 @@ class JournalCopy {
     const first = await this.find(child.runId);
     if (first === null || first.continued !== undefined) return true;
     const run = await this.#afterCompensation(first);
-    if (run.task.durable !== true) return !hadNoEffect && (hasStarted(run) || run.retryOf !== undefined);
+    if (run.task.durable !== true) return !hadNoEffect && hasUsedKey(run);
     const { old, failed } = await this.#readFailed(run);
     // In a journal that 0.5.0 stored, an interrupted step has no record.
     const isInterrupted = hasStarted(run) && run.history.at(-1)?.outcome !== 'failed';
@@ -255,7 +255,8 @@ class JournalCopy {
     const { runId, taskId } = step.child;
     const first = await this.find(runId);
     if (first === null) throw lost(runId);
-    const again = { ...step, child: { runId, taskId, retryOf: first.retryOf ?? runId } };
+    const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
+    const again = { ...step, child: { runId, taskId, ...keys } };
     const child = await this.#afterCompensation(first);
     const path = [...parents, step.id];
     if (first.continued !== undefined)

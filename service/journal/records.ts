@@ -112,6 +112,8 @@ export type Earlier = {
   readonly undone?: number;
   /** Nothing has happened under its current key. */
   readonly hadNoEffect?: true;
+  /** The call runs again, and may have had its effect. So the function must make it again, under the same name. */
+  readonly isOwed?: true;
   /** As `Ended.after`, for a call from before the cut. */
   readonly after?: string;
   /** Only in stored journals: the call kept its key although it came after the failure. */

@@ -65,7 +65,10 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
     if (isUndone(call)) return { ...unused, kind, ...origin };
     const same = { type: 'earlier', id, kind, ...origin, ...(undone && { undone }), ...(child && { child }) } as const;
     const keptTurn = keptTurns.get(call);
-    if (outcome === undefined || keptTurn === undefined) return { ...same, ...(hadNoEffect && { hadNoEffect }) };
+    if (outcome === undefined || keptTurn === undefined) {
+      const isOwed = kind !== 'signal' && mayHaveEffect(call);
+      return { ...same, ...(hadNoEffect && { hadNoEffect }), ...(isOwed && { isOwed }) };
+    }
     return { ...same, turn: keptTurn, outcome, ...(isLong && { isLong }), ...(hadNoEffect && { hadNoEffect }) };
   });
   // A signal that came after the cut may be about work that was undone, whenever the function began to wait for it.

@@ -8,6 +8,7 @@ import {
   validateInput,
   type DurableEnd,
   type DurableWork,
+  stableScope,
 } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue, type TaskDefinition } from '../../scheduler/model/index.js';
 import type { DurableFunction } from '../replay/context.js';
@@ -59,6 +60,8 @@ type Hints = { lastStep?: 'succeeded' | 'failed'; isUrgent?: true };
 const ASSIGNMENT_LAG_MS = 15_000;
 /** Leaves room in the first line of a failure for the error of a compensation. */
 const CAUSE_LENGTH = 150;
+const WAS_NOT_DURABLE =
+  'the run that this one retries was not durable, so its steps would get other idempotency keys; check the effects of that run, cancel this one with force, and retry it with fresh';
 const ABORTED_OUTCOMES = new Map<string, AttemptEvent['outcome']>([
   ['TimeoutError', 'timed-out'],
   ['AbortError', 'cancelled'],
@@ -103,6 +106,8 @@ async function outcomeOf(
     const isContinued = !isFirstStart && (await journal.load(resumption?.journalEnd));
     if (!isContinued) resumption = undefined;
     if (compensates !== undefined) await journal.copyRetriedJournal();
+    else if (resumption === undefined && journal.records.length === 0 && continuesPlainRun(work))
+      return { type: 'paused', reason: WAS_NOT_DURABLE, seen: journal.seen };
     if (handler.schema !== undefined && resumption === undefined) {
       const stable = await stableInput(handler.schema, inputOfWork(work), journal.records);
       await journal.extend(stable.records);
@@ -128,6 +133,11 @@ async function outcomeOf(
   if (outcome.type === 'suspended' && outcome.resumption !== undefined)
     suspended.keep(scope, { ...outcome.resumption, journalEnd: journal.end });
   return outcome;
+}
+
+/** For a run without a journal. The retry of a durable run starts with one, until it continues as new. */
+function continuesPlainRun({ executionId, idempotencyKey, stepsBefore, durable }: DurableAttempt['work']): boolean {
+  return idempotencyKey !== undefined && stepsBefore === undefined && durable.scope === stableScope(executionId);
 }
 
 function portOf(

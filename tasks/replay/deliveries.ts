@@ -26,6 +26,8 @@ export class Deliveries {
   /** What the earlier runs recorded about each call, by step id. */
   readonly #earlier = new Map<string, Earlier>();
   readonly #earlierByTurn = new Map<number, Earlier>();
+  /** The calls with `isOwed` that the function has not made yet. */
+  readonly #owed = new Set<Earlier>();
   /** The undelivered operations that have a turn from an earlier run. */
   readonly #ordered = new Map<number, Operation>();
   /** A heap of the turns in `#ordered`, which gives the lowest one. */
@@ -45,6 +47,7 @@ export class Deliveries {
     for (const record of records) {
       if (record.type !== 'earlier') continue;
       this.#earlier.set(record.id, record);
+      if (record.isOwed) this.#owed.add(record);
       if (record.turn !== undefined) this.#earlierByTurn.set(record.turn, record);
     }
     this.#expected = this.#earlierByTurn.get(1);
@@ -54,6 +57,11 @@ export class Deliveries {
   get missing(): Earlier | undefined {
     const turn = this.#expected?.turn;
     return turn === undefined || this.#ordered.has(turn) ? undefined : this.#expected;
+  }
+
+  /** A call from before the cut that may have had its effect, and that the function has not made again. */
+  get owed(): Earlier | undefined {
+    return this.#owed.values().next().value;
   }
 
   /** The operations that are waiting for their turn. */
@@ -68,6 +76,7 @@ export class Deliveries {
     // After the cut, an id can go to another kind of call, which must not get an old key either.
     const isUnused = earlier.hadNoEffect === true && (earlier.outcome ?? earlier.child) === undefined;
     if (earlier.kind !== operation.kind && !isUnused) return;
+    this.#owed.delete(earlier);
     operation.earlier = earlier;
     operation.hadNoEffect = earlier.hadNoEffect === true;
     // Once the function has had a new outcome, its calls may have other arguments. So an old success is not reused.

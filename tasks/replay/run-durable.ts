@@ -236,6 +236,15 @@ class Execution {
     if (awaited.size > 0) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), awaited);
   }
 
+  /** After the kept outcomes, unchanged code has made every call from before the cut. Another call may be one of them, renamed. */
+  #checkForOwedStep(): void {
+    const { owed } = this.#deliveries;
+    if (owed === undefined || this.#launcher.isStopping || this.#waits.cancelReason !== undefined) return;
+    const { end } = this.#function;
+    const goesOn = end === undefined ? !this.#awaitsForeignPromise() : end.type !== 'threw';
+    if (goesOn) this.#mismatch(labelOf({ kind: owed.kind, step: owed.id }));
+  }
+
   async #waitForForeignPromise(): Promise<void> {
     this.#changes.reset();
     if (!(await this.#changes.next(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
@@ -321,7 +330,10 @@ class Execution {
   /** Does everything that is possible now, and then ends the execution or waits for a change. */
   async #advance(): Promise<void> {
     if (this.#function.isInTurn) return this.#waitForForeignPromise();
-    if (this.#deliveries.retried !== undefined) await this.#deliver();
+    if (this.#deliveries.retried !== undefined) {
+      await this.#deliver();
+      this.#checkForOwedStep();
+    }
     if (this.#isOver()) return;
     if (this.#function.end !== undefined && !this.#hasWaitedForRejections) {
       this.#hasWaitedForRejections = true;

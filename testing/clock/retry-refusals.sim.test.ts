@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import type { DurableContext, Run, StepContext } from '../../tasks/index.js';
+import { defineTask, type DurableContext, type Run, type StepContext } from '../../tasks/index.js';
+import { deployed } from './deploys.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 
 const ONCE = { retry: { maxAttempts: 1 } };
@@ -131,4 +132,64 @@ test.each(KINDS)('the open retry of a %s run holds its dedupeWhileOpen key', asy
   await scheduler.task('order').pause();
   const retry = await first.retry();
   expect((await order.submit(0, { key: 'k' })).id).toBe(retry.id);
+});
+
+const lost = (): never => {
+  throw new Error('no response');
+};
+
+test.each(['renamed', 'made a child', 'removed'])(
+  'a retry pauses if a step that may have had its effect was %s',
+  async (change) => {
+    const { scheduler, calls, call, step } = await open();
+    const before = (_input: null, run: DurableContext) => step(run, 'quote').then(() => run.step('charge', lost, ONCE));
+    const { id } = await ended(scheduler.durable('order', before).submit(null));
+    const next = await deployed(scheduler, (one) => {
+      const child = one.handle('pay', (_input: null, context) => call('pay', context as never));
+      one.durable('order', async (_input: null, run) => {
+        await step(run, 'quote');
+        if (change !== 'removed') await (change === 'renamed' ? step(run, 'pay') : run.call('charge', child, null));
+      });
+    });
+    const paused = await next.run(id).retry();
+    await expect(paused.result()).rejects.toThrow('the journal has step "charge" next');
+    await paused.cancel({ force: change === 'removed' });
+    await next.advance('1m');
+    expect(calls).toEqual(['quote 1']);
+    await (await paused.retry({ repeat: ['charge'] })).result();
+    expect(calls).toEqual(change === 'removed' ? ['quote 1'] : ['quote 1', 'pay 1']);
+  },
+);
+
+test('a retry goes on if a step that had no effect was renamed', async () => {
+  const { scheduler, down, step } = await open();
+  down.add('charge');
+  const { id } = await ended(scheduler.durable('order', (_input: null, run) => step(run, 'charge')).submit(null));
+  const next = await deployed(scheduler, (one) => one.durable('order', (_input: null, run) => step(run, 'pay')));
+  expect(await (await next.run(id).retry()).result()).toBe('pay 1');
+});
+
+test.each(['run', 'child'])('a retry pauses if the handler of a plain %s has become durable', async (kind) => {
+  const { scheduler, calls, step } = await open();
+  const parent = (_input: null, run: DurableContext) => run.call('charge', defineTask<null, unknown>('charge'), null);
+  const charge = scheduler.handle('charge', (_input: null) => lost(), ONCE);
+  const order = scheduler.durable('order', parent);
+  const { id } = await ended<unknown>((kind === 'run' ? charge : order).submit(null));
+  const next = await deployed(scheduler, (one) => {
+    one.durable('charge', (_input: null, run) => step(run, 'charge'));
+    one.durable('order', parent);
+  });
+  await next.run(id).retry();
+  await next.advance('1m');
+  const [paused] = await Array.fromAsync(next.runs({ task: 'charge', state: 'PENDING' }));
+  expect(await paused?.heldBack()).toContain('was not durable');
+  expect(calls).toEqual([]);
+});
+
+test('a durable run that was submitted by name and never started can be retried', async () => {
+  const { scheduler, step } = await open();
+  const run = await scheduler.task('order').submit(null, { delayMs: 60_000 });
+  await run.cancel();
+  scheduler.durable('order', (_input: null, context) => step(context, 'charge'));
+  expect(await (await run.retry()).result()).toBe('charge 1');
 });

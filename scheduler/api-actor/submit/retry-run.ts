@@ -13,6 +13,7 @@ import { keysOfRetry, stepsToRetry } from '../../workflows/retry.js';
 import {
   correctedTask,
   freshRetryId,
+  hasUsedKey,
   resumedCompensationId,
   resumesCompensation,
   retryDueMs,
@@ -91,7 +92,7 @@ export const NO_FINISHED_RUN =
 function continuing(next: RunRecord, run: RunRecord, repeat: readonly string[] | undefined): RunRecord | string {
   const { task, undo, steps = [], executionId, retryOf = executionId } = run;
   if (task.executor.kind !== 'workflow')
-    return task.durable === true ? resumedJournal(next, run) : { ...next, retryOf };
+    return task.durable === true ? resumedJournal(next, run) : { ...next, ...(hasUsedKey(run) && { retryOf }) };
   if (undo?.state === 'UNDO_FAILED')
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
   const keys = keysOfRetry(run, next.task, repeat);
