@@ -24,6 +24,23 @@ export function stepsToRetry(task: TaskDefinition, before: readonly StepRun[], e
   return keptSteps(stepsIn(task), stepsIn(earlier), before);
 }
 
+/** Marks the steps that `repeat` names as undone, so that they run again even if they have succeeded. */
+export function withUndoneSteps(run: RunRecord, repeat: readonly string[] | undefined): RunRecord {
+  if (repeat === undefined || run.steps === undefined) return run;
+  const mark = <Part extends Branch & Pick<StepRun, 'elements'>>(part: Part, path: string): Part => {
+    const holdsNamed = repeat.some((name) => name.startsWith(`${path}+`));
+    if (!holdsNamed && !isNamed({ path }, repeat)) return part;
+    const { steps, elements } = part;
+    return {
+      ...part,
+      ...(part.state === 'SUCCEEDED' && { undo: { executionId: '', state: 'SUCCEEDED', reason: '' } }),
+      ...(steps && { steps: steps.map((step) => mark(step, `${path}+${step.id}`)) }),
+      ...(elements && { elements: elements.map((element, index) => mark(element, `${path}+${index + 1}`)) }),
+    };
+  };
+  return { ...run, steps: run.steps.map((step) => mark(step, step.id)) };
+}
+
 function keptSteps(
   definitions: readonly Step[],
   earlier: readonly Step[],
@@ -109,7 +126,7 @@ export interface RepeatedStep {
 
 const NAMES_MAX = 10;
 
-/** Returns the retry's `retryOf`, or the reason to refuse the retry. `repeat` names steps that count as undone. */
+/** Returns the retry's `retryOf`, or the reason to refuse the retry. `run` is the result of `withUndoneSteps`. */
 export function keysOfRetry(
   run: RunRecord,
   task: TaskDefinition,
@@ -117,7 +134,8 @@ export function keysOfRetry(
 ): Pick<RunRecord, 'retryOf'> | string {
   const steps = repeatedSteps(run, task);
   const unknown = repeat.find((name) => !steps.some((step) => isNamed(step, [name])));
-  if (unknown !== undefined) return `repeat: ${unknown} is not a step that has run and would run again`;
+  if (unknown !== undefined)
+    return `repeat: ${unknown} is not a step that has run, or its fan-out no longer lists its elements`;
   const needsNewKey = (step: RepeatedStep): boolean => step.isAfterCut || step.isNewWork || isNamed(step, repeat);
   const unsafe = steps.filter(
     (step) => step.mayHaveEffect && (step.isAfterCut || hasOwnKey(step.definition)) && !isNamed(step, repeat),
@@ -131,7 +149,7 @@ export function keysOfRetry(
 }
 
 /** The name of a sub-workflow or a fan-out covers all its parts. */
-export function isNamed({ path }: RepeatedStep, names: readonly string[]): boolean {
+export function isNamed({ path }: Pick<RepeatedStep, 'path'>, names: readonly string[]): boolean {
   return names.some((name) => `${path}+`.startsWith(`${name}+`));
 }
 
@@ -139,7 +157,7 @@ export function refusalOf(steps: readonly RepeatedStep[], problem: string): stri
   const names = steps.slice(0, NAMES_MAX).map(({ path }) => path);
   const more = steps.length > NAMES_MAX ? ` and ${steps.length - NAMES_MAX} more` : '';
   const subject = `${steps.length === 1 ? 'step' : 'steps'} ${names.join(', ')}${more}`;
-  return `${subject} ${problem}; to run a step again with a new key, name it in \`repeat\` (--repeat)`;
+  return `${subject} ${problem}; check the effects. Then name in \`repeat\` (--repeat) the steps to run again with new keys, including any earlier step that they have reversed`;
 }
 
 export function repeatedSteps({ task: earlier, steps = [] }: RunRecord, task: TaskDefinition): readonly RepeatedStep[] {

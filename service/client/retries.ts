@@ -17,7 +17,7 @@ import {
   startsAfresh,
   whyNotRetriable,
 } from '../../scheduler/retries/index.js';
-import { isNamed, isObject, refusalOf, repeatedSteps } from '../../scheduler/workflows/index.js';
+import { isNamed, isObject, refusalOf, repeatedSteps, withUndoneSteps } from '../../scheduler/workflows/index.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, resultOf, runFinder, type AskScheduler, type SchedulerReply } from './replies.js';
@@ -122,7 +122,7 @@ function haveSameValues(left: Plain, right: Plain): boolean {
  */
 async function findDurableSteps(ask: AskScheduler, request: RetryRequest, run: RunRecord): Promise<string | undefined> {
   if (resumedCompensationId(run) !== undefined || startsAfresh(run, request)) return undefined;
-  const functions = repeatedSteps(run, correctedTask(run, request)).filter(
+  const functions = repeatedSteps(withUndoneSteps(run, request.repeat), correctedTask(run, request)).filter(
     (step) => step.definition.executor.kind === 'function' && !isNamed(step, request.repeat ?? []),
   );
   const runs = await mapInBatches(functions, ({ path }) => runFinder(ask)(stepRunId(run.executionId, path)));

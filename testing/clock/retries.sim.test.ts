@@ -197,8 +197,29 @@ describe('the retry of a workflow', () => {
       .onFailure('refund', ['ship'], step('refund'));
     const first = await order.submit(null);
     expect(await callsOf(first)).toEqual(['charge 1', 'ship 1', 'refund 1']);
-    await expect(first.retry()).rejects.toThrow('step refund may have had an effect');
-    expect(await callsOf(first.retry({ repeat: ['refund'] }))).toEqual(['ship 1', 'refund 2']);
+    await expect(first.retry()).rejects.toThrow(
+      /step refund may have had an effect.*earlier step that they have reversed/,
+    );
+    const second = await first.retry({ repeat: ['refund'] });
+    expect(await callsOf(second)).toEqual(['ship 1', 'refund 2']);
+    errors.clear();
+    expect(await callsOf(second.retry({ repeat: ['charge', 'refund'] }))).toEqual(['charge 2', 'ship 2']);
+  });
+
+  it('repeats a step that has succeeded only together with the steps that relied on it', async () => {
+    const { scheduler, call, step, callsOf, errors } = await open();
+    errors.set('ship', new PermanentFailure('down'));
+    const order = scheduler
+      .workflow('order')
+      .step('sellers', [], () => ['ann', 'bob'])
+      .each('pay', 'sellers', (seller, ...rest) => call(seller, rest.at(-1) as Keyed), { concurrency: 1 })
+      .step('mail', ['pay'], step('mail'))
+      .step('ship', ['mail'], step('ship'));
+    const first = await order.submit(null);
+    await callsOf(first);
+    await expect(first.retry({ repeat: ['pay+2'] })).rejects.toThrow('no longer lists its elements');
+    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow('step mail may have had an effect');
+    expect(await callsOf(first.retry({ repeat: ['pay', 'mail'] }))).toEqual(['ann 2', 'bob 2', 'mail 2', 'ship 2']);
   });
 });
 

@@ -9,7 +9,7 @@ import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
-import { keysOfRetry, stepsToRetry } from '../../workflows/retry.js';
+import { keysOfRetry, stepsToRetry, withUndoneSteps } from '../../workflows/retry.js';
 import {
   correctedTask,
   freshRetryId,
@@ -95,8 +95,11 @@ function continuing(next: RunRecord, run: RunRecord, repeat: readonly string[] |
     return task.durable === true ? resumedJournal(next, run) : { ...next, ...(hasUsedKey(run) && { retryOf }) };
   if (undo?.state === 'UNDO_FAILED')
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
-  const keys = keysOfRetry(run, next.task, repeat);
-  return typeof keys === 'string' ? keys : { ...next, ...keys, steps: stepsToRetry(next.task, steps, task) };
+  const marked = withUndoneSteps(run, repeat);
+  const keys = keysOfRetry(marked, next.task, repeat);
+  return typeof keys === 'string'
+    ? keys
+    : { ...next, ...keys, steps: stepsToRetry(next.task, marked.steps ?? [], task) };
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */
