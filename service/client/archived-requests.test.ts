@@ -74,6 +74,16 @@ it('an earlier retry counts if the archive gets it only while it catches up', as
   expect(await retry(ask, archive, RETRY)).toMatchObject({ result: { reason } });
 });
 
+it('a plain run is not retried if the archive may have lost its retry', async () => {
+  const plain = finishedRun({ task: 'saga', id: executionId, endedMs: 1_000, error: 'x' });
+  const archive = {
+    find: async (id: string) => (id === executionId ? plain : undefined),
+    search: async () => ({ runs: [], isCurrent: true, gaps }),
+  } as unknown as NodeArchive;
+  for (const request of [RETRY, { ...RETRY, input: 1 }])
+    expect(await retry(ask, archive, request)).toMatchObject({ result: { reason: expect.stringContaining('fresh') } });
+});
+
 it('a journal is not reported as empty while the archive cannot read it', async () => {
   const archive = { find: async () => saga, readJournal: () => Promise.reject(new Error('busy')) };
   const reply = await readJournal(ask, archive as unknown as NodeArchive, { type: 'read-journal', executionId });

@@ -1,7 +1,7 @@
-import { stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
+import { taskIdOf } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { resumedCompensationId } from '../../scheduler/retries/index.js';
+import { findRetry } from './find-retry.js';
 import type { NodeArchive } from './node-archive.js';
 import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
@@ -82,7 +82,7 @@ async function retryArchived(
   archive: NodeArchive,
   request: RequestOf<'retry-run'>,
 ): Promise<SchedulerReply | undefined> {
-  const { executionId, fresh, input } = request;
+  const { executionId, fresh } = request;
   const archived = await archive.find(executionId);
   if (archived === undefined) {
     const { isCurrent, gaps } = await archive.search({ task: taskIdOf(executionId), limit: 1 });
@@ -90,14 +90,13 @@ async function retryArchived(
     return mayHaveRun ? failure(ARCHIVE_LAGS) : undefined;
   }
   const { task, state, finishedMs } = archived;
-  const hasSteps = task.durable === true || task.executor.kind === 'workflow';
-  if (hasSteps && state !== 'SUCCEEDED' && fresh !== true && input === undefined) {
-    // An earlier retry may have undone the steps that this one would keep. A search waits for the archive to catch up.
-    const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
-    if (!isCurrent) return failure(ARCHIVE_LAGS);
-    const earlier = await archive.find(resumedCompensationId(archived) ?? stepRetryId(archived));
-    const reason = earlier === undefined ? RUNS_ARE_LOST : `it was already retried as ${earlier.executionId}`;
-    if ((earlier ?? gaps) !== undefined) return { ok: true, result: { type: 'not-retried', executionId, reason } };
+  // An earlier retry may have done or undone the work. A search waits for the archive to catch up.
+  const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
+  if (!isCurrent) return failure(ARCHIVE_LAGS);
+  const earlier = await findRetry(async (runId) => (await archive.find(runId)) ?? null, archived);
+  if (earlier !== null || (gaps !== undefined && fresh !== true && state !== 'SUCCEEDED')) {
+    const reason = earlier === null ? RUNS_ARE_LOST : `it was already retried as ${earlier.executionId}`;
+    return { ok: true, result: { type: 'not-retried', executionId, reason } };
   }
   return ask({ ...request, archived });
 }

@@ -194,6 +194,34 @@ describe.each([['SQLite', inSqlite] as const, ...(hasPostgresql ? [['PostgreSQL'
       expect(await prunedIds(call, { count: 0, bytes: 0 })).toEqual(kept);
     });
 
+    it.each([{ successMs: 7 * DAY_MS }, { count: 6 }])(
+      'with %o, a failed run does not outlive the success that replaced it',
+      async (limits) => {
+        const call = opened(await locate());
+        const ago = (days: number, id: string, more = {}) => ({
+          task: 'a',
+          id,
+          endedMs: NOW_MS - days * DAY_MS,
+          ...more,
+        });
+        const keyed = { definition: { dedupeKey: 'k' } };
+        await add(call, [
+          ago(30, 'a=resumed-old'),
+          ago(29, 'a=before', keyed),
+          ago(28, 'a=bad', { error: 'x', ...keyed }),
+          ago(27, 'b=other', { task: 'b', ...keyed }),
+          ago(26, 'a=resumed-1'),
+          ago(25, 'a=retry-1'),
+          ago(24, 'a=again', keyed),
+          ago(23, 'a=third', keyed),
+          ago(2, 'a=2'),
+          ago(1, 'a=1'),
+        ]);
+        expect(await prunedIds(call, limits)).toEqual(['a=1', 'a=2', 'a=again', 'a=retry-1', 'a=resumed-1', 'a=bad']);
+        expect(await prunedIds(call, { count: 0 })).toEqual([]);
+      },
+    );
+
     it("the large log of a schedule's last run neither protects other runs nor pushes them out", async () => {
       const call = opened(await locate());
       const at = (minutes: number) => ({ task: 'a', id: `a=${minutes}`, endedMs: NOW_MS - minutes * MINUTE_MS });

@@ -17,6 +17,26 @@ const ROLLUPS_MAX = 300_000;
 const STATES = { succeeded: ['SUCCEEDED'], unsuccessful: ['FAILED', 'CANCELLED'] } as const;
 type Prunable = keyof typeof STATES;
 
+/**
+ * A success that took the place of a failed run stays as long as that run, which could otherwise be retried again. It is
+ * a retry, or the first success with the run's key. A retry's id does not reveal its run, so any earlier failure counts.
+ */
+const REPLACES_FAILURE = `(
+  ((run.id LIKE '%=resumed-%' OR run.id LIKE '%=retry-%') AND EXISTS (
+    SELECT 1 FROM orrery_runs WHERE task = run.task AND state IN ('FAILED', 'CANCELLED') AND ended_ms <= run.ended_ms))
+  OR EXISTS (
+    SELECT 1 FROM orrery_tags AS own
+    CROSS JOIN orrery_tags AS failure
+    CROSS JOIN orrery_runs AS failed
+    WHERE own.run = run.seq AND own.tag LIKE 'key %'
+      AND failure.tag = own.tag AND failure.state IN ('FAILED', 'CANCELLED') AND failure.ended_ms <= run.ended_ms
+      AND failed.seq = failure.run AND failed.task = run.task
+      AND failure.ended_ms >= coalesce((
+        SELECT previous.created_ms FROM orrery_tags AS success CROSS JOIN orrery_runs AS previous
+        WHERE success.tag = own.tag AND success.state = 'SUCCEEDED' AND success.ended_ms < run.ended_ms
+          AND previous.seq = success.run AND previous.task = run.task
+        ORDER BY success.ended_ms DESC LIMIT 1), 0)))`;
+
 /** A run, or a chunk of a log. */
 type Row = {
   readonly seq: number;
@@ -46,7 +66,8 @@ export async function prune(db: Database, limits: ArchiveLimits, nowMs: number):
 }
 
 async function oldestRuns(db: Database, kind: Prunable, beforeMs: number): Promise<Row[]> {
-  const sql = `SELECT seq, id, ended_ms, kind, bytes FROM orrery_runs WHERE state = ? AND ended_ms < ? AND kind <> 'kept'
+  const sql = `SELECT seq, id, ended_ms, kind, bytes FROM orrery_runs AS run
+    WHERE state = ? AND ended_ms < ? AND kind <> 'kept' ${kind === 'succeeded' ? `AND NOT ${REPLACES_FAILURE}` : ''}
     ORDER BY ended_ms, id LIMIT ${RUNS_PER_STEP}`;
   const rows: Row[] = [];
   for (const state of STATES[kind]) rows.push(...(await db.query<Row>(sql, [state, beforeMs])));
@@ -81,6 +102,11 @@ async function surplusRows(db: Database, limits: ArchiveLimits, nowMs: number): 
     candidates.set(kind, (await oldestRuns(db, kind, nowMs - LEAST_AGE_MS)).reverse());
   }
   candidates.set('logs', (await oldestLogs(db, nowMs - LEAST_AGE_MS, 'kept')).reverse());
+  // If only successes that replace failures are left, the failures must go first.
+  const oldSuccess = `SELECT 1 FROM orrery_runs WHERE state = 'SUCCEEDED' AND ended_ms < ? AND kind <> 'kept' LIMIT 1`;
+  const areHeld =
+    candidates.get('succeeded')!.length === 0 && (await db.query(oldSuccess, [nowMs - LEAST_AGE_MS])).length > 0;
+  if (areHeld) candidates.set('succeeded', candidates.get('unsuccessful')!);
   const surplus: Row[] = [];
   for (let unit = exceeded(); unit !== undefined && surplus.length < RUNS_PER_STEP; unit = exceeded()) {
     const [largest] = totals.sort((left, right) => right[unit] - left[unit]);
