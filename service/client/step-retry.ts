@@ -76,12 +76,9 @@ export async function previewRetry(
   if (run === null) return refusedPreview('there is no such run, or its history has been deleted');
   if (run.task.durable !== true || run.task.executor.kind === 'workflow')
     return refusedPreview('only a durable run has a preview');
-  const reply = await askWithoutJournal({
-    type: 'retry-run',
-    executionId,
-    submissionId: 'preview',
-    fromFailedStep: true,
-  });
+  if (resumedCompensationId(run) !== undefined)
+    return refusedPreview('a retry only resumes the compensation of this run, so it has no steps to preview');
+  const reply = await askWithoutJournal({ type: 'retry-run', executionId, submissionId: 'preview' });
   if (!reply.ok) return { ...reply, mayHaveHappened: false };
   const { result } = reply;
   if ('reason' in result) return refusedPreview(result.reason);

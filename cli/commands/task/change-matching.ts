@@ -29,7 +29,7 @@ export async function changeMatchingRuns(
     const outcomes = new Map<string, Outcome>();
     const gaps = await changeAll(client, request, outcomes).catch((error: unknown) => {
       if (outcomes.size > 0)
-        output.note(`stopped after ${formatCount(outcomes.size, 'run')}; it is safe to repeat the command`);
+        output.note(`stopped after ${formatCount(outcomes.size, 'run')}; repeat the command to go on`);
       throw error;
     });
     const results = [...outcomes.values()];

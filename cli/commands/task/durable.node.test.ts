@@ -60,6 +60,15 @@ test('task signal, show, cancel and retry work on a durable run', async () => {
   expect((await task('retry', 'flaky~a', '--from-failed-step')).stderr).toContain('already retried');
   expect((await preview('flaky~a')).stderr).toContain('already retried');
   expect((await task('show', 'flaky~a')).stdout).toContain(`as ${retried.stdout.trim()}  SUCCEEDED`);
-  const fresh = await task('retry', 'flaky~a', '--fresh');
+  const retryId = retried.stdout.trim();
+  for (const refused of [
+    await task('retry', retryId),
+    await preview(retryId),
+    await preview('--state', 'succeeded', '--task', 'flaky'),
+  ])
+    expect(refused.stderr).toContain(
+      'it has succeeded, so there is nothing to retry; to repeat its effects, pass `fresh`',
+    );
+  const fresh = await task('retry', retryId, '--fresh');
   expect(await scheduler.run(fresh.stdout.trim()).result()).toBe(4);
 });

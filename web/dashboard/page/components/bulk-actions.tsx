@@ -43,8 +43,7 @@ async function changeRuns(
   try {
     for (let start = 0; start < runIds.length && !closed.aborted; start += BATCH_RUNS) {
       const json = { executionIds: runIds.slice(start, start + BATCH_RUNS) };
-      // An id can belong to a newer run that has succeeded, and its retry would start from the top.
-      const batch = await post<BulkResponse>(`bulk/${verb}`, verb === 'retry' ? { fromFailedStep: 'true' } : {}, json);
+      const batch = await post<BulkResponse>(`bulk/${verb}`, {}, json);
       results.push(...batch.results);
       progress(results);
     }

@@ -33,9 +33,7 @@ export function RetryActions({ run }: Props): VNode | null {
     if (accepted.isDuplicate) return { message: `${executionId} had already been retried as this run.` };
     return { message: `Retried ${executionId} as this run.` };
   };
-  // A newer run with the same key may have succeeded, and its retry would start from the top.
-  const resume = (form: FormData): Promise<Outcome> =>
-    retry({ fromFailedStep: 'true', repeat: repeatOf(String(form.get('repeat') ?? '')) });
+  const resume = (form: FormData): Promise<Outcome> => retry({ repeat: repeatOf(String(form.get('repeat') ?? '')) });
   if (undo === undefined ? resumes !== undefined : undo.state === 'UNDO_FAILED')
     return <Action label="Resume compensation" icon={Undo2} perform={resume} />;
   if (parent !== undefined) return null;
