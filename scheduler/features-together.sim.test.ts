@@ -101,7 +101,7 @@ test('a full quota accepts a duplicate, but rejects a new key and a retry', () =
   node.request({ type: 'set-quota', namespace: 'acme', quota: { open: 1 } });
   const task = inNamespace(flowOf('RUN, dedupeKey: k, dedupeFor: 1h'), 'acme');
   const other = { ...task, dedupeKey: 'other' };
-  const retry = () => node.request({ type: 'retry-run', executionId: 'acme:flow=1', submissionId: 'r' });
+  const retry = () => node.request({ type: 'retry-run', executionId: 'acme:flow=1', submissionId: 'r', fresh: true });
   expect([node.submit(task), node.submit(task, '2'), node.submit(other, '3')]).toEqual([
     'accepted',
     'accepted',
@@ -144,6 +144,6 @@ test('rejects a retry with a new input if a version has its own input', () => {
   const version = '{ name: v2, run: { function: g, input: 17 }, weight: 100 }';
   node.submit(flowOf(`run: { function: f, input: 17 }, rollout: { versions: [${version}] }`));
   node.end(DONE);
-  const retried = node.request({ type: 'retry-run', executionId: 'flow=1', submissionId: 'r', input: 18 });
+  const retried = node.request({ type: 'retry-run', executionId: 'flow=1', submissionId: 'r', input: 18, fresh: true });
   expect(retried).toMatchObject({ type: 'not-retried', reason: expect.stringContaining('version v2 would not get') });
 });

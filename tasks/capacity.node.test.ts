@@ -45,7 +45,7 @@ test.each(BACKENDS)(
     for (const input of inputs) {
       const run = await echo.submit(input);
       expect(await run.result()).toEqual(input);
-      expect(await (await run.retry()).result()).toEqual(input);
+      expect(await (await run.retry({ fresh: true })).result()).toEqual(input);
     }
     const listed = await all(scheduler.runs({ state: 'SUCCEEDED' }));
     expect(listed.map(({ input }) => input).reverse()).toEqual(inputs.flatMap((input) => [input, input]));
@@ -74,7 +74,7 @@ test('finished tasks, results, workflows and journals make room, and the archive
   }
   for (const [id, result] of results) expect(await scheduler.run(id).result()).toEqual(result);
   expect((await echo.submit(null, { key: 'k0' })).isDuplicate).toBe(true);
-  expect(await (await scheduler.run('echo~k0').retry()).result()).toEqual(page(0));
+  expect(await (await scheduler.run('echo~k0').retry({ fresh: true })).result()).toEqual(page(0));
 });
 
 test.each([

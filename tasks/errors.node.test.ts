@@ -81,9 +81,10 @@ it('a failed run can be retried with the same or a new input, and an unfinished 
   });
   const run = await root.submit(-4, { key: 'once' });
   await expect(run.result()).rejects.toThrow('-4 has no root');
-  await expect((await run.retry()).result()).rejects.toThrow('-4 has no root');
-  expect(await (await run.retry({ input: 4 })).result()).toBe(2);
-  await expect(run.retry({ input: 'x'.repeat(500_000) })).rejects.toThrow('input: is too large');
+  const second = await run.retry();
+  await expect(second.result()).rejects.toThrow('-4 has no root');
+  await expect(second.retry({ input: 'x'.repeat(500_000) })).rejects.toThrow('input: is too large');
+  expect(await (await second.retry({ input: 4 })).result()).toBe(2);
   await expect((await root.submit(1, { delayMs: HOUR_MS })).retry()).rejects.toThrow('it is still PENDING');
 });
 

@@ -43,9 +43,12 @@ test('inputs, results and checkpoints keep their types, also after a restart and
   expect(await run.result()).toStrictEqual({ input: rich, checkpoint: rich });
   expect((await run.progress())?.value).toStrictEqual(rich);
   for await (const { input } of scheduler.runs({ state: 'SUCCEEDED' })) expect(input).toStrictEqual(rich);
-  expect(await resultOf(run.retry())).toMatchObject({ input: rich });
-  expect(await resultOf(run.retry({ input: 5n }))).toEqual({ input: 5n, checkpoint: 5n });
-  expect(await resultOf(run.retry({ input: { at: 'today' } }))).toMatchObject({ input: { at: 'today' } });
+  const second = await run.retry({ fresh: true });
+  expect(await second.result()).toMatchObject({ input: rich });
+  const third = await second.retry({ input: 5n, fresh: true });
+  expect(await third.result()).toEqual({ input: 5n, checkpoint: 5n });
+  const fourth = third.retry({ input: { at: 'today' }, fresh: true });
+  expect(await resultOf(fourth)).toMatchObject({ input: { at: 'today' } });
 });
 
 test('types follow values through every kind of step, shard, version and schedule', async () => {

@@ -252,7 +252,7 @@ it("an archived run has its result and a durable run's steps, and can be retried
   const { scheduler } = await start();
   expect(await scheduler.run(run.id).result()).toBe(8n);
   expect((await runHere(folder, 'task', 'show', run.id, '--config', config)).stdout).toContain('multiply');
-  expect(await (await scheduler.run(run.id).retry({ input: 5 })).result()).toBe(10n);
+  expect(await (await scheduler.run(run.id).retry({ input: 5, fresh: true })).result()).toBe(10n);
 }, 180_000);
 
 it.each(BACKENDS)('the %s library searches open and finished runs', async (_, settings) => {

@@ -1,7 +1,7 @@
-import { taskIdOf } from '../../scheduler/model/index.js';
+import { stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { findRetry } from './find-retry.js';
+import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { NodeArchive } from './node-archive.js';
 import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
@@ -89,13 +89,15 @@ async function retryArchived(
     const mayHaveRun = isCurrent ? (await archive.find(executionId)) !== undefined : gaps !== undefined;
     return mayHaveRun ? failure(ARCHIVE_LAGS) : undefined;
   }
-  const { task, state, finishedMs } = archived;
+  const { task, finishedMs } = archived;
   // An earlier retry may have done or undone the work. A search waits for the archive to catch up.
   const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
   if (!isCurrent) return failure(ARCHIVE_LAGS);
-  const earlier = await findRetry(async (runId) => (await archive.find(runId)) ?? null, archived);
-  if (earlier !== null || (gaps !== undefined && fresh !== true && state !== 'SUCCEEDED')) {
-    const reason = earlier === null ? RUNS_ARE_LOST : `it was already retried as ${earlier.executionId}`;
+  const earlier =
+    (await archive.find(resumedCompensationId(archived) ?? stepRetryId(archived))) ??
+    (await archive.find(freshRetryId(archived)));
+  if (earlier !== undefined || (gaps !== undefined && fresh !== true)) {
+    const reason = earlier === undefined ? RUNS_ARE_LOST : `it was already retried as ${earlier.executionId}`;
     return { ok: true, result: { type: 'not-retried', executionId, reason } };
   }
   return ask({ ...request, archived });

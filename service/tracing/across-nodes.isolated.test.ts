@@ -73,7 +73,7 @@ it('a trace propagates from the API and the CLI into commands, HTTP requests and
   );
   const task = async (...args: string[]) => (await nodes.orrery('task', ...args, '-c', 'n1.json')).code;
   await expect.poll(() => task('submit', 'tasks.json', '--submission-id', '1'), WAIT).toBe(0);
-  await expect.poll(() => task('retry', 'say=1'), WAIT).toBe(0);
+  await expect.poll(() => task('retry', 'say=1', '--fresh'), WAIT).toBe(0);
   await expect
     .poll(() => readFileSync(join(nodes.folder, 'said'), 'utf8'), WAIT)
     .toMatch(/^say=1 00-2{32}-[^]*say=retry-\S+ 00-2{32}-/);

@@ -23,7 +23,7 @@ test.each(BACKENDS)('a schema gets the undefined fields that it requires, on eve
   await scheduler.start();
   const run = await send.submit(input);
   expect(await run.result()).toBe('to,cc');
-  expect(await resultOf(run.retry({ input }))).toBe('to,cc');
+  expect(await resultOf(run.retry({ input, fresh: true }))).toBe('to,cc');
   expect(await resultOf(scheduler.task('send').submit(input))).toBe('to,cc');
   expect(await resultOf(flow.submit(input))).toEqual({ only: 'to,cc' });
   expect(await resultOf(parent.submit({ ...input, mails: [] }))).toBe('to,cc');

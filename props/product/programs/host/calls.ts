@@ -107,7 +107,7 @@ export class Calls {
 
   /** Retries a run with the input of another path. */
   async repeat(runId: string, { program }: Job, path: string): Promise<string> {
-    return (await this.client.run(runId).retry({ input: inputOf(program, path) })).id;
+    return (await this.client.run(runId).retry({ input: inputOf(program, path), fresh: true })).id;
   }
 
   /**

@@ -136,11 +136,15 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   expect('the duplicates among resent submissions', runs.filter(({ isDuplicate }) => isDuplicate).length, 0);
   await allSucceed(runs);
   await losingEachResponse(() => task.schedule('resent-schedule', { cron: '@manual' }, null));
+  // A run has at most one retry.
+  const unretried = await task.submitMany(Array(REQUESTS_MAX).fill(null));
+  await allSucceed(unretried);
+  runs.push(...unretried);
   const keyed = [{ dedupeWhileOpen: true }, { dedupeForMs: 1 }, { debounceMs: 1 }, { orderKey: 'resent' }].map(
     (options) => () => scheduler.task(task.name, options).submit(null, { key: `k${keys++}` }),
   );
   for (const call of [
-    () => itemAt(runs, 0).retry({ input: keys++ }),
+    () => unretried.pop()!.retry({ input: keys++, fresh: true }),
     () => scheduler.schedules.run('resent-schedule'),
     ...keyed,
   ])

@@ -72,7 +72,7 @@ export async function tenants(scheduler: Scheduler): Promise<void> {
     heldBack: run.heldBack(),
     submit: tenant.task('days').submit(1, { namespace: 'shop-b' }),
   });
-  expect("a producer's retry", await resultOf(producer.run(done.id).retry()), 1);
+  expect("a producer's retry", await resultOf(producer.run(done.id).retry({ fresh: true })), 1);
   for (const line of [
     ...['tasks', 'schedules', 'quotas', 'paused-tasks', 'history/tasks'].map((route) => `GET ${route}`),
     'POST bulk/cancel-matching?name=secret&state=pending&dryRun=true',

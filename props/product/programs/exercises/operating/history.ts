@@ -197,7 +197,7 @@ export async function archivedRuns(): Promise<void> {
     [await good.result(), await linesOf(good), await good.cancel(), await outcomeOf(bad.result())],
     [VALUE, ['echoed'], false, 'FAILED'],
   );
-  const retries = [await good.retry(), await bad.retry({ input: new Set([1]) })];
+  const retries = [await good.retry({ fresh: true }), await bad.retry({ input: new Set([1]) })];
   expect('the retries of archived runs', await resultsOf(retries), [VALUE, new Set([1])]);
   await own.close();
   rmSync(`${own.folder}/archive`, { recursive: true });

@@ -255,7 +255,7 @@ export async function taskFiles(scheduler: Scheduler): Promise<void> {
   await started(1);
   expectMs('a delay in a file', itemAt(seen.startsMs, 0) - submittedMs, 1_000);
   await scheduler.run(itemAt(ids, 0)).result();
-  await api(`POST tasks/${ids[0]}/retry`, { version: 1, tasks: [define('soon', 'now', 'corrected')] });
+  await api(`POST tasks/${ids[0]}/retry?fresh=true`, { version: 1, tasks: [define('soon', 'now', 'corrected')] });
   await api('POST schedules/file:c/remove');
   await submitFile([define('c', 'now')], '?namespace=file');
   const backfill = `backfill?fromMs=${Date.UTC(2004, 1, 29)}&toMs=${Date.UTC(2008, 1, 29)}`;
