@@ -137,7 +137,7 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   await allSucceed(runs);
   await losingEachResponse(() => task.schedule('resent-schedule', { cron: '@manual' }, null));
   // A run has at most one retry.
-  const unretried = await task.submitMany(Array(REQUESTS_MAX).fill(null));
+  const unretried = [...(await task.submitMany(Array(REQUESTS_MAX).fill(null)))];
   await allSucceed(unretried);
   runs.push(...unretried);
   const keyed = [{ dedupeWhileOpen: true }, { dedupeForMs: 1 }, { debounceMs: 1 }, { orderKey: 'resent' }].map(
