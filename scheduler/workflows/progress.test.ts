@@ -5,10 +5,10 @@ import { taskOf } from '../single-node.fixture.js';
 import { newRun } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { startWorkflowRun, moveRun } from './progress.js';
-import { stepsToRetry } from './retry.js';
+import { keysOfRetry, stepsToRetry } from './retry.js';
 import { deadlineMsOf } from './scope.js';
 import type { Progress } from './turn.js';
-import type { StepEnd } from '../model/workflow/steps.js';
+import { notStarted, type StepEnd } from '../model/workflow/steps.js';
 
 const random = randomStream('test');
 const DONE: StepEnd = { state: 'SUCCEEDED', result: 'done', reason: '' };
@@ -135,4 +135,15 @@ test('a run ends at its deadline even if steps are running', () => {
   expect(moveRun(run, new Map(), 1_009, random)).toBeUndefined();
   const ended = moveRun(run, new Map(), 1_010, random);
   expect(ended?.run).toMatchObject({ state: 'FAILED', history: [{ outcome: 'timed-out' }] });
+});
+
+test('a retry is refused if its definition may have renamed a step that may have had its effect', () => {
+  const keysAfter = (end: StepEnd, ids: readonly string[], repeat?: readonly string[]) => {
+    const failed = { ...runOf([step('charge')]), steps: [{ ...notStarted('charge'), ...end }] };
+    return keysOfRetry(failed, runOf(ids.map((id) => step(id))).task, repeat);
+  };
+  const uncertain = { ...FAILED, isUncertain: true };
+  for (const end of [uncertain, DONE]) expect(keysAfter(end, ['pay'])).toContain('step charge may have had an effect');
+  const accepted = [keysAfter(uncertain, ['pay'], ['charge']), keysAfter(FAILED, ['pay']), keysAfter(uncertain, [])];
+  expect(accepted.map((keys) => typeof keys)).toEqual(['object', 'object', 'object']);
 });

@@ -176,10 +176,15 @@ interface Level {
 
 function repeatedAmong(steps: readonly StepRun[], level: Level): readonly RepeatedStep[] {
   const isKept = (id: string): boolean => level.next.some((step) => step.id === id && !isOpen(step));
+  const hasNewStep = level.definitions.some(({ id }) => !level.earlier.some((was) => was.id === id));
   return steps.flatMap((step) => {
-    const [was, definition] = [level.earlier, level.definitions].map((all) => all.find(({ id }) => id === step.id));
+    const [was, now] = [level.earlier, level.definitions].map((all) => all.find(({ id }) => id === step.id));
+    // A new step may be a missing one under another name, and so with another key.
+    const mayBeRenamed = now === undefined && hasNewStep;
+    const definition = mayBeRenamed ? was : now;
     if (was === undefined || definition === undefined || isKept(step.id)) return [];
-    const isAfterCut = level.isAfterCut || !definition.after.every(isKept) || !hasSameShape(definition, was);
+    const isAfterCut =
+      level.isAfterCut || mayBeRenamed || !definition.after.every(isKept) || !hasSameShape(definition, was);
     const repeatedIn = (branch: Branch, next: Branch | undefined, path: string): readonly RepeatedStep[] => {
       const { steps: below } = branch;
       if (next !== undefined && !isOpen(next)) return [];
@@ -191,6 +196,7 @@ function repeatedAmong(steps: readonly StepRun[], level: Level): readonly Repeat
       if (!hasRun && !hasFailed(branch)) return [];
       const isUndone = branch.undo?.state === 'SUCCEEDED';
       const mayHaveEffect = !isUndone && (hasRun || branch.isUncertain === true || hasLostElements(was, branch));
+      if (mayBeRenamed && !mayHaveEffect) return [];
       return [{ path, isAfterCut, mayHaveEffect, isNewWork: isUndone || !hasSameInput(was, definition), definition }];
     };
     const next = level.next.find(({ id }) => id === step.id);
