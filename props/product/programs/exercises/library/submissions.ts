@@ -90,11 +90,13 @@ async function retriedInputs(scheduler: Scheduler): Promise<void> {
     { schema: schemaOf((input) => (input === 'invalid' ? undefined : [input])), retry: { initialMs: 600_000 } },
   );
   const changes = [{}, { input: typed(2) }, { input: null }, { input: 'invalid' }];
-  const submit = (_change: unknown, index: number) => task.submit(typed(1), { key: `k${index}`, delayMs: 600_000 });
+  const submit = (_change: unknown, index: number) => task.submit(typed(1), { key: `k${index}` });
+  await task.pause();
   const runs = await request.run('request', () => Promise.all(changes.map(submit)));
   const run = itemAt(runs, 0);
   expect('the retry of an open run', await outcomeOf(run.retry()), 'TaskRejected');
   await Promise.all(runs.map((one) => one.cancel()));
+  await task.resume();
   const retries = await request.run('request', () => Promise.all(runs.map((one, index) => one.retry(changes[index]))));
   expect('a second retry', await outcomeOf(run.retry({ input: typed(2) })), 'TaskRejected');
   expect('the results of retries', await resultsOf(retries), [[typed(1)], [typed(2)], [null], 'FAILED']);
