@@ -2,7 +2,6 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../tasks/index.js';
-import { itemAt } from '../../../../required.js';
 import type { AimedFault } from '../../host/fault-points.js';
 import { allSucceed, expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { withFaults } from '../interruptions.js';
