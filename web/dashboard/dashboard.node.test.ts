@@ -228,8 +228,9 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await press('Retry 2 runs');
     await confirm();
     await text(page.getByRole('status')).toBe('Retried 2 runs.');
-    await follow('Succeeded');
-    await listed().toHaveLength(2);
+    // The retries keep their due time.
+    await open('runs?task=batch&state=pending');
+    await listed().toHaveLength(3);
   });
 
   it('counts, cancels and retries all runs that match the filters', async () => {
