@@ -69,6 +69,7 @@ export type RetryKeyContinuation = Submitter & {
   /** The first of the runs that the failed run has continued, or its own id. */
   readonly firstId: string;
   readonly holderId: string;
+  readonly rivalId: string;
 };
 
 export type JournalContinuation = Caller & {
@@ -239,6 +240,8 @@ export type CreateContinuation = Submitter & {
   readonly hasSignalled?: true;
   /** Set for a retry, and for a schedule's task that is run once on request. It is added to the transaction. */
   readonly manual?: FurtherWrites;
+  /** For a retry: the id that the other kind of retry of the same run has. Only one of the two may exist. */
+  readonly rivalId?: string;
   /** Set if the namespace's quota had no room for the run. */
   readonly refusal?: string;
   /** Identifies the dispatcher that reserved a worker slot for this run. Null if no slot was reserved. */

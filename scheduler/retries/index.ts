@@ -3,11 +3,13 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { hasStarted } from '../model/run/attempt-effect.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
+import { hashOf } from '../model/user-key.js';
 import { functionCall, withExpandedInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import type { RequestOf } from '../requests/messages.js';
 import { randomStream } from '../../runtime/random.js';
-import { submittedRunId } from '../model/run/ids.js';
+import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
+import { isChildRunId, runIdOfScope } from '../model/durable/durable-run.js';
 
 /* A retry resumes a failed compensation, continues the run, or starts afresh. */
 
@@ -28,7 +30,34 @@ export function correctedTask(run: RunRecord, request: RetryRequest): TaskDefini
  */
 export function startsAfresh(run: RunRecord, request: RetryRequest): boolean {
   if (resumesCompensation(run)) return false;
-  return request.fresh === true || run.state === 'SUCCEEDED' || !hasSameInput(run.task, correctedTask(run, request));
+  return request.fresh === true || !hasSameInput(run.task, correctedTask(run, request));
+}
+
+/** The reasons to refuse a retry that the run's record alone shows. */
+export function whyNotRetriable(run: RunRecord, fresh = false): string | undefined {
+  if (run.stepsBefore !== undefined)
+    return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
+  if (resumesCompensation(run)) return undefined;
+  // The parent may have compensated the work that its child relies on, and the parent's retry runs the child again.
+  if (run.parent !== undefined) return `it is a child of ${run.parent.executionId}; retry that run instead`;
+  const firstId = firstRunIdOf(run);
+  if (isChildRunId(firstId)) return `it continues the child ${firstId}; retry the parent of that run instead`;
+  return run.state === 'SUCCEEDED' && !fresh
+    ? 'it has succeeded, so there is nothing to retry; to repeat its effects, pass `fresh`'
+    : undefined;
+}
+
+/** The id of the run that `run` continues, through any number of retries. Its own id if it continues none. */
+export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): string {
+  return retryOf ?? (resumes === undefined ? executionId : runIdOfScope(resumes.scope));
+}
+
+/**
+ * Whether a plain run's handler may have been called with its idempotency key. If not, the retry needs no `retryOf`, and
+ * its handler may turn out to be durable.
+ */
+export function hasUsedKey(run: RunRecord): boolean {
+  return hasStarted(run) || run.retryOf !== undefined;
 }
 
 /** A corrected command, address or header is still the same work. */
@@ -46,6 +75,15 @@ function inputIn(executor: Executor): Plain {
 /** A delayed run that was cancelled before it started keeps its due time. Any other retry is due immediately. */
 export function retryDueMs(run: RunRecord, nowMs: number): number {
   return run.task.schedule.kind === 'delay' && !hasStarted(run) ? Math.max(nowMs, run.notBeforeMs) : nowMs;
+}
+
+/** The submission id of the retry that starts afresh. */
+export function freshSubmissionId({ createdMs, executionId }: RunRecord): string {
+  return `retry-${hashOf(`${executionId} ${createdMs}`)}`;
+}
+
+export function freshRetryId(run: RunRecord): string {
+  return submittedRunId(run.task.id, freshSubmissionId(run));
 }
 
 const RANDOM_MAX = 0x7fff_ffff;

@@ -1,7 +1,7 @@
 import { stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
-import { resumedCompensationId } from '../../scheduler/retries/index.js';
+import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { NodeArchive } from './node-archive.js';
 import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
@@ -82,22 +82,23 @@ async function retryArchived(
   archive: NodeArchive,
   request: RequestOf<'retry-run'>,
 ): Promise<SchedulerReply | undefined> {
-  const { executionId, fresh, input } = request;
+  const { executionId, fresh } = request;
   const archived = await archive.find(executionId);
   if (archived === undefined) {
     const { isCurrent, gaps } = await archive.search({ task: taskIdOf(executionId), limit: 1 });
     const mayHaveRun = isCurrent ? (await archive.find(executionId)) !== undefined : gaps !== undefined;
     return mayHaveRun ? failure(ARCHIVE_LAGS) : undefined;
   }
-  const { task, state, finishedMs } = archived;
-  const hasSteps = task.durable === true || task.executor.kind === 'workflow';
-  if (hasSteps && state !== 'SUCCEEDED' && fresh !== true && input === undefined) {
-    // An earlier retry may have undone the steps that this one would keep. A search waits for the archive to catch up.
-    const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
-    if (!isCurrent) return failure(ARCHIVE_LAGS);
-    const earlier = await archive.find(resumedCompensationId(archived) ?? stepRetryId(archived));
+  const { task, finishedMs } = archived;
+  // An earlier retry may have done or undone the work. A search waits for the archive to catch up.
+  const { isCurrent, gaps } = await archive.search({ task: task.id, fromMs: finishedMs, limit: 1 });
+  if (!isCurrent) return failure(ARCHIVE_LAGS);
+  const earlier =
+    (await archive.find(resumedCompensationId(archived) ?? stepRetryId(archived))) ??
+    (await archive.find(freshRetryId(archived)));
+  if (earlier !== undefined || (gaps !== undefined && fresh !== true)) {
     const reason = earlier === undefined ? RUNS_ARE_LOST : `it was already retried as ${earlier.executionId}`;
-    if ((earlier ?? gaps) !== undefined) return { ok: true, result: { type: 'not-retried', executionId, reason } };
+    return { ok: true, result: { type: 'not-retried', executionId, reason } };
   }
   return ask({ ...request, archived });
 }

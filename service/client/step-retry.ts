@@ -17,16 +17,16 @@ import {
   storedValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
-import { resumedCompensationId } from '../../scheduler/retries/index.js';
+import { hasUsedKey, resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { keysToFree } from '../journal/retried-signals.js';
-import { findRetry } from './find-retry.js';
+import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
-import type { AnswerOf, AskScheduler, RequestFailure, SchedulerReply } from './replies.js';
+import { orFailure, type AnswerOf, type AskScheduler, type RequestFailure, type SchedulerReply } from './replies.js';
 import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
 
 /* Writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
@@ -80,12 +80,9 @@ export async function previewRetry(
   if (run === null) return refusedPreview('there is no such run, or its history has been deleted');
   if (run.task.durable !== true || run.task.executor.kind === 'workflow')
     return refusedPreview('only a durable run has a preview');
-  const reply = await askWithoutJournal({
-    type: 'retry-run',
-    executionId,
-    submissionId: 'preview',
-    fromFailedStep: true,
-  });
+  if (resumedCompensationId(run) !== undefined)
+    return refusedPreview('a retry only resumes the compensation of this run, so it has no steps to preview');
+  const reply = await askWithoutJournal({ type: 'retry-run', executionId, submissionId: 'preview' });
   if (!reply.ok) return { ...reply, mayHaveHappened: false };
   const { result } = reply;
   if ('reason' in result) return refusedPreview(result.reason);
@@ -95,6 +92,8 @@ export async function previewRetry(
     const earlier = await findRetry((runId) => copy.find(runId), run);
     if (result.type !== 'journal-needed' || earlier !== null)
       return refusedPreview(`it was already retried as ${earlier?.executionId ?? retryId}`);
+    const superseded = await orFailure(() => whySuperseded(ask, run));
+    if (superseded !== undefined) return typeof superseded === 'string' ? refusedPreview(superseded) : superseded;
     return previewOf((await copy.plan(result.run)).steps);
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;
@@ -254,7 +253,7 @@ class JournalCopy {
     const first = await this.find(child.runId);
     if (first === null || first.continued !== undefined) return true;
     const run = await this.#afterCompensation(first);
-    if (run.task.durable !== true) return !hadNoEffect && (hasStarted(run) || run.retryOf !== undefined);
+    if (run.task.durable !== true) return !hadNoEffect && hasUsedKey(run);
     const { old, failed } = await this.#readFailed(run);
     // In a journal that 0.5.0 stored, an interrupted step has no record.
     const isInterrupted = hasStarted(run) && run.history.at(-1)?.outcome !== 'failed';
@@ -275,7 +274,8 @@ class JournalCopy {
     const { runId, taskId } = step.child;
     const first = await this.find(runId);
     if (first === null) throw lost(runId);
-    const again = { ...step, child: { runId, taskId, retryOf: first.retryOf ?? runId } };
+    const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
+    const again = { ...step, child: { runId, taskId, ...keys } };
     const child = await this.#afterCompensation(first);
     const path = [...parents, step.id];
     if (first.continued !== undefined)

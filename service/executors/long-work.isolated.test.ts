@@ -54,10 +54,10 @@ it('the example script in the documentation runs', async () => {
   expect(await node.run(tasks[0])).toMatchObject({ state: 'SUCCEEDED', progress: { attempt: 1, value: 3 } });
 });
 
-it.each(['python', 'constructor'])('rejects the unconfigured interpreter %s', async (interpreter) => {
-  expect(await node.run({ run: { script: { interpreter, source: '1' } } })).toMatchObject(
-    failedWith('has no interpreter'),
-  );
+it.each(['python', 'constructor'])('a script for the unconfigured interpreter %s waits', async (interpreter) => {
+  const waiting = await node.submit({ run: { script: { interpreter, source: '1' } } });
+  expect(await node.run({ run: script('true') })).toMatchObject({ state: 'SUCCEEDED' });
+  expect(await node.until(waiting, () => true)).toMatchObject({ state: 'PENDING', history: [] });
 });
 
 it('a retry receives the latest progress, from both commands and threads', async () => {

@@ -119,6 +119,13 @@ function retryDelayOf(retry: Retry, spent: number, result: AttemptResult): { min
   return { min: Math.max(leastMs, retryAfterMs), max: Math.max(backoffMs, retryAfterMs) };
 }
 
+/** A durable run fails although its function has returned if it has not read a signal. The durable properties check that. */
+export function failedAfterReturning({ input, result, report }: Work): boolean {
+  return (
+    input.durable !== undefined && result?.ok === true && report?.state === 'FAILED' && report.outcome === 'failed'
+  );
+}
+
 /**
  * A failure is retried if and only if the retry policy allows it. The retry waits for the backoff, or for the delay
  * that the failed attempt requested.
@@ -128,6 +135,7 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
   const stored = states.find(({ state, attempt }) => state === report?.state && attempt === input.attempt);
   if (result === undefined || stored === undefined || definition === undefined) return undefined;
   if (stored.outcome !== 'failed' && stored.outcome !== 'timed-out') return undefined;
+  if (failedAfterReturning(work)) return undefined;
   const delay = retryDelayOf(definition.retry, input.attempt - (stored.handOvers ?? 0), result);
   if (delay === undefined) return stored.state === 'FAILED' ? undefined : 'was retried although its policy forbids it';
   // A step also fails when its retry would miss the deadline of its workflow.
@@ -152,6 +160,7 @@ const outcomesMatchWork = ofEachWork((work, { works }) => {
   const { outcome, state } = report;
   if (isTerminal(state) && works.some((other) => other.input.attempt > input.attempt))
     return 'ended the run but was followed by another attempt';
+  if (failedAfterReturning(work)) return undefined;
   if (result?.ok === true || outcome === 'succeeded') {
     return result?.ok === true && state === 'SUCCEEDED'
       ? undefined

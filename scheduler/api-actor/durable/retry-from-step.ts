@@ -10,7 +10,7 @@ import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond, type Submitter } from '../../requests/responses.js';
-import { retryDueMs } from '../../retries/index.js';
+import { freshRetryId, retryDueMs } from '../../retries/index.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import {
   doneKey,
@@ -116,8 +116,11 @@ export function retryFromFailedStep(
 ): void {
   const caller = { submissionId, replyTo };
   const { executionId: failedId, task, generation, nominalMs, trace, failure } = run;
-  const reason = whyNotRetried(run, query);
-  if (reason !== undefined) return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
+  if (query.task !== undefined) {
+    const reason =
+      'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`';
+    return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
+  }
   const retryId = stepRetryId(run);
   if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
   const createdMs = clusterMs(context, state);
@@ -134,26 +137,23 @@ export function retryFromFailedStep(
     ...(trace && { trace }),
     ...(failure && { failure }),
   };
-  createSuccessor(context, state, caller, run, execution);
+  createSuccessor(context, state, { ...caller, rivalId: freshRetryId(run) }, run, execution);
 }
 
-/** Creates the retry of a durable run. It takes that run's place, so signals for that run's id or key reach it. */
+/**
+ * Creates a retry that takes the failed run's place. It holds that run's `dedupeWhileOpen` key. If it is durable, signals
+ * for that run's id or key reach it.
+ */
 export function createSuccessor(
   context: ApiContext,
   state: ApiState,
-  { submissionId, replyTo }: Submitter,
+  { submissionId, replyTo, rivalId }: Submitter & { readonly rivalId: string },
   failed: RunRecord,
   execution: RunRecord,
 ): void {
   const firstId = firstRunIdOf(failed);
-  const ids = { failedId: failed.executionId, firstId, holderId: firstId };
+  const ids = { failedId: failed.executionId, firstId, holderId: firstId, rivalId };
   readKey(context, state, { kind: 'retry-key', execution, ...ids, submissionId, replyTo });
-}
-
-function whyNotRetried({ parent }: RunRecord, { task }: RequestOf<'retry-run'>): string | undefined {
-  if (parent !== undefined) return `it is a step of ${parent.executionId}; retry that run instead, or pass \`fresh\``;
-  if (task === undefined) return undefined;
-  return 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`';
 }
 
 function keyIdOf({ task }: RunRecord): string {
@@ -170,27 +170,25 @@ function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyCont
 export function retryKeyRead(context: ApiContext, state: ApiState, settled: Completed<RetryKeyContinuation>): void {
   const { continuation: request, results } = settled;
   const { execution: run, failedId, firstId } = request;
-  const { executionId, task, createdMs, retryOf } = run;
+  const { executionId, task, createdMs } = run;
   const [entry, openHolder, open, done] = results.map(foundIn);
   const holderId = expiringKeyIn(entry)?.executionId;
   const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
   if (takesKey && holderId !== undefined && holderId !== request.holderId)
     return readKey(context, state, { ...request, holderId });
   // Once a plain key has expired, a new run can have the id of the first run.
-  const isHeld = (open ?? done) === undefined && openHolder !== undefined;
-  if (isHeld && retryOf !== undefined) {
+  if ((open ?? done) === undefined && openHolder !== undefined) {
     const reason = `its key now belongs to ${request.holderId}; retry when that run has ended`;
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
   }
   const keyId = keyIdOf(run);
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
-  if (isHeld) ids.delete(keyId);
   // Once the dedupe key is free, a signal's key leads to the run that got the signal, and from there to this retry.
   const lasting = hasReusableKey(task) ? { ...record, untilMs: createdMs + DURABLE_LIMITS.signalKeyMs } : record;
-  const successors = [...ids].map((id) => put(successorKey(id), id === keyId ? record : lasting));
-  // A retry that starts afresh shares nothing with the holder, so it runs without the key.
-  if (isHeld) return createManualRun(context, state, request, run, { compare: [], then: successors });
+  const successors = [...(task.durable === true ? ids : [])].map((id) =>
+    put(successorKey(id), id === keyId ? record : lasting),
+  );
   createManualRun(context, state, request, run, {
     compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(firstId))],
     then: takesKey ? [...successors, put(expiringKey(keyId), record)] : successors,

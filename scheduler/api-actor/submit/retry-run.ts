@@ -5,17 +5,20 @@ import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
-import { rootRunIdOf, submittedRunId } from '../../model/run/ids.js';
+import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
-import { keysOfRetry, stepsToRetry } from '../../workflows/retry.js';
+import { keysOfRetry, stepsToRetry, withUndoneSteps } from '../../workflows/retry.js';
 import {
   correctedTask,
+  freshRetryId,
+  hasUsedKey,
   resumedCompensationId,
   resumesCompensation,
   retryDueMs,
   startsAfresh,
+  whyNotRetriable,
 } from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { createSuccessor, retryFromFailedStep } from '../durable/retry-from-step.js';
@@ -59,8 +62,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const task = correctedTask(run, query);
   const isFresh = startsAfresh(run, query);
   const reason =
+    whyNotRetriable(run, query.fresh) ??
     validateChanges(run, task, query) ??
-    (isFresh ? validateFreshStart(run, query) : validateContinuation(run, task, query)) ??
+    (isFresh ? validateFreshStart(query) : validateContinuation(run, task, query)) ??
     findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
   if (reason !== undefined) return refuse(reason);
   const hasJournal = run.task.durable === true && !isFresh;
@@ -75,8 +79,10 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const retry = isFresh ? next : continuing(next, run, query.repeat);
   if (typeof retry === 'string') return refuse(retry);
   const execution = { ...retry, ...(trace && { trace }), ...(failure && { failure }) };
-  if (isFresh && run.task.durable === true) createSuccessor(context, state, request, run, execution);
-  else createManualRun(context, state, request, execution);
+  const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
+  const takesPlace = (run.task.durable === true || task.dedupeWhileOpen === true) && !resumesCompensation(run);
+  if (takesPlace) createSuccessor(context, state, caller, run, execution);
+  else createManualRun(context, state, caller, execution);
 }
 
 export const NO_FINISHED_RUN =
@@ -86,11 +92,14 @@ export const NO_FINISHED_RUN =
 function continuing(next: RunRecord, run: RunRecord, repeat: readonly string[] | undefined): RunRecord | string {
   const { task, undo, steps = [], executionId, retryOf = executionId } = run;
   if (task.executor.kind !== 'workflow')
-    return task.durable === true ? resumedJournal(next, run) : { ...next, retryOf };
+    return task.durable === true ? resumedJournal(next, run) : { ...next, ...(hasUsedKey(run) && { retryOf }) };
   if (undo?.state === 'UNDO_FAILED')
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
-  const keys = keysOfRetry(run, next.task, repeat);
-  return typeof keys === 'string' ? keys : { ...next, ...keys, steps: stepsToRetry(next.task, steps, task) };
+  const marked = withUndoneSteps(run, repeat);
+  const keys = keysOfRetry(marked, next.task, repeat);
+  return typeof keys === 'string'
+    ? keys
+    : { ...next, ...keys, steps: stepsToRetry(next.task, marked.steps ?? [], task) };
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */
@@ -106,8 +115,6 @@ function resumedJournal(next: RunRecord, run: RunRecord): RunRecord {
 
 function validateChanges(run: RunRecord, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
   const isWorkflow = run.task.executor.kind === 'workflow';
-  if (run.stepsBefore !== undefined)
-    return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
   if (task.id !== run.task.id || isWorkflow !== (task.executor.kind === 'workflow'))
     return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;
   if (input !== undefined && task.executor.kind !== 'function') {
@@ -122,16 +129,9 @@ function validateChanges(run: RunRecord, task: TaskDefinition, { input }: Reques
   return undefined;
 }
 
-function validateFreshStart(run: RunRecord, query: RequestOf<'retry-run'>): string | undefined {
-  const { fresh, fromFailedStep, repeat } = query;
-  const hasSucceeded = run.state === 'SUCCEEDED';
-  if (fromFailedStep === true || repeat !== undefined) {
-    const why = hasSucceeded ? 'it has succeeded' : '`fresh` or a new input starts from the top';
-    return `${why}, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``;
-  }
-  return hasSucceeded && fresh !== true && run.task.executor.kind === 'workflow'
-    ? 'it has succeeded, so there is nothing to retry; pass `fresh` to run all its steps again'
-    : undefined;
+function validateFreshStart({ fromFailedStep, repeat }: RequestOf<'retry-run'>): string | undefined {
+  if (fromFailedStep !== true && repeat === undefined) return undefined;
+  return `\`fresh\` or a new input starts from the top, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``;
 }
 
 function validateContinuation(run: RunRecord, task: TaskDefinition, query: RequestOf<'retry-run'>): string | undefined {

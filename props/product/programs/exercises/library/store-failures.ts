@@ -2,7 +2,6 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, Snooze, type Run, type Scheduler } from '../../../../../tasks/index.js';
-import { itemAt } from '../../../../required.js';
 import type { AimedFault } from '../../host/fault-points.js';
 import { allSucceed, expect, Gate, REACTION_MS, resultsOf, upTo } from '../expect.js';
 import { withFaults } from '../interruptions.js';
@@ -136,11 +135,15 @@ export async function resentCalls(scheduler: Scheduler): Promise<void> {
   expect('the duplicates among resent submissions', runs.filter(({ isDuplicate }) => isDuplicate).length, 0);
   await allSucceed(runs);
   await losingEachResponse(() => task.schedule('resent-schedule', { cron: '@manual' }, null));
+  // A run has at most one retry.
+  const unretried = [...(await task.submitMany(Array(REQUESTS_MAX).fill(null)))];
+  await allSucceed(unretried);
+  runs.push(...unretried);
   const keyed = [{ dedupeWhileOpen: true }, { dedupeForMs: 1 }, { debounceMs: 1 }, { orderKey: 'resent' }].map(
     (options) => () => scheduler.task(task.name, options).submit(null, { key: `k${keys++}` }),
   );
   for (const call of [
-    () => itemAt(runs, 0).retry({ input: keys++ }),
+    () => unretried.pop()!.retry({ input: keys++, fresh: true }),
     () => scheduler.schedules.run('resent-schedule'),
     ...keyed,
   ])

@@ -52,7 +52,8 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
     (await pagesOf<MatchingResponse>(`POST bulk/${route}&task=bulk&attributes=lot=a`, 'cursor'))
       .flatMap(({ results }) => results.map(({ executionId, error }) => error ?? executionId))
       .sort();
-  const later = { delayMs: 3_600_000 };
+  // The runs are cancelled before they are due, and their retries keep the due time.
+  const later = { delayMs: 5_000 };
   const lot = { attributes: { lot: 'a' } };
   // The filter must spare a run that is too old, and one with another attribute.
   const spared = [await task.submit('older', { ...later, ...lot })];
@@ -80,10 +81,11 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
       await change(`retry-matching?state=cancelled&dryRun=${dryRun}`),
       idsOf(expected),
     );
-  await started(7);
-  // Changes by id. The repeated retry has the same submission id, so it has no effect.
+  // Changes by id. The repeated retry has no effect.
   for (const route of ['cancel', 'retry?submission=once', 'retry?submission=once'])
     await api(`POST bulk/${route}`, { executionIds: idsOf(spared) });
+  await sleep(later.delayMs);
+  await started(9);
   await api(`POST tasks/${itemAt(spared, 0).id}/run`, { input: 'new' });
   await sleep(REACTION_MS);
   expect(
@@ -255,7 +257,7 @@ export async function taskFiles(scheduler: Scheduler): Promise<void> {
   await started(1);
   expectMs('a delay in a file', itemAt(seen.startsMs, 0) - submittedMs, 1_000);
   await scheduler.run(itemAt(ids, 0)).result();
-  await api(`POST tasks/${ids[0]}/retry`, { version: 1, tasks: [define('soon', 'now', 'corrected')] });
+  await api(`POST tasks/${ids[0]}/retry?fresh=true`, { version: 1, tasks: [define('soon', 'now', 'corrected')] });
   await api('POST schedules/file:c/remove');
   await submitFile([define('c', 'now')], '?namespace=file');
   const backfill = `backfill?fromMs=${Date.UTC(2004, 1, 29)}&toMs=${Date.UTC(2008, 1, 29)}`;

@@ -5,7 +5,7 @@ import { Client } from '../../../../../tasks/remote/exports.js';
 import { TOKEN } from '../../environment.js';
 import { remoteScheduler } from '../api.js';
 import { expect, expectGaps, expectMs, outcomeOf, REACTION_MS, recordingTask, resultsOf, HOLD } from '../expect.js';
-import { FAR_AHEAD, resultOf } from './parts.js';
+import { resultOf } from './parts.js';
 import { ScriptedProxy, type Fate } from './scripted-proxy.js';
 
 const TIMEOUT_MS = 2_000;
@@ -42,7 +42,8 @@ async function resentRequests({ scheduler, proxy, producer, name }: Stage): Prom
     proxy.script('result', fate);
     expect(`the result after ${JSON.stringify(fate)}`, await run.result(), index);
   }
-  const run = await task.submit('retried', FAR_AHEAD);
+  // The retry keeps this delay.
+  const run = await task.submit('retried', { delayMs: 5_000 });
   proxy.script('cancel', BUSY, 'lose-response');
   expect(
     'a cancellation without a response',
