@@ -19,6 +19,7 @@ import {
   waitReason,
 } from './reasons.js';
 import {
+  NEWER_FORMAT,
   canBeCut,
   labelOf,
   type Ended,
@@ -288,7 +289,9 @@ class Execution {
 
   #nextCompensation(recorded?: string): Operation | undefined {
     const hasFailed = this.#stopped !== undefined && this.#stopped.cause !== 'finished';
-    const compensation = this.#compensations.next(hasFailed ? 'all' : 'unwanted', recorded);
+    // A run that resumes a compensation never succeeds, because others have already seen the failure.
+    const which = hasFailed || this.#compensations.isResumed ? 'all' : 'unwanted';
+    const compensation = this.#compensations.next(which, recorded);
     if (compensation !== undefined) this.#runnable.add(compensation);
     return compensation;
   }
@@ -299,7 +302,7 @@ class Execution {
   }
 
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
-    if (record.type === 'started') this.#compensations.callStarted(operation);
+    if (record.type === 'started' || this.#stopped === undefined) this.#compensations.callStarted(operation);
     if (record.type === 'started' && this.#launcher.startRecorded(operation, record)) return undefined;
     this.#runnable.delete(operation);
     this.#waits.remove(operation);
@@ -343,8 +346,10 @@ class Execution {
       return nextTurn();
     }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
-    if (!this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise())
-      this.#nextCompensation();
+    if (!this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise()) {
+      // A worker of 0.5.0 would count this compensation as a turn of the function, and draw other values after it.
+      if (this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
+    }
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
@@ -497,7 +502,8 @@ class Execution {
     const { cause = 'finished', reason = '' } = this.#stopped ?? {};
     const { result: undo, hasFailed } = this.#compensations;
     if (cause !== 'finished') return this.#end({ type: cause, reason, ...(undo && { undo }) });
-    if (hasFailed) return this.#end({ type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) });
+    if (hasFailed || this.#compensations.isResumed)
+      return this.#end({ type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) });
     const { end } = this.#function;
     assert(end !== undefined, 'a function that awaits nothing has ended');
     this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);

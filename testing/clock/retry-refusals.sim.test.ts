@@ -193,3 +193,14 @@ test('a durable run that was submitted by name and never started can be retried'
   scheduler.durable('order', (_input: null, context) => step(context, 'charge'));
   expect(await (await run.retry()).result()).toBe('charge 1');
 });
+
+test('a retry is refused while a run without the dedupe option has its key', async () => {
+  const { scheduler } = await open();
+  const plain = scheduler.handle('sync', (fails: boolean) => fails && Promise.reject(new Error('down')), {
+    retry: { maxAttempts: 1 },
+  });
+  const failed = await scheduler.task('sync', { dedupeWhileOpen: true }).submit(true, { key: 'k' });
+  await scheduler.advance('1s');
+  await plain.submit(false, { key: 'k', delayMs: 60_000 });
+  await expect(failed.retry()).rejects.toThrow('its key now belongs to sync~k');
+});

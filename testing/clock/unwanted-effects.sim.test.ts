@@ -135,12 +135,39 @@ describe.each(['step', 'child'])('a %s that is open when the function returns', 
     expect([provider.calls, provider.charges.size]).toEqual([['charge', 'refund'], 0]);
   });
 
-  test('fails the run if its compensation fails, and a retry completes the run', async () => {
+  test('fails the run if its compensation fails, and a retry finishes the compensation', async () => {
     let calls = 0;
     const { run } = await race(() => {
       if (++calls === 1) throw new PermanentFailure('down');
     });
     await expect(run.result()).rejects.toThrow('the compensation of "pay" failed');
-    expect([await (await run.retry()).result(), calls]).toEqual(['not paid', 2]);
+    await expectEnd(await run.retry(), 'FAILED');
+    expect(calls).toBe(2);
   });
+});
+
+test.each(['returns', 'continues as new'])('a resumed compensation undoes the whole of a run that %s', async (end) => {
+  const { scheduler, calls, call, undoable } = await open();
+  let isDown = true;
+  const order = scheduler.durable('order', async (isDone: boolean, run) => {
+    if (isDone) return;
+    await undoable(run, 'reserve');
+    const undo = (_result: unknown, context: { idempotencyKey: string }): unknown => {
+      if (isDown) throw new PermanentFailure('down');
+      return call('refund', context);
+    };
+    await Promise.race([
+      run.step('pay', (context) => delay(1_500).then(() => call('pay', context)), { undo }),
+      run.sleep('deadline', { ms: 500 }),
+    ]);
+    if (end === 'continues as new') return run.continueAsNew(true);
+  });
+  const run = await order.submit(false);
+  await expectEnd(run, 'FAILED');
+  isDown = false;
+  const resumed = await run.retry();
+  await expectEnd(resumed, 'FAILED');
+  expect(calls.splice(0)).toEqual(['reserve 1', 'pay 1', 'refund 1', 'undo reserve 1']);
+  await (await resumed.retry()).result();
+  expect(calls).toEqual(['reserve 2', 'pay 2', 'refund 2']);
 });

@@ -24,7 +24,7 @@ export function describeRecord(record: JournalRecord): string {
     case 'earlier':
       return 'the steps of the failed run';
     case 'patch':
-      return record.name === NEWER_FORMAT.name ? 'the parsed input' : `patch "${record.name}"`;
+      return record.name === NEWER_FORMAT.name ? 'the format of the journal' : `patch "${record.name}"`;
     default:
       return record.key.startsWith('input') ? 'the parsed input' : `the value of run.${record.key.split(' ', 1)[0]}()`;
   }

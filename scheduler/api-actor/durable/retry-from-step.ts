@@ -162,7 +162,7 @@ function keyIdOf({ task }: RunRecord): string {
 
 function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyContinuation): void {
   const { execution: run, holderId } = request;
-  const keys = [openKey(holderId), openKey(run.executionId), doneKey(run.executionId)];
+  const keys = [openKey(holderId), openKey(run.executionId), doneKey(run.executionId), openKey(keyIdOf(run))];
   const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
   readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs], request);
 }
@@ -171,17 +171,17 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   const { continuation: request, results } = settled;
   const { execution: run, failedId, firstId } = request;
   const { executionId, task, createdMs } = run;
-  const [entry, openHolder, open, done] = results.map(foundIn);
+  const [entry, openHolder, open, done, openPlainRun] = results.map(foundIn);
   const holderId = expiringKeyIn(entry)?.executionId;
   const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
   if (takesKey && holderId !== undefined && holderId !== request.holderId)
     return readKey(context, state, { ...request, holderId });
   // Once a plain key has expired, a new run can have the id of the first run.
-  if ((open ?? done) === undefined && openHolder !== undefined) {
-    const reason = `its key now belongs to ${request.holderId}; retry when that run has ended`;
+  const keyId = keyIdOf(run);
+  if ((open ?? done) === undefined && (openHolder !== undefined || (takesKey && openPlainRun !== undefined))) {
+    const reason = `its key now belongs to ${openHolder === undefined ? keyId : request.holderId}; retry when that run has ended`;
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
   }
-  const keyId = keyIdOf(run);
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
   // Once the dedupe key is free, a signal's key leads to the run that got the signal, and from there to this retry.
@@ -190,7 +190,9 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
     put(successorKey(id), id === keyId ? record : lasting),
   );
   createManualRun(context, state, request, run, {
-    compare: takesKey ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0)] : [isAbsent(openKey(firstId))],
+    compare: takesKey
+      ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0), isAbsent(openKey(keyId))]
+      : [isAbsent(openKey(firstId))],
     then: takesKey ? [...successors, put(expiringKey(keyId), record)] : successors,
   });
 }
