@@ -203,7 +203,10 @@ function expectAgreement(world: World, trial: Trial): void {
       record.writer.id === runId && record.type === 'ended' ? record : [],
     );
     const last = executions.reduce((best, one) => (one.outcomes.length >= best.outcomes.length ? one : best));
-    const journal = ended.map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
+    // The function does not get the outcome of a compensation.
+    const journal = ended
+      .filter(({ kind }) => kind !== 'undo')
+      .map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
     for (const { outcomes, trace, startMs, outcomesAtStep, patches } of executions) {
       if (startMs !== last.startMs) {
         // A crash can lose a value before it is written, but then nothing may have depended on it.
