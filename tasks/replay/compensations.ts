@@ -135,13 +135,14 @@ export class Compensations {
 
   /**
    * Returns the next compensation. There is none after one has failed, because earlier steps may depend on it.
+   * A run that resumes a compensation undoes every step, because others have already seen it fail.
    * @param recorded In a replay, the step of the next record. An unwanted effect's turn depends on timing.
    */
   next(which: 'all' | 'unwanted', recorded?: string): Operation | undefined {
     if (this.open !== undefined || this.#current?.ended?.error !== undefined) return undefined;
     const compensated =
       (recorded === undefined ? undefined : this.#unwanted.values().find(({ step }) => step === recorded)) ??
-      (which === 'all' ? this.#owed.at(-1) : this.#owed.findLast((step) => this.#unwanted.has(step)));
+      (which === 'all' || this.isResumed ? this.#owed.at(-1) : this.#owed.findLast((step) => this.#unwanted.has(step)));
     if (compensated === undefined) return undefined;
     this.#owed.splice(this.#owed.lastIndexOf(compensated), 1);
     this.#unwanted.delete(compensated);

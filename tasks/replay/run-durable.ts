@@ -289,9 +289,7 @@ class Execution {
 
   #nextCompensation(recorded?: string): Operation | undefined {
     const hasFailed = this.#stopped !== undefined && this.#stopped.cause !== 'finished';
-    // A run that resumes a compensation never succeeds, because others have already seen the failure.
-    const which = hasFailed || this.#compensations.isResumed ? 'all' : 'unwanted';
-    const compensation = this.#compensations.next(which, recorded);
+    const compensation = this.#compensations.next(hasFailed ? 'all' : 'unwanted', recorded);
     if (compensation !== undefined) this.#runnable.add(compensation);
     return compensation;
   }
@@ -346,10 +344,9 @@ class Execution {
       return nextTurn();
     }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
-    if (!this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise()) {
-      // A worker of 0.5.0 would count this compensation as a turn of the function, and draw other values after it.
-      if (this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
-    }
+    const owesUndo = !this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise();
+    // A worker of 0.5.0 would count this compensation as a turn of the function, and draw other values after it.
+    if (owesUndo && this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
