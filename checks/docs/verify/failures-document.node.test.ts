@@ -67,17 +67,24 @@ it('a dead letter can be listed, and retried unchanged, with a new input or with
   });
   const shipping = (order: number): string =>
     `tasks: [{ id: ship, schedule: now, retry: { maxAttempts: 1 }, run: { function: ship, input: { order: ${order} } } }]`;
-  const dead = await node.submit(shipping(17), 'ship');
-  await expect(dead.result()).rejects.toThrow('out of stock');
+  const deadLetter = async (): Promise<string> => {
+    const run = await node.submit(shipping(17), 'ship');
+    await expect(run.result()).rejects.toThrow('out of stock');
+    return run.id;
+  };
+  // A run has only one retry, so each kind of retry needs its own.
+  const [dead, second, third] = [await deadLetter(), await deadLetter(), await deadLetter()];
+  const ids = [dead, dead, dead, second, third];
   node.write('tasks.yaml', shipping(19));
 
   const printed: string[] = [];
-  for (const line of node.commands('runs').slice(0, 5)) printed.push(await node.orrery(line.replace('ID', dead.id)));
+  for (const [index, id] of ids.entries())
+    printed.push(await node.orrery(node.commands('runs')[index]!.replace('ID', id)));
   const [listed, shown, ...retries] = printed;
-  expect(listed).toContain(`${dead.id}\tFAILED`);
+  expect(listed).toContain(`${dead}\tFAILED`);
   expect(shown).toMatch(/FAILED[^]*out of stock/);
   const ends = await Promise.all(retries.map((id) => node.scheduler.run(id.trim()).result().catch(String)));
   expect(ends).toEqual([expect.stringContaining('out of stock'), 18, 19]);
-  // The unchanged retry keeps the key of the dead letter.
-  expect(keys.size).toBe(3);
+  // The unchanged retry keeps the key of its dead letter, and the other two get new keys.
+  expect(keys.size).toBe(5);
 });
