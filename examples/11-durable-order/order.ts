@@ -1,4 +1,4 @@
-import { StepFailed, type Scheduler } from 'orrery/tasks';
+import { PermanentFailure, StepFailed, type Scheduler } from 'orrery/tasks';
 
 export interface Order {
   readonly id: string;
@@ -32,13 +32,18 @@ export function defineOrder(scheduler: Scheduler, shop: Shop) {
     // It comes from the charge's key, because a retry charges again, and that charge needs a refund of its own.
     const refund = (key: string): unknown => shop.refund(order, `refund-${key}`);
     const charge = async ({ idempotencyKey }: { idempotencyKey: string }): Promise<string> => {
-      await shop.charge(order, idempotencyKey);
+      try {
+        await shop.charge(order, idempotencyKey);
+      } catch (error) {
+        // Only a PermanentFailure says that nothing was charged, so that the step is neither retried nor refunded.
+        const { message, code } = error as Error & { code?: string };
+        throw code === 'DECLINED' ? Object.assign(new PermanentFailure(message), { code }) : error;
+      }
       return idempotencyKey;
     };
     let chargeKey: string;
     try {
       chargeKey = await run.step('charge', charge, {
-        retry: { never: ['DECLINED'] },
         undo: (key, { idempotencyKey }) => refund(key ?? idempotencyKey),
       });
     } catch (error) {
