@@ -9,7 +9,7 @@ import { storedValue } from '../model/values/value-types.js';
 import type { RequestOf } from '../requests/messages.js';
 import { randomStream } from '../../runtime/random.js';
 import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
-import { isChildRunId, runIdOfScope } from '../model/durable/durable-run.js';
+import { firstRunIdOf, isChildRunId } from '../model/durable/durable-run.js';
 
 /* A retry resumes a failed compensation, continues the run, or starts afresh. */
 
@@ -45,11 +45,6 @@ export function whyNotRetriable(run: RunRecord, fresh = false): string | undefin
   return run.state === 'SUCCEEDED' && !fresh
     ? 'it has succeeded, so there is nothing to retry; to repeat its effects, pass `fresh`'
     : undefined;
-}
-
-/** The id of the run that `run` continues, through any number of retries. Its own id if it continues none. */
-export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): string {
-  return retryOf ?? (resumes === undefined ? executionId : runIdOfScope(resumes.scope));
 }
 
 /**

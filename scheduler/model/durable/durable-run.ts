@@ -106,9 +106,9 @@ export function runIdOfScope(scope: string): string {
   return scope.split('.').slice(0, -2).join('.');
 }
 
-/** The id of the run that a chain of retries continues. */
-export function firstRunIdOf(run: RunRecord): string {
-  return run.retryOf ?? runIdOfScope(scopeOf(run));
+/** The id of the run that this one continues, through any number of retries. Its own id if it continues none. */
+export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): string {
+  return retryOf ?? (resumes === undefined ? executionId : runIdOfScope(resumes.scope));
 }
 
 export function durableWorkOf(run: RunRecord, startedMs: number): DurableWork {
