@@ -1,5 +1,6 @@
 import {
   dedupedRunId,
+  firstRunIdOf,
   hasReusableKey,
   hasStarted,
   isTerminal,
@@ -7,7 +8,6 @@ import {
   type RunRecord,
 } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
-import { firstRunIdOf } from '../../scheduler/durable/index.js';
 import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
 import { resultOrThrow, runFinder, type AskScheduler } from './replies.js';
 import type { Listed } from './run-search.js';

@@ -1,5 +1,5 @@
-import { firstRunIdOf, scopeOf } from '../../scheduler/durable/index.js';
-import type { RunRecord } from '../../scheduler/model/index.js';
+import { scopeOf } from '../../scheduler/durable/index.js';
+import { firstRunIdOf, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { JournalRecord } from './records.js';
 
