@@ -4,8 +4,11 @@ import type { Buffer } from 'node:buffer';
 
 /** A row that was added or removed. An update is one of each. */
 export interface Row {
-  /** A Redis key has one row for each member of a collection. A `request` went to a sink, and a `result` is an operation's. */
-  readonly kind: 'table' | 'key' | 'request' | 'result';
+  /**
+   * A Redis key has one row for each member of a collection. A `request` went to a sink, and a `result` is an operation's.
+   * An `uncompared` row only names something that was written and whose contents are unknown.
+   */
+  readonly kind: 'table' | 'key' | 'request' | 'result' | 'uncompared';
   readonly name: string;
   /** JSON. */
   readonly value: unknown;

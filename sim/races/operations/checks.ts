@@ -88,6 +88,11 @@ export function effectCheck(
   };
 }
 
-function referenceOf({ rows, results, trial: { operations } }: TrialRun): Reference {
-  return { rows, results, label: operations.length === 1 ? `${operations[0]} alone` : operations.join(', then ') };
+function referenceOf({ rows, results, uncompared, trial: { operations } }: TrialRun): Reference {
+  return {
+    rows,
+    results,
+    uncompared,
+    label: operations.length === 1 ? `${operations[0]} alone` : operations.join(', then '),
+  };
 }

@@ -11,6 +11,8 @@ export interface Outcome {
   readonly rows: readonly Row[];
   /** In the order in which the operations started. */
   readonly results: readonly Result[];
+  /** The sorted names of what the trial wrote and Orrery cannot compare. Each can be an entry of `accept`. */
+  readonly uncompared: readonly string[];
 }
 
 /** Builds the current trial's outcome from observations: the databases' changes, the results, and the requests to sinks. */
@@ -33,7 +35,14 @@ export class Collector {
   }
 
   get outcome(): Outcome {
-    return { rows: withoutQueueState(this.rows), results: this.results.toSorted((a, b) => a.slot - b.slot) };
+    const { uncompared = [], compared = [] } = Object.groupBy(this.rows, ({ kind }) =>
+      kind === 'uncompared' ? kind : 'compared',
+    );
+    return {
+      rows: withoutQueueState(compared),
+      results: this.results.toSorted((a, b) => a.slot - b.slot),
+      uncompared: [...new Set(uncompared.map(({ name }) => name))].sort(),
+    };
   }
 
   observe({ node, observation, atUs }: ObservedRecord): void {

@@ -28,7 +28,7 @@ export interface Problem {
 type Match = Required<Omit<Problem, 'kind'>>;
 
 export const EXPIRING_MS_MAX = 300_000;
-const NOTHING: Reference = { label: 'no request', rows: [], results: [] };
+const NOTHING: Reference = { label: 'no request', rows: [], results: [], uncompared: [] };
 
 /** @param alone The outcome of each operation by itself, in the order of the trial's results. */
 export function raceProblem(

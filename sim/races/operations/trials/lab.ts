@@ -64,7 +64,7 @@ export class Lab {
       const isRestored = kind === 'used' && this.restore();
       const failure = isRestored ? undefined : this.start(trial.isVaried ?? false, kind);
       if (failure !== undefined) {
-        const nothing = { rows: [], results: [], spans: [], accesses: [], interrupted: undefined };
+        const nothing = { rows: [], results: [], uncompared: [], spans: [], accesses: [], interrupted: undefined };
         return { trial, failure, startMs: 0, endMs: 0, ...nothing };
       }
       this.trials++;
