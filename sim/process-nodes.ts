@@ -27,20 +27,19 @@ export function databaseOf(
   scenario: Pick<Scenario, 'programs'>,
   node: Omit<NodePlan, 'role'>,
 ): DatabaseKind | undefined {
-  return databaseDefinitionOf(scenario, node)?.database;
+  return processDefinitionsOf(scenario, node).find(({ database }) => database !== undefined)?.database;
 }
 
-export function databaseDefinitionOf(
+export function processDefinitionsOf(
   { programs }: Pick<Scenario, 'programs'>,
   { id, program, params }: Omit<NodePlan, 'role'>,
-): ProcessDefinition | undefined {
+): readonly ProcessDefinition[] {
   try {
     return programs[program]!(id, copyPlain(params))
       .map(({ definition }) => definition)
-      .filter(isProcessDefinition)
-      .find(({ database }) => database !== undefined);
+      .filter(isProcessDefinition);
   } catch {
     // The run reports the error when it starts the node.
-    return undefined;
+    return [];
   }
 }

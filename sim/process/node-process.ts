@@ -1,5 +1,6 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { MachineActorDefinition } from '../world/host/machine.js';
+import type { Searcher } from '../world/inputs/searched-run.js';
 import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from './messages.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
@@ -34,16 +35,20 @@ export interface NodeProcessOptions {
 
 const OPTION_NAMES = ['env', 'args', 'restart', 'hiddenFiles', 'extraFiles', 'replaceModules'];
 
-const definition: MachineActorDefinition = {
+/** Scenarios of actors never call this, so they do not pay for loading the simulated Node.js APIs or the search. */
+function load(file: string): unknown {
+  return process.getBuiltinModule('node:module').createRequire(import.meta.url)(file);
+}
+
+const definition: MachineActorDefinition & Searcher = {
   messages: ProcessMessages,
   init: () => null,
   on: {},
   start() {
     throw new Error('nodeProcess() runs only in the simulator; to deploy the program, start it with node');
   },
+  search: (...args) => (load('../database/search-cache.js') as Searcher).search(...args),
   bindTo(host) {
-    // Scenarios of actors never get here, so they do not pay for loading the simulated Node.js APIs.
-    const load = process.getBuiltinModule('node:module').createRequire(import.meta.url);
     return (load('./machine.js') as Pick<MachineActorDefinition, 'bindTo'>).bindTo(host);
   },
 };

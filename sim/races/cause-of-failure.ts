@@ -2,6 +2,7 @@
 import { isMainThread } from 'node:worker_threads';
 import type { Cause } from './access/cause.js';
 import type { ExecuteRun } from '../explanation/what-if/no-return.js';
+import { lateReply } from '../faults/kinds/database.js';
 import { isInputError } from '../loading/input-error.js';
 import type { RunCase, TargetViolation } from '../minimise/run-case.js';
 import { PlacedRun } from '../placement/placed-run.js';
@@ -21,14 +22,15 @@ interface CauseOptions {
   readonly onRun?: (run: number) => void;
 }
 
-/** Returns undefined for a run without a database. Without a server, only the facts of the recorded run are known. */
+/** Returns undefined for a run with neither a database nor a late reply. Without a server, only the recorded facts are known. */
 export async function causeOfFailure(
   scenario: Scenario,
   runCase: RunCase,
   target: TargetViolation,
   { budgetMs = 300_000, maxSteps, onRun }: CauseOptions = {},
 ): Promise<Cause | undefined> {
-  if (!runCase.setup.nodes.some((node) => databaseOf(scenario, node))) return undefined;
+  const hasDatabase = runCase.setup.nodes.some((node) => databaseOf(scenario, node));
+  if (!hasDatabase && !runCase.plan.faults.some(({ fault }) => fault === lateReply.name)) return undefined;
   const { findCause } = await import('./cause/find-cause.js');
   const placed = PlacedRun.inline(scenario, false);
   const untilMs = performance.now() + budgetMs;

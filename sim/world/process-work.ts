@@ -1,4 +1,5 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
+import { isAboutWaiting } from '../faults/aiming/activity.js';
 import { Aimer } from '../faults/aiming/aimer.js';
 import { Hits } from '../faults/aiming/hits.js';
 import type { FaultLedger } from '../faults/fault-ledger.js';
@@ -93,7 +94,7 @@ export class ProcessWork {
         traffic.order = undefined;
       traffic?.note(activity, startUs);
       ledger.schedule.react(type, prepared.setup.nodes[nodeIndex]!.id, startUs, activity);
-      if (type === 'lock:wait') continue;
+      if (isAboutWaiting(activity)) continue;
       this.pollers.noteActivity(activity);
       this.hits.add(activity, ledger.active);
       // The aimer counts every activity that the schedule counts, so that its faults start at the same ones in a replay.

@@ -12,6 +12,7 @@ import {
 } from '../story/story-event.js';
 import { TurnWriter } from './turn-lines.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
+import { lateReply } from '../../faults/kinds/database.js';
 import { ACTIVITY_VERBS, isActivityType, isAimed } from '../../faults/aiming/activity.js';
 import { isInstant } from '../../faults/aiming/moves.js';
 
@@ -91,6 +92,8 @@ function describeFault({ name, fault, planned, triggeredBy = 'a node' }: FaultEv
   const where = describeTarget(planned, triggeredBy);
   const isOnItself = where === triggeredBy;
   const when = 'ms' in at ? '' : `, after ${isOnItself ? 'it' : triggeredBy} ${describeTrigger(at)}`;
+  if (fault === lateReply.name)
+    return `fault ${name}: a reply to ${where} comes late${when}. It is held for at most ${forMs ?? Infinity} ms`;
   return `fault ${name}: ${fault} on ${where}${when}${isAimed(planned) && isInstant(fault) ? '' : `, ${lasting}`}${how}`;
 }
 

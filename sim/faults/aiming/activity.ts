@@ -7,11 +7,13 @@ export const ACTIVITY_VERBS = Object.freeze({
   'socket:request': 'sent a request to',
   'socket:response': 'sent a response to',
   'socket:read': 'read data from',
+  'socket:close': 'closed its connection to',
   'lock:wait': 'started to wait for a lock for',
   'file:write': 'changed',
   'file:sync': 'started to sync',
   'timer:set': 'set a timer of',
   'timer:fire': 'ran a timer of',
+  'timer:wake': 'ran its own code after a timeout of',
 });
 
 export type ActivityType = keyof typeof ACTIVITY_VERBS;
@@ -35,6 +37,8 @@ export interface Activity {
   readonly statement?: string | undefined;
   /** Set when a client reads. The connection then counts as idle until its next activity. */
   readonly isLast?: boolean;
+  /** For `timer:wake`: when the timer was set. */
+  readonly setUs?: number;
 }
 
 /** When a program asked for a request. On a new connection, the request leaves later and can be overtaken. */
@@ -54,6 +58,11 @@ export interface PlacedActivity extends Activity {
 
 export function isActivityType(type: string): type is ActivityType {
   return Object.hasOwn(ACTIVITY_VERBS, type);
+}
+
+/** Whether the activity only shows that a process waits or has stopped waiting. Random faults are not aimed at it. */
+export function isAboutWaiting({ type }: Activity): boolean {
+  return type === 'lock:wait' || type === 'socket:close' || type === 'timer:wake';
 }
 
 /** Whether an activity starts the fault, and the fault ends by itself. */

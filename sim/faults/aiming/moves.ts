@@ -35,11 +35,13 @@ const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weight
   'socket:request': { caller: CALLER, link: LINK, peer: { ...NODE, 'slow-statement': 2 }, self: NODE },
   'socket:response': { link: { ...LINK, reset: 30 }, self: { ...NODE, crash: 24 }, peer: { pause: 4, crash: 4 } },
   'socket:read': { link: LINK, self: NODE },
+  'socket:close': {},
   'lock:wait': {},
   'file:write': { caller: { reset: 4 }, self: FILE },
   'file:sync': { self: FILE },
   'timer:set': { caller: { reset: 4 }, self: TIMER },
   'timer:fire': { self: TIMER },
+  'timer:wake': {},
 });
 
 /** These disk faults do nothing unless the node also crashes. */

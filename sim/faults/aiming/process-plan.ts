@@ -52,6 +52,14 @@ export function allowsSearch({ faults }: Scenario): boolean {
   return faults.faults === undefined ? faults.scripted === undefined : IS_DEFAULT in faults.faults;
 }
 
+/** The sinks whose replies the search delays beyond a timeout. A scenario without resets expects every call to succeed. */
+export function slowSinksOf(scenario: Scenario, { nodes }: Setup): readonly NodePlan[] {
+  const { faults } = scenario;
+  if (faults === 'none') return [];
+  const hasResets = faults.faults === undefined || [...faults.faults, ...(faults.alsoFaults ?? [])].includes('reset');
+  return nodes.filter((node) => hasResets && node.role === 'sink' && runsProcess(scenario, node));
+}
+
 /** Faults at random times rarely meet a process at work, so two seeds in three leave their budget to aimed faults. */
 export function prefersAimedFaults(scenario: Scenario, setup: Setup, seed: number): boolean {
   return hasOnlyProcesses(scenario, setup) && randomStream(`${seed}/swarm/timed`).between(0, 2) > 0;

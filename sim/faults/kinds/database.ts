@@ -61,8 +61,16 @@ export const resetConnection: FaultEntry = {
   parameters: {},
 };
 
+export const lateReply: FaultEntry = {
+  ...forMessages,
+  name: 'late-reply',
+  describes:
+    'an outside service has handled a request, but its reply waits until the caller closes the connection or the fault ends. The reply is chosen as for `hold-message`',
+  parameters: {},
+};
+
 export function isForMessage(kind: string): boolean {
-  return kind === holdMessage.name || kind === resetConnection.name;
+  return kind === holdMessage.name || kind === resetConnection.name || kind === lateReply.name;
 }
 
 const failover: FaultEntry = {
@@ -88,4 +96,4 @@ function onDatabase(random: Random, context: DrawContext, params: FaultParams): 
   return onNode(random, { ...context, nodes }, params);
 }
 
-export const databaseFaults: readonly FaultEntry[] = [slowStatement, failover, holdMessage, resetConnection];
+export const databaseFaults: readonly FaultEntry[] = [slowStatement, failover, holdMessage, resetConnection, lateReply];

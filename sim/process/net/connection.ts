@@ -196,6 +196,8 @@ export class Connection {
 
   private get probeAtUs(): number {
     if (this.retryAtUs !== Infinity || !this.isEstablished) return Infinity;
+    // The peer takes withheld bytes for delivered, and may have closed. Its reset in reply to a probe would release them.
+    if (this.received > this.readLimit) return Infinity;
     return this.silentSinceUs + (this.probes === 0 ? this.keepAliveUs : KEEP_ALIVE.intervalUs);
   }
 

@@ -66,6 +66,13 @@ export class SocketActivity {
     if (!this.isMidRead) this.report('socket:read');
   }
 
+  /** Only a caller's close is reported, because it can mean that the caller has given up. It does not count as I/O. */
+  close(): void {
+    const { subject, connection, endpoint, system } = this;
+    if (!this.isClient || this.statements !== undefined) return;
+    system.host.report({ type: 'socket:close', subject, connection, peer: endpoint.peer }, system.host.timeAfterUs(0));
+  }
+
   private takeCall(): Call {
     const { call = this.system.device(Network).newCall(this.endpoint.owner!.process!) } = this.endpoint;
     this.endpoint.call = undefined;

@@ -208,6 +208,7 @@ export class SocketHandle implements EndpointOwner {
     const endpoint = this.usableEndpoint();
     if (endpoint !== undefined) {
       this.narrate('close');
+      this.activity?.close();
       this.network.close(endpoint);
     }
     if (!this.isClosed) {

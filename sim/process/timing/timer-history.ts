@@ -21,6 +21,8 @@ export class TimerHistory implements Device {
   /** The kinds that were set or fired in a step that ran the user's code. */
   private readonly ownKinds = new Set<number>();
   private latest = { step: -1, kinds: new Set<number>() };
+  /** The timeout that fired last, until it is known to have run the user's code. */
+  private fired: { readonly timer: Callback; readonly step: number; readonly setUs: number } | undefined;
 
   constructor(private readonly system: OperatingSystem) {}
 
@@ -43,11 +45,18 @@ export class TimerHistory implements Device {
     this.firings.set(scaleMs(timer), (this.firings.get(scaleMs(timer)) ?? 0) + 1);
     this.calls.set(timer.cause, { isRepeated: true, firedUs: this.system.host.timeAfterUs(0) });
     this.report('timer:fire', timer);
+    const { host } = this.system;
+    if (!host.isClient && !timer.cause.startsWith('setInterval'))
+      this.fired = { timer, step: host.step(), setUs: host.timeAfterUs(0) - timer.delayUs };
   }
 
   noteOwnCode(): void {
     this.ownCodeUs = this.system.host.timeAfterUs(0);
     if (this.latest.step === this.system.host.step()) for (const kind of this.latest.kinds) this.ownKinds.add(kind);
+    const { fired } = this;
+    this.fired = undefined;
+    if (fired?.step === this.system.host.step())
+      this.system.report({ type: 'timer:wake', subject: subjectOf(fired.timer), setUs: fired.setUs });
   }
 
   /** @param quietUs The time from the node's last use of a socket or file until the timer is due. */
@@ -80,8 +89,12 @@ export class TimerHistory implements Device {
     if (step !== this.latest.step) this.latest = { step, kinds: new Set() };
     this.latest.kinds.add(scaleMs(timer));
     // A client gets only network faults.
-    if (!this.system.host.isClient) this.system.report({ type, subject: `up to ${scaleMs(timer)} ms` });
+    if (!this.system.host.isClient) this.system.report({ type, subject: subjectOf(timer) });
   }
+}
+
+function subjectOf(timer: Callback): string {
+  return `up to ${scaleMs(timer)} ms`;
 }
 
 /** Rounds a delay up to 1, 2 or 5 times a power of ten, so that jitter does not make each timer a new kind. */

@@ -13,6 +13,9 @@ export interface AccessLog {
   readonly unreadSchemas?: readonly NodeId[];
 }
 
+/** The log of a run without a database. */
+export const NO_ACCESSES: AccessLog = Object.freeze({ accesses: [], works: [], sessions: [] });
+
 export interface Moment {
   readonly step: StepAddress;
   readonly atUs: number;

@@ -59,6 +59,7 @@ export function describeFault(planned: PlannedFault, trial: Trial): string {
   const target = describeTarget(planned, node);
   const effects: Readonly<Record<string, string>> = {
     'hold-message': `the connection stalled${lasting}`,
+    'late-reply': `the reply came ${durationText(endUs - startUs)} late`,
     'reset-connection': 'the connection broke',
     'slow-statement': `a statement on ${target} was delayed${lasting}`,
     reset: `connections of ${target} broke`,

@@ -30,6 +30,7 @@ import {
   isDelay,
   lostAccesses,
 } from './faults.js';
+import { describeLateReplies, isLateReply } from './late-replies.js';
 import type { Order, Pair } from './order.js';
 import { hasOtherReply, RaceSearch, type Proof } from './race-search.js';
 import { Table, verbOf } from './table.js';
@@ -44,7 +45,7 @@ const FEW_RUNS = 12;
 const NAMES_MAX = 3;
 const RESULT_LENGTH_MAX = 120;
 
-/** Returns undefined if the run does not fail, or sent no statement. */
+/** Returns undefined if the run does not fail, or had neither a statement nor a late reply. */
 export function findCause(
   scenario: Scenario,
   runCase: RunCase,
@@ -53,7 +54,8 @@ export function findCause(
 ): Cause | undefined {
   const trials = new Trials(scenario, runCase, target, execute);
   const original = trials.run(runCase.plan);
-  if (original?.outcome !== 'fails' || original.order.log.accesses.length === 0) return undefined;
+  if (original?.outcome !== 'fails') return undefined;
+  if (original.order.log.accesses.length === 0 && !runCase.plan.faults.some(isLateReply)) return undefined;
   const table = new Table(original.order.log, trials.settleMs * 1000);
   const finding = investigate(trials, original, table);
   addContext(table, original.order, { showsWrites: finding.kind === 'fault' });
@@ -112,7 +114,8 @@ function describeFaults(trials: Trials, faults: readonly PlannedFault[], passing
   const general = routine
     ? [`${table.nameOf(routine.work)} lost its connection to ${routine.database} partway through.`]
     : [];
-  const leading = isExact ? [...general, ...direct, needs] : [needs, ...direct];
+  const late = describeLateReplies(faults, original, passing);
+  const leading = isExact ? [...general, ...direct, needs] : [...late, needs, ...direct];
   const notes = [
     ...leading.slice(1),
     ...describeErrors(order, passing.order, table),

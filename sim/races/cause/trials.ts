@@ -2,6 +2,7 @@
 // way, passes, or is inconclusive.
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import { NO_ACCESSES } from '../access/access.js';
 import { isMessage, logActivities, settleMsOf, type Message } from '../ordering/messages.js';
 import type { FaultPlan } from '../../faults/plan.js';
 import { findTarget, type RunCase, type TargetViolation } from '../../minimise/run-case.js';
@@ -111,15 +112,15 @@ export class Trials {
     const { result, activities } = isOriginal
       ? this.observe(this.runCase, { narrate: true })
       : this.runUntilDecided(plan);
-    if (result === undefined) this.isCutShort = true;
-    if (result?.accessLog === undefined) {
+    if (result === undefined) {
+      this.isCutShort = true;
       this.limitTo(0);
       return undefined;
     }
     if (isOriginal) this.place = this.placeOf(result);
     this.runsLeft--;
     this.stepsLeft -= result.steps;
-    const trial = this.trialOf(plan, result, new Order(result.accessLog), activities);
+    const trial = this.trialOf(plan, result, new Order(result.accessLog ?? NO_ACCESSES), activities);
     this.all.push(trial);
     return trial;
   }

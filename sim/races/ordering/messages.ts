@@ -54,6 +54,11 @@ export function httpCallOf({ call }: Write): NonNullable<Write['call']> {
   return required(call, 'the call of an HTTP request');
 }
 
+/** The subject `api (POST /orders)` has the route `POST /orders`. It is empty if the message has no name. */
+export function routeOf({ subject, peer }: Write): string {
+  return subject.slice(peer.length + 2, -1);
+}
+
 /** Activities with the same key are counted together. */
 export function countKey({ on, node, subject }: Omit<Trigger, 'occurrence'>): string {
   return `${node} ${on} ${subject}`;

@@ -10,7 +10,7 @@ import type { Setup } from '../../setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import type { FaultLedger } from '../../faults/fault-ledger.js';
 import type { DueFault } from '../../faults/fault-schedule.js';
-import { isForMessage, resetConnection } from '../../faults/kinds/database.js';
+import { isForMessage, lateReply, resetConnection } from '../../faults/kinds/database.js';
 import { itemAt } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
@@ -35,11 +35,11 @@ interface Hold {
   hasFollower: boolean;
   /** How many requests have ended or blocked during the hold. */
   turns: number;
-  /** Set once the activity `params.until` has happened, to its time plus `params.lingerMs`. */
+  /** Set once the activity `params.until` has happened, to its time plus `params.lingerMs`. For a late reply: when its caller gave up. */
   releaseUs?: number | undefined;
 }
 
-/** Carries out the faults `hold-message` and `reset-connection`. */
+/** Carries out the faults `hold-message`, `late-reply` and `reset-connection`. */
 export class TrafficControl {
   /**
    * When `advance` next has work, if ever. It must not act earlier: which windows exist before then depends on how the
@@ -86,7 +86,8 @@ export class TrafficControl {
     const { id, role } = itemAt(this.setup.nodes, nodeIndex);
     const key = countKey({ on: type, subject, node: id });
     this.counts.set(key, { count: (this.counts.get(key)?.count ?? 0) + 1, atUs });
-    if (connection !== undefined) {
+    if (type === 'socket:close') this.noteClose(activity);
+    else if (connection !== undefined) {
       this.lastTrafficUs = Math.max(this.lastTrafficUs, atUs);
       for (const hold of this.holds) noteBlocking(hold, type, connection);
       if (role === 'client' && activity.peer !== id) this.noteClient(activity, connection);
@@ -132,6 +133,12 @@ export class TrafficControl {
     const fromUs = Math.max(waitingSinceUs, this.aloneUntilUs);
     const timeoutUs = fromUs + WAIT_MAX_US;
     return isRunning ? timeoutUs : Math.min(timeoutUs, Math.max(fromUs, this.settledUs));
+  }
+
+  /** Only the side that opened a connection reports its close. */
+  private noteClose({ connection, atUs }: PlacedActivity): void {
+    for (const hold of this.holds)
+      if (hold.fault.entry === lateReply && hold.message.connection === connection) hold.releaseUs ??= atUs;
   }
 
   private noteClient(activity: PlacedActivity, connection: string): void {

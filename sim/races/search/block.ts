@@ -10,6 +10,8 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { omitsDuration } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
+import { slowSinksOf } from '../../faults/aiming/process-plan.js';
+import { NO_ACCESSES } from '../access/access.js';
 import { logActivities, settleMsOf } from '../ordering/messages.js';
 import { paletteOf } from '../../faults/palette.js';
 import type { FaultPlan } from '../../faults/plan.js';
@@ -23,6 +25,7 @@ import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js'
 import { required } from '../../../runtime/assert.js';
 import { TIER } from './candidate.js';
 import { requestsOf, type ObservedRun, type Routing } from './timeline.js';
+import { timeoutTrialsOf } from './timeouts.js';
 import { trialsOf, type Trial } from './trials.js';
 import { Workload, type SearchOptions } from './workload.js';
 
@@ -43,12 +46,19 @@ const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
 const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [0, 1, 2, 4] });
 /** At most this share of the planned seeds runs the same trials in every block. */
 const FIXED_SHARE_MAX = 0.75;
-const NO_ACCESSES = Object.freeze({ accesses: [], works: [], sessions: [] });
 
 interface SeededTrial extends Trial {
   readonly seed: number;
   /** Absent for a spare trial, which the coverage does not count. */
   readonly name: string | undefined;
+}
+
+interface ObservedWorkload {
+  readonly workload: Workload;
+  /** The trials with a late reply. Deriving them takes further runs. */
+  readonly timeouts: readonly Trial[];
+  /** Whether other seeds may send other requests. */
+  readonly isRandom: boolean;
 }
 
 /** Plain data, so that threads can share it. */
@@ -66,6 +76,8 @@ export class Block {
   private readonly firstSeed: number;
   /** The seeds that the search may plan. */
   private readonly seeds: readonly number[];
+  /** Without one, the search only tries late replies, and requests do not take turns. */
+  private readonly hasDatabase: boolean;
   private found: BlockPlans | undefined;
 
   constructor(
@@ -74,7 +86,9 @@ export class Block {
     private readonly index: number,
   ) {
     this.firstSeed = index * BLOCK_SEEDS + 1;
-    const { losesConnections } = this.optionsFor(this.setupOf(this.firstSeed));
+    const setup = this.setupOf(this.firstSeed);
+    this.hasDatabase = setup.nodes.some((node) => databaseOf(scenario, node));
+    const { losesConnections } = this.optionsFor(setup);
     const random = RANDOM_PLACES[isScripted(scenario) ? 'scripted' : faultKindOf(losesConnections)];
     const all = Array.from({ length: BLOCK_SEEDS }, (_, place) => this.firstSeed + place);
     this.seeds = all.filter((_, place) => !random.includes(place % 5));
@@ -86,6 +100,7 @@ export class Block {
     this.found ??= load();
     const { trials, facts } = this.found;
     const { plan, name } = trials[this.seeds.indexOf(seed)] ?? {};
+    if (!this.hasDatabase) return plan === undefined ? {} : { plan };
     return plan === undefined ? { facts } : { plan, facts: { ...facts, trial: name } };
   }
 
@@ -97,11 +112,11 @@ export class Block {
     const unreadSchemas: string[] = [];
     let hasStatements = false;
     for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
-      const { workload, isRandom } = this.observeWorkload(seed, observe);
+      const { workload, timeouts, isRandom } = this.observeWorkload(seed, observe);
       unreadSchemas.push(...workload.timelines.flatMap(({ log }) => log.unreadSchemas ?? []));
       requests.push(...workload.concurrentRequests);
       hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
-      for (const trial of named(trialsOf(workload), seed, isRandom)) trials.push(trial);
+      for (const trial of named([...timeouts, ...trialsOf(workload)], seed, isRandom)) trials.push(trial);
       const hasEnough = trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2;
       if (!isRandom || hasEnough) break;
     }
@@ -151,8 +166,8 @@ export class Block {
     return [...counted.slice(0, fixedCount), ...shareOfBlock(counted.slice(fixedCount), seedCount - fixedCount)];
   }
 
-  /** Runs a seed's requests one at a time, in several orders. `isRandom` says whether other seeds may send other requests. */
-  private observeWorkload(seed: number, observe: Observe): { workload: Workload; isRandom: boolean } {
+  /** Runs a seed's requests one at a time, in several orders. */
+  private observeWorkload(seed: number, observe: Observe): ObservedWorkload {
     const setup = this.setupOf(seed);
     const options = this.optionsFor(setup);
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
@@ -161,21 +176,26 @@ export class Block {
     // So may a client that calls `Math.random`.
     const machineRandom = watchMathRandom(options.clients, () => (isRandom = true));
     const hasReplicas = setup.nodes.some(({ hostName }) => hostName !== undefined);
-    const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun => {
-      const routing = { order, ...(hasReplicas && { replicas }) };
+    const runWith = (routing: Routing, ...faults: FaultPlan['faults']): ObservedRun => {
       const activities: PlacedActivity[] = [];
       const hooks = { machineRandom, onActivity: (activity: PlacedActivity) => void activities.push(activity) };
-      const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf([], routing, seed), hooks);
+      const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf(faults, routing, seed), hooks);
       return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
-    const runs = [run(0)];
+    const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun =>
+      runWith({ order, ...(hasReplicas && { replicas }) });
+    const runs = [this.hasDatabase ? run(0) : runWith({})];
     // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.
     const batches = groupBy(requestsOf(firstOf(runs).activities, options.clients), ({ batch }) => batch);
-    const concurrency = [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1);
+    const concurrency = this.hasDatabase
+      ? [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1)
+      : 1;
     for (const order of this.furtherOrders(concurrency)) runs.push(run(order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
     if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));
-    return { workload: new Workload(runs, options), isRandom };
+    const workload = new Workload(runs, options);
+    const timeouts = timeoutTrialsOf(workload, (routing, fault) => runWith(routing, fault).activities);
+    return { workload, timeouts, isRandom };
   }
 
   /**
@@ -214,6 +234,8 @@ export class Block {
       expiryMaxMs: omitsDuration(scenario, 'faultMs') ? Math.max(holdMaxMs, usualExpiryMs) : holdMaxMs,
       losesConnections,
       crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
+      sinks: new Set(slowSinksOf(scenario, setup).map(({ id }) => id)),
+      callers: new Set(nodes.filter(({ role }) => role === 'server' || role === 'store').map(({ id }) => id)),
     };
   }
 }

@@ -2,7 +2,7 @@
 // known for accesses, but a fault can only aim at a message.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Access, AccessLog, Touch, Work } from '../access/access.js';
-import { isMessage, type LoggedActivity, type Message } from '../ordering/messages.js';
+import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { inCallOrder } from '../ordering/request-queue.js';
 import type { ProcessPlan } from '../../faults/plan.js';
 import { countUpTo, groupBy, lastOf, getOrInsert } from '../../../runtime/collections/lists.js';
@@ -114,8 +114,7 @@ export function requestsOf(activities: readonly LoggedActivity[], clients: Reado
     return (all[countUpTo(all, (read) => read.atUs, atUs)] ?? lastOf(activities)).atUs;
   };
   const messages = activities.filter(isMessage).filter(({ call, at }) => call !== undefined && clients.has(at.node));
-  // The subject `api (POST /orders)` has the route `POST /orders`.
-  const routes = groupBy(messages.sort(inCallOrder), ({ subject, peer }) => subject.slice(peer.length + 2, -1));
+  const routes = groupBy(messages.sort(inCallOrder), routeOf);
   const requests = [...routes]
     .flatMap(([route, calls]) =>
       calls.map((message, index) => ({

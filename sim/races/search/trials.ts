@@ -11,7 +11,9 @@ import type { ClientRequest, Routing, Timeline } from './timeline.js';
 import type { Workload } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
-export interface Trial extends Pick<Candidate, 'kind' | 'description' | 'faults'> {
+export interface Trial extends Pick<Candidate, 'description' | 'faults'> {
+  /** `late` is a late reply of a sink. */
+  readonly kind: Candidate['kind'] | 'late';
   readonly routing: Routing;
   /** Lower ranks are tried first. See `TIER`. */
   readonly rank: number;
@@ -36,7 +38,7 @@ const FAMILY_SHARE = 12;
 /** An observed run that failed by itself comes before all others. */
 const FAILED_RUN_RANK = TIER.first - 1;
 /** How far a candidate drops for each earlier one of its group. */
-const REPEAT_PENALTY = 0.75;
+export const REPEAT_PENALTY = 0.75;
 
 /** Derives the trials of a workload, most promising first. */
 export function trialsOf(workload: Workload): readonly Trial[] {

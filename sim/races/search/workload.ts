@@ -23,6 +23,9 @@ export interface SearchOptions {
   readonly expiryMaxMs: number;
   readonly losesConnections: boolean;
   readonly crashable: ReadonlySet<NodeId>;
+  /** The sinks whose replies may come late, and the servers whose calls to them count. */
+  readonly sinks: ReadonlySet<NodeId>;
+  readonly callers: ReadonlySet<NodeId>;
 }
 
 /** Other work that can run while a statement is held. */

@@ -2,7 +2,7 @@ import type { FaultPlan } from '../../faults/plan.js';
 import type { RunResult } from '../../run.js';
 import type { RunSpec, Scenario } from '../../scenario.js';
 import type { SearchFacts } from '../../usage/coverage.js';
-import { databaseDefinitionOf } from '../../process-nodes.js';
+import { processDefinitionsOf, type ProcessDefinition } from '../../process-nodes.js';
 import type { RunHooks } from '../run-hooks.js';
 import { prepareRun, type PreparedRun } from './prepared-run.js';
 
@@ -17,7 +17,7 @@ export interface SearchedSeed {
   readonly facts?: SearchFacts;
 }
 
-/** The definition of a database has this method, so that only scenarios with a database load the search. */
+/** The definitions of processes and databases have this method, so that only scenarios that need the search load it. */
 export interface Searcher {
   search(scenario: Scenario, spec: RunSpec, observe: Observe, memory?: SharedArrayBuffer): SearchedSeed;
 }
@@ -52,9 +52,11 @@ export function prepareSearchedRun(
   const prepared = prepareRun(scenario, spec);
   const { searches, ...processes } = prepared.plan.processes ?? {};
   if (searches !== true || scenario.faults === 'none') return prepared;
-  const database = prepared.setup.nodes.map((node) => databaseDefinitionOf(scenario, node)).find(Boolean);
+  const searcher = prepared.setup.nodes
+    .flatMap((node) => processDefinitionsOf(scenario, node))
+    .find((definition): definition is ProcessDefinition & Searcher => 'search' in definition);
   const observe: Observe = (plan, hooks) => run({ seed: 0, params: spec.params ?? {}, plan }, hooks);
-  const { plan, facts } = (database as Partial<Searcher> | undefined)?.search?.(scenario, spec, observe, memory) ?? {};
+  const { plan, facts } = searcher?.search(scenario, spec, observe, memory) ?? {};
   if (plan === undefined) return { ...prepared, plan: { ...prepared.plan, processes }, searchFacts: facts };
   const { setup: _own, ...rest } = spec;
   return { ...prepareRun(scenario, { ...rest, plan }), searchFacts: facts };

@@ -1,0 +1,86 @@
+// Lets each call to a sink time out. The sink has done its work by then, so a retry can repeat the effect.
+//
+// An observed run does not show a call's timeout. So a *probe* repeats the run with the reply held for a long time, and the
+// trial holds it until the probe's caller gave up. A caller that never does gets no trial: a long wait would only test the
+// patience of the test's client.
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import { giveUpUsOf, lateReplyFault, requestsLike, type UsualCall } from '../ordering/late-replies.js';
+import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
+import { groupBy, uniqueBy } from '../../../runtime/collections/lists.js';
+import { TIER } from './candidate.js';
+import type { ClientRequest, Routing, Timeline } from './timeline.js';
+import { REPEAT_PENALTY, type Trial } from './trials.js';
+import type { SearchOptions, Workload } from './workload.js';
+
+/** Repeats an observed run with one fault. */
+export type Probe = (routing: Routing, fault: PlannedFault) => readonly LoggedActivity[];
+
+interface ObservedCall extends UsualCall {
+  readonly timeline: Timeline;
+  /** Calls with the same description form a group. */
+  readonly description: string;
+}
+
+/** Further calls of a group are held for the longest timeout that these probes have shown. */
+const PROBES_PER_GROUP = 4;
+/** A poller calls for as long as the run lasts. */
+const CALLS_PER_GROUP = 20;
+/** A reply that the caller has abandoned arrives this long afterwards, when the caller has moved on. */
+const LINGER_MS = 1_000;
+
+export function timeoutTrialsOf({ timelines, options }: Workload, probe: Probe): readonly Trial[] {
+  const groupsOfRuns = timelines.flatMap((timeline) => [
+    ...groupBy(callsOf(timeline, options), ({ description }) => description),
+  ]);
+  // Other orders mostly repeat the same calls, so the run with the most calls of a group supplies it.
+  const largestFirst = groupsOfRuns.sort(([, a], [, b]) => b.length - a.length);
+  const groups = uniqueBy(largestFirst, ([description]) => description);
+  return groups.flatMap(([, calls]) => trialsOfGroup(calls.slice(0, CALLS_PER_GROUP), options.callers, probe));
+}
+
+function trialsOfGroup(calls: readonly ObservedCall[], callers: ReadonlySet<NodeId>, probe: Probe): readonly Trial[] {
+  /** Zero if the caller kept waiting. */
+  const probedMs = calls.slice(0, PROBES_PER_GROUP).map((call) => {
+    const giveUpUs = giveUpUsOf(call, probe(call.timeline.routing, lateReplyFault(call.reply)), callers);
+    return giveUpUs === undefined ? 0 : Math.ceil((giveUpUs - call.reply.atUs) / 1000);
+  });
+  return calls.flatMap(({ description, reply, timeline: { routing } }, index): Trial[] => {
+    const timeoutMs = probedMs[index] ?? Math.max(...probedMs);
+    if (timeoutMs <= 0) return [];
+    const faults = [lateReplyFault(reply, timeoutMs + LINGER_MS)];
+    return [
+      { kind: 'late', description, faults, routing, atUs: reply.atUs, rank: TIER.first + REPEAT_PENALTY * index },
+    ];
+  });
+}
+
+/** The servers' calls that a sink answered. A test that asks a sink for its data must not be kept waiting. */
+function callsOf(timeline: Timeline, { sinks, callers, settleMs }: SearchOptions): readonly ObservedCall[] {
+  const { activities, requests } = timeline;
+  const unanswered = new Map<string, Message>();
+  const usualCounts = new Map<string, number>();
+  const calls: ObservedCall[] = [];
+  for (const message of activities.filter(isMessage)) {
+    const { type, connection, peer, at } = message;
+    const request = unanswered.get(connection);
+    if (type === 'socket:request' && sinks.has(peer) && callers.has(at.node))
+      unanswered.set(connection, request ?? message);
+    if (type !== 'socket:response' || request === undefined) continue;
+    unanswered.delete(connection);
+    const calledUs = request.call?.atUs ?? request.atUs;
+    const isWaiting = ({ startUs, endUs }: ClientRequest): boolean => startUs <= calledUs && message.atUs <= endUs;
+    const waiting = requests.findLast(isWaiting);
+    const usualCount = usualCounts.get(request.subject) ?? requestsLike(request, activities, callers).length;
+    usualCounts.set(request.subject, usualCount);
+    calls.push({
+      request,
+      reply: message,
+      timeline,
+      usualCount,
+      workStartUs: Math.min(waiting?.message.atUs ?? Infinity, calledUs - settleMs * 1000),
+      description: `${waiting?.route ?? 'background work'} getting a late reply from ${request.peer} (${routeOf(request)})`,
+    });
+  }
+  return calls;
+}
