@@ -68,6 +68,8 @@ export interface RetryRunOptions {
   readonly fresh?: boolean;
   /** The steps of a durable run or a workflow that count as undone. They run again with new keys. */
   readonly repeat?: readonly string[];
+  /** Confirms that the effects of the steps that are not in `repeat` still stand. `repeat` needs this if there are any. */
+  readonly keepOthers?: boolean;
   /** Rejects a retry that would start from the top, such as one with a different input. */
   readonly fromFailedStep?: boolean;
 }
@@ -75,7 +77,7 @@ export interface RetryRunOptions {
 export async function retryRun(
   client: () => SubmittingClient,
   executionId: string,
-  { input, fresh = false, repeat = [], fromFailedStep = false }: RetryRunOptions,
+  { input, fresh = false, repeat = [], keepOthers = false, fromFailedStep = false }: RetryRunOptions,
 ): Promise<Accepted> {
   const stored = input === undefined ? undefined : storedInput(input, 'input', { notesUndefined: true });
   const changes = stored && { input: stored.value, ...(stored.types !== undefined && { inputTypes: stored.types }) };
@@ -86,6 +88,7 @@ export async function retryRun(
     ...changes,
     ...(fresh !== false && { fresh }),
     ...(repeat.length !== 0 && { repeat }),
+    ...(keepOthers !== false && { keepOthers }),
     ...(fromFailedStep && { fromFailedStep }),
   } as const;
   requireWellFormed(executionId, request);

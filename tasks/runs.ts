@@ -131,7 +131,7 @@ export class Runs {
       },
       signal: (...signal) => sendSignal(this.client, id, signal),
       retry: async (options = {}) => {
-        requireKnown(options, { input: true, fresh: true, repeat: true, fromFailedStep: true });
+        requireKnown(options, { input: true, fresh: true, repeat: true, keepOthers: true, fromFailedStep: true });
         return this.submitted(await retryRun(this.client, id, options));
       },
       retriedBy: () => this.#retriedBy(id),

@@ -77,5 +77,6 @@ export function addRetryOptions(command: Command): Command {
       '--repeat <step>',
       'count this step as undone, and run it again with a new key (repeatable)',
       (step: string, earlier: string[] = []) => [...earlier, step],
-    );
+    )
+    .option('--keep-others', 'with --repeat: confirm that the effects of the other steps still stand');
 }

@@ -169,7 +169,7 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
   }),
   'signal-group': signalGroupSettled,
   'copy-journal': unlessFailed(journalCopied),
-  'free-signal-keys': unlessFailed(signalKeysRead),
+  'copy-signal-keys': unlessFailed(signalKeysRead),
   'retry-key': unlessFailed(retryKeyRead),
   journal: unlessFailed(journalListed),
   inbox: unlessFailed(inboxListed),

@@ -29,8 +29,6 @@ export type SignalContinuation = Caller & {
   readonly executionId: string;
   /** The id in the request. It differs from `executionId` if it names a reusable dedupe key. */
   readonly addressedTo: string;
-  /** Set if the run is a retry: the id of the first run, under which the signal's key is remembered. */
-  readonly retryOf?: string;
   /** An ended run that has got a signal with this key. The signal is a duplicate unless an open run lacks it. */
   readonly duplicateOf?: string;
   /** Set if the run has continued as new. */
@@ -57,9 +55,10 @@ export type SignalGroupContinuation = {
 /** With `waiting`, the transaction has only measured a store that seemed full. */
 export type CopyContinuation = Caller & { readonly kind: 'copy-journal'; readonly waiting?: RequestOf<'copy-journal'> };
 
-/** Pages through the signal keys of a run, and deletes those that its retry must accept again. */
-export type FreeKeysContinuation = Caller &
-  NonNullable<RequestOf<'copy-journal'>['freeKeys']> & { readonly kind: 'free-signal-keys'; readonly retryId: string };
+/** Pages through the signal keys of a failed run, and copies them to its retry. */
+export type CopyKeysContinuation = Caller &
+  Pick<RequestOf<'copy-journal'>, 'executionId' | 'retryId'> &
+  NonNullable<RequestOf<'copy-journal'>['signalKeysOf']> & { readonly kind: 'copy-signal-keys' };
 
 /** Reads the holder of the dedupe key that the retry of a durable run is about to take. */
 export type RetryKeyContinuation = Submitter & {
@@ -257,7 +256,7 @@ export type ApiContinuation =
   | SignalContinuation
   | SignalGroupContinuation
   | CopyContinuation
-  | FreeKeysContinuation
+  | CopyKeysContinuation
   | RetryKeyContinuation
   | JournalContinuation
   | InboxContinuation

@@ -12,7 +12,6 @@ import { isSubmissionKey } from './limits.js';
 export const USER_KEY_BYTES = 1_024;
 const READABLE_LENGTH = 40;
 const HASH_BYTES = 16;
-export const HASH_LENGTH = 2 * HASH_BYTES;
 
 /** Returns the error message for a key that is too long. */
 export function validateUserKey(key: string): string | undefined {

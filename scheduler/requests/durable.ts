@@ -36,11 +36,10 @@ export const durableRequests = {
     at: t.int,
     records: t.array(t.plain),
     messages: t.array(inboxMessageType),
-    /**
-     * Instead of writing, frees the signal keys that are remembered under `runId`: those of the listed messages, or
-     * with `others`, all the other keys.
-     */
-    freeKeys: t.optional(t.object({ runId: t.string, messageIds: t.array(t.string), others: t.bool })),
+    /** The hashes of signal keys that the run must remember. */
+    signalKeys: t.optional(t.array(t.string)),
+    /** Instead of writing the other fields, copies the signal keys of `runId`, except those with these hashes. */
+    signalKeysOf: t.optional(t.object({ runId: t.string, except: t.array(t.string) })),
   },
 };
 

@@ -183,6 +183,8 @@ export const schedulerRequests = messages('scheduler-request', {
     fresh: t.optional(t.bool),
     /** The steps that count as undone, and so run again with new keys. */
     repeat: t.optional(t.array(t.string)),
+    /** Confirms that the steps in `repeat` have reversed none of the others. */
+    keepOthers: t.optional(t.bool),
     /** Refuses a retry that would start afresh. */
     fromFailedStep: t.optional(t.bool),
     /** See the response `journal-needed`. */

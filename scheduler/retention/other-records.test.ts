@@ -4,7 +4,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
 import { expiringKeyIn } from '../store/expiring-key.js';
-import { expiringKey, KEYS, lastPartOf, signalKey } from '../store/keys.js';
+import { expiringKey, KEYS, lastPartOf, openKey, signalKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { WholeNode } from '../whole-node.fixture.js';
 import { RETENTION_ACTOR } from './requests.js';
@@ -62,4 +62,12 @@ test.each([false, true])('the first scan keeps receipts that look expired (isSol
   node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('nothing'), nowMs: 0 } as Message);
   node.skipMs(1_000);
   expect(keysIn(node)).toEqual(['a=2']);
+});
+
+test('the old signal key of an open run is checked once a day, and not in every scan', () => {
+  const node = new WholeNode({ pruneEveryMs: 5_000 });
+  const key = signalKey('a=1', '~k');
+  node.write([put(key, { ...EXPIRED, whileOpen: true }), put(openKey('a=1'), null)]);
+  node.skipMs(130_000);
+  expect(expiringKeyIn(node.read(key)[0])?.untilMs).toBeGreaterThan(23 * HOUR_MS);
 });

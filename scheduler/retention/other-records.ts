@@ -1,8 +1,9 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
-import { isReceiptKey, KEYS, lastPartOf, openKey, rolledBackKey } from '../store/keys.js';
-import { ifUnchanged, isAbsent, put } from '../store/operations.js';
+import { isReceiptKey, isSignalDedupeKey, KEYS, lastPartOf, openKey, rolledBackKey } from '../store/keys.js';
+import { ifUnchanged, isAbsent, isUnchanged, put } from '../store/operations.js';
+import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import { decode, decodeCursor, tickType } from '../model/run/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
@@ -54,7 +55,14 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   if (mustStay) return void noteExpiry(round, round.nowMs);
   const owner = key.hasInbox === true ? key.executionId : key.preparedFor;
   const removals = [removalOf(entry), ...(owner === undefined ? [] : [putMarker(owner, RUN_ENDED)])];
-  return ifUnchanged(entry, removals, key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []);
+  const compare = [
+    isUnchanged(entry.key, entry.modRevision),
+    ...(key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []),
+  ];
+  // A long run can have thousands of signal keys. Renewing them spares each scan a transaction for every key.
+  const isRenewed = key.whileOpen === true && isSignalDedupeKey(entry.key);
+  const renewal = isRenewed ? [put(entry.key, { ...key, untilMs: round.nowMs + DURABLE_LIMITS.signalKeyMs })] : [];
+  return { kind: 'txn', compare, then: removals, else: renewal };
 }
 
 function removalOfEnded(state: RetentionState, round: Round, entry: KeyValue, keptMs: number): Operation | undefined {

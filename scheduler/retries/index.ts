@@ -102,3 +102,22 @@ export function resumesCompensation({ undo, resumes }: RunRecord): boolean {
   // A durable run that was to resume a compensation can be cancelled before it has done so.
   return undo === undefined ? resumes !== undefined : undo.state === 'UNDO_FAILED';
 }
+
+const NAMED_MAX = 20;
+
+export function listOf(names: readonly string[]): string {
+  const named = names.slice(0, NAMED_MAX).map((name) => JSON.stringify(name));
+  return named.join(', ') + (names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '');
+}
+
+export const NAME_IN_REPEAT =
+  'check the effects. Then name in `repeat` (--repeat) the steps to run again with new keys, including any earlier step that they have reversed';
+
+/**
+ * A step in `repeat` may have been a refund, and only the operator can tell. So the operator must confirm the effects
+ * that the retry relies on. `kept` names the steps that keep their results or keys.
+ */
+export function whyUnconfirmed({ repeat = [], keepOthers }: RetryRequest, kept: readonly string[]): string | undefined {
+  if (repeat.length === 0 || kept.length === 0 || keepOthers === true) return undefined;
+  return `the retry would rely on ${listOf(kept)}, but a repeated step may have reversed such an effect, as a refund does. Add each reversed step to \`repeat\`. If the others still stand, pass \`keepOthers\` (--keep-others)`;
+}

@@ -38,6 +38,11 @@ export function messageIdOf(atMs: number, name: string): string {
   return `${inKey(atMs)}-${name}`;
 }
 
+/** The hash of a signal's key, which ends the id of its message. Undefined if the signal has no key. */
+export function keyHashIn(messageId: string): string | undefined {
+  return /-.([\da-f]{32})$/.exec(messageId)?.[1];
+}
+
 export function putMessage(runId: string, id: string, message: StoredMessage): readonly Operation[] {
   return [put(inboxKey(runId, id), message), putMarker(runId, id)];
 }

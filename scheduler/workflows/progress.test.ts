@@ -143,7 +143,8 @@ test('a retry is refused if its definition may have renamed a step that may have
     return keysOfRetry(failed, runOf(ids.map((id) => step(id))).task, repeat);
   };
   const uncertain = { ...FAILED, isUncertain: true };
-  for (const end of [uncertain, DONE]) expect(keysAfter(end, ['pay'])).toContain('step charge may have had an effect');
+  for (const end of [uncertain, DONE])
+    expect(keysAfter(end, ['pay'])).toContain('step "charge" may have had an effect');
   const accepted = [keysAfter(uncertain, ['pay'], ['charge']), keysAfter(FAILED, ['pay']), keysAfter(uncertain, [])];
   expect(accepted.map((keys) => typeof keys)).toEqual(['object', 'object', 'object']);
 });

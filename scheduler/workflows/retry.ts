@@ -13,7 +13,7 @@ import {
 } from '../model/workflow/steps.js';
 import { definitionsBelow } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
-import { hasSameInput } from '../retries/index.js';
+import { hasSameInput, listOf, NAME_IN_REPEAT } from '../retries/index.js';
 import { hasOwnKey } from './turn.js';
 
 /**
@@ -124,8 +124,6 @@ export interface RepeatedStep {
   readonly definition: Step;
 }
 
-const NAMES_MAX = 10;
-
 /** Returns the retry's `retryOf`, or the reason to refuse the retry. `run` is the result of `withUndoneSteps`. */
 export function keysOfRetry(
   run: RunRecord,
@@ -154,10 +152,26 @@ export function isNamed({ path }: Pick<RepeatedStep, 'path'>, names: readonly st
 }
 
 export function refusalOf(steps: readonly RepeatedStep[], problem: string): string {
-  const names = steps.slice(0, NAMES_MAX).map(({ path }) => path);
-  const more = steps.length > NAMES_MAX ? ` and ${steps.length - NAMES_MAX} more` : '';
-  const subject = `${steps.length === 1 ? 'step' : 'steps'} ${names.join(', ')}${more}`;
-  return `${subject} ${problem}; check the effects. Then name in \`repeat\` (--repeat) the steps to run again with new keys, including any earlier step that they have reversed`;
+  return `${steps.length === 1 ? 'step' : 'steps'} ${listOf(steps.map(({ path }) => path))} ${problem}; ${NAME_IN_REPEAT}`;
+}
+
+/** The paths of the steps and elements that may have had an effect, were not undone, and are not in `repeat`. */
+export function effectsIn(
+  branch: Pick<StepRun, 'steps' | 'elements'> & Partial<Branch>,
+  repeat: readonly string[] = [],
+  path = '',
+): readonly string[] {
+  const { steps, elements, state, undo, isUncertain } = branch;
+  if (isNamed({ path }, repeat)) return [];
+  const below = (part: Branch, name: string | number): readonly string[] =>
+    effectsIn(part, repeat, path === '' ? `${name}` : `${path}+${name}`);
+  const mayHaveEffect =
+    (state === 'SUCCEEDED' || state === 'RUNNING' || isUncertain === true) && undo?.state !== 'SUCCEEDED';
+  return (
+    elements?.flatMap((element, index) => below(element, index + 1)) ??
+    steps?.flatMap((step) => below(step, step.id)) ??
+    (mayHaveEffect ? [path] : [])
+  );
 }
 
 export function repeatedSteps({ task: earlier, steps = [] }: RunRecord, task: TaskDefinition): readonly RepeatedStep[] {

@@ -317,6 +317,7 @@ export const REQUESTS = Object.freeze({
       inputTypes: plain.optional(),
       fresh: z.boolean().optional(),
       repeat: z.array(z.string()).optional(),
+      keepOthers: z.boolean().optional(),
       fromFailedStep: z.boolean().optional(),
     }),
   },

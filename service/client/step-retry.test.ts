@@ -71,6 +71,6 @@ test('a compensated workflow step is not repeated if it is a durable function wh
     { ...saga, steps: [{ ...pay, undo }] },
     { ...failed('pay'), executionId, undo: UNDO_FAILED },
   ];
-  expect(await retried(runs, [])).toContain('step pay');
+  expect(await retried(runs, [])).toContain('step "pay"');
   expect(await retried(runs, [], ['pay'])).toBe('accepted');
 });

@@ -17,13 +17,19 @@ import {
   storedValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
-import { hasUsedKey, resumedCompensationId } from '../../scheduler/retries/index.js';
+import {
+  hasUsedKey,
+  listOf,
+  NAME_IN_REPEAT,
+  resumedCompensationId,
+  whyUnconfirmed,
+} from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
-import { inAppends, isFailure, type Earlier, type JournalRecord } from '../journal/records.js';
+import { inAppends, isFailure, isWork, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
-import { keysToFree } from '../journal/retried-signals.js';
+import { signalKeysOf } from '../journal/retried-signals.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, type AnswerOf, type AskScheduler, type RequestFailure, type SchedulerReply } from './replies.js';
@@ -33,9 +39,8 @@ import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from
 
 /** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
 const PATH_SEPARATOR = ' > ';
-const NAMED_MAX = 20;
 
-type CopyRequest = Extract<SchedulerRequest, { type: 'copy-journal' }>;
+type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
 
 class NotPrepared extends Error {
   /** @param failure Set if a request has failed, so that trying again may help. */
@@ -50,12 +55,14 @@ class NotPrepared extends Error {
 /** Resolves with undefined once the journal is stored, and otherwise with the reply to the request. */
 export async function prepareJournal(
   ask: AskScheduler,
-  request: Extract<SchedulerRequest, { type: 'retry-run' }>,
+  request: RetryRequest,
   { run, retryId }: AnswerOf<'journal-needed'>,
 ): Promise<SchedulerReply | undefined> {
   const copy = new JournalCopy(ask, retryId, request.repeat);
   try {
-    await (retryId === resumedCompensationId(run) ? copy.forCompensation(run) : copy.write(await copy.plan(run)));
+    await (retryId === resumedCompensationId(run)
+      ? copy.forCompensation(run)
+      : copy.write(await copy.plan(run), request));
     return undefined;
   } catch (error) {
     if (!(error instanceof NotPrepared)) throw error;
@@ -70,7 +77,7 @@ export async function prepareJournal(
  */
 export async function previewRetry(
   ask: AskScheduler,
-  askWithoutJournal: (request: Extract<SchedulerRequest, { type: 'retry-run' }>) => Promise<SchedulerReply>,
+  askWithoutJournal: (request: RetryRequest) => Promise<SchedulerReply>,
   executionId: string,
   repeat: readonly string[] = [],
 ): Promise<RetryPreview | RequestFailure> {
@@ -107,18 +114,23 @@ function actionOf({ kind, undone }: Call, next: Earlier): PreviewedStep['action'
   return next.undone === undone ? 'repeat' : 'repeat-with-new-key';
 }
 
+/** The journal of the run `failed`, and the one that its retry `nextId` starts with. */
+interface Journal {
+  readonly failed: RunRecord;
+  readonly nextId: string;
+  readonly old: readonly JournalRecord[];
+  readonly records: readonly JournalRecord[];
+}
+
 /** The retry of a run, and of the durable children that continue with it. */
 interface Plan {
   /** A parent precedes its children. */
-  readonly journals: readonly {
-    readonly failed: RunRecord;
-    readonly nextId: string;
-    readonly old: readonly JournalRecord[];
-    readonly records: JournalRecord[];
-  }[];
+  readonly journals: readonly Journal[];
   readonly steps: readonly PreviewedStep[];
   /** The paths of the calls that forbid the retry. */
   readonly obstacles: readonly string[];
+  /** The paths of the steps and children that may have had an effect, and keep their results or keys. */
+  readonly kept: readonly string[];
 }
 
 /** A step of the retry. `inner` is set if its child is a durable run that continues. */
@@ -136,12 +148,12 @@ class JournalCopy {
     const records = await this.#read(source);
     if (records.length === 0) throw lost(source.executionId);
     await this.#requireCompensated(readFailedRun(records, false).calls);
-    await this.#write(this.retryId, [...records, { type: 'undo-resumed', runId: this.retryId }]);
-    await this.#copySignals(run, this.retryId);
+    const resumed = { type: 'undo-resumed', runId: this.retryId } as const;
+    await this.#write({ failed: run, nextId: this.retryId, old: records, records: [...records, resumed] });
     if (!(await this.#wasCancelled(run))) return;
     // The journal may only know of a failure, and the new run must not end as one.
     const body = { kind: 'cancel', reason: `${run.executionId} was cancelled` } as const;
-    await this.#copy(this.retryId, 0, [], [{ id: CANCEL_MESSAGE, sequence: 0, atMs: run.finishedMs, body }]);
+    await this.#copy(this.retryId, { messages: [{ id: CANCEL_MESSAGE, sequence: 0, atMs: run.finishedMs, body }] });
   }
 
   /** A run that has lost too many workers fails even if it was asked to cancel itself. */
@@ -163,15 +175,12 @@ class JournalCopy {
   }
 
   /** The first append of the retry's journal is never overwritten. It decides which request may write the rest. */
-  async write(plan: Plan): Promise<void> {
-    await this.#copy(this.retryId, 0, inAppends(plan.journals[0]!.records)[0]!, []);
+  async write(plan: Plan, request: RetryRequest): Promise<void> {
+    const unconfirmed = whyUnconfirmed(request, plan.kept);
+    if (unconfirmed !== undefined) throw new NotPrepared(unconfirmed);
+    await this.#copy(this.retryId, { records: inAppends(plan.journals[0]!.records)[0]! });
     await this.#requireSameRetry(plan);
-    await mapInBatches(plan.journals, async (journal) => {
-      const { failed, nextId, records } = journal;
-      await this.#write(nextId, records);
-      const freeKeys = keysToFree(failed, journal, await this.#copySignals(failed, nextId));
-      await this.#copy(nextId, 0, [], [], { freeKeys });
-    });
+    await mapInBatches(plan.journals, (journal) => this.#write(journal));
   }
 
   /** Another request may be writing its journals, or may have failed to create its run. They must not be mixed. */
@@ -188,7 +197,7 @@ class JournalCopy {
 
   async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
     const { old, failed } = await this.#readFailed(run);
-    const nameOf = ({ id }: Call): string => [...parents, id].join(PATH_SEPARATOR);
+    const nameOf = ({ id }: { readonly id: string }): string => [...parents, id].join(PATH_SEPARATOR);
     const repeat = new Set(this.repeat);
     const cut = cutOf(failed, new Set(failed.calls.flatMap((call) => (repeat.has(nameOf(call)) ? call.id : []))));
     await this.#requireCompensated(failed.calls.filter((call) => call.isUndone && !repeat.has(nameOf(call))));
@@ -222,6 +231,9 @@ class JournalCopy {
         .filter((_call, index) => remains[index])
         .map(nameOf)
         .concat(children.flatMap(({ obstacles }) => obstacles)),
+      kept: prepared.flatMap(
+        ({ step, inner }) => inner?.kept ?? (isWork(step) && !step.hadNoEffect ? nameOf(step) : []),
+      ),
     };
   }
 
@@ -312,17 +324,6 @@ class JournalCopy {
     throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  /** Returns the messages' ids. If the run has failed for an unread signal, its retry may succeed without reading it. */
-  async #copySignals(failed: RunRecord, nextId: string): Promise<string[]> {
-    const ids: string[] = [];
-    for await (const message of this.#inbox(failed.executionId)) {
-      if (message.body.kind !== 'signal') continue;
-      await this.#copy(nextId, 0, [], [hasUnreadSignal(failed) ? notRequired(message) : message]);
-      ids.push(message.id);
-    }
-    return ids;
-  }
-
   async *#inbox(executionId: string): AsyncGenerator<InboxMessage> {
     for (let after: number | undefined = 0; after !== undefined;) {
       const { messages, hasMore }: AnswerOf<'inbox'> = await this.#send(
@@ -357,25 +358,27 @@ class JournalCopy {
     );
   }
 
-  async #write(runId: string, records: readonly JournalRecord[]): Promise<void> {
+  /** Writes the journal, the unread signals and the signal keys of one run. */
+  async #write(journal: Journal): Promise<void> {
+    const { failed, nextId, records } = journal;
     let at = 0;
     for (const part of inAppends(records)) {
-      await this.#copy(runId, at, part, []);
+      await this.#copy(nextId, { at, records: part });
       at += part.length;
     }
+    const unreadIds: string[] = [];
+    for await (const message of this.#inbox(failed.executionId)) {
+      if (message.body.kind !== 'signal') continue;
+      // If the run has failed for an unread signal, its retry may succeed without reading it.
+      await this.#copy(nextId, { messages: [hasUnreadSignal(failed) ? notRequired(message) : message] });
+      unreadIds.push(message.id);
+    }
+    for (const keys of signalKeysOf(failed, journal, unreadIds)) await this.#copy(nextId, keys);
   }
 
-  async #copy(
-    executionId: string,
-    at: number,
-    records: JournalRecord[],
-    messages: InboxMessage[],
-    more: Pick<CopyRequest, 'freeKeys'> = {},
-  ): Promise<void> {
-    await this.#send(
-      { type: 'copy-journal', executionId, retryId: this.retryId, at, records, messages, ...more },
-      'journal-copied',
-    );
+  async #copy(executionId: string, part: Partial<Extract<SchedulerRequest, { type: 'copy-journal' }>>): Promise<void> {
+    const empty = { executionId, retryId: this.retryId, at: 0, records: [], messages: [] };
+    await this.#send({ type: 'copy-journal', ...empty, ...part }, 'journal-copied');
   }
 
   async #send<Type extends SchedulerAnswer['type']>(request: SchedulerRequest, type: Type): Promise<AnswerOf<Type>> {
@@ -419,23 +422,13 @@ function describeObstacles({ obstacles, steps }: Plan): string {
   const { effects, signals } = Object.groupBy(obstacles, (name) => (waits.has(name) ? 'signals' : 'effects'));
   const late = 'came after the failure or after a compensated step';
   return [
-    effects &&
-      `${listOf(effects)} ${late}, and may have had an effect that was not undone. ` +
-        'Check those effects. Then name in repeat the steps to run again with new keys, including any earlier step that they have reversed',
+    effects && `${listOf(effects)} ${late}, and may have had an effect that was not undone; ${NAME_IN_REPEAT}`,
     signals &&
       `${listOf(signals)} ${late}, and a signal from that time may be about work that was undone. ` +
         'Name each such signal in repeat, and send it again to the new run if it still applies. It can have the same key',
   ]
     .filter((part) => part !== undefined)
     .join('. ');
-}
-
-function listOf(names: readonly string[], max = NAMED_MAX): string {
-  const named = names
-    .slice(0, max)
-    .map((name) => JSON.stringify(name))
-    .join(', ');
-  return names.length > max ? `${named} and ${names.length - max} more` : named;
 }
 
 function lost(runId: string): NotPrepared {

@@ -19,7 +19,7 @@ export interface FailedRun {
   readonly failed: ReadonlySet<string>;
   /** The first turn in which the function saw one of them. Infinity if there is none. */
   readonly failureTurn: number;
-  /** The same for the other failures, which the function has dealt with, and for the errors of its races. */
+  /** The first turn in which the function caught a failure, or gave up on the rest of a race. Infinity if it never did. */
   readonly caughtTurn: number;
 }
 

@@ -79,7 +79,7 @@ export type Stopped = {
   readonly handled?: readonly number[];
   /** The failures that no code awaited when they came: their turns, and the turns that first read them, if any. */
   readonly awaitedLater?: readonly { readonly turn: number; readonly readIn?: number }[];
-  /** The first turn in which a `Promise.race` or `Promise.all` rejected, possibly with the function's own error. */
+  /** The first turn in which a `Promise.race` or `Promise.all` rejected, or left unfinished work behind. */
   readonly rejectedIn?: number;
   /** For a cancellation: whether a step had to be compensated. A stored record may not say. */
   readonly owesUndo?: boolean;
@@ -143,6 +143,11 @@ export function isLongJournal(records: number, length: number): boolean {
 /** Whether a step or child has failed, or a `waitFor` has timed out. */
 export function isFailure({ kind, error, value }: Ended): boolean {
   return error !== undefined || (kind === 'signal' && value === undefined);
+}
+
+/** Whether a call is a step or a child, and not a wait or a compensation. */
+export function isWork({ kind }: { readonly kind: StepKind }): boolean {
+  return kind === 'step' || kind === 'call';
 }
 
 /** Whether a retry may have to go back to this outcome. */

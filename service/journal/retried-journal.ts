@@ -1,14 +1,15 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
 import { firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
-import { NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
+import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
 
 /*
  * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
  * back to the cut: the first outcome that it changes. That is the failure that ended the run, or the first step that
  * was undone. Calls from before the cut keep their keys. The others get new keys, and so must have left no effect.
  *
- * After a failure that the function has caught, any call may be a refund. Concurrent work does not know of it, and must
- * not go on in a retry. So the cut then also precedes the effects that began while other calls were open.
+ * After the function has caught a failure or given up on the loser of a race, any call may be a refund. Concurrent work
+ * does not know of it, and must not go on in a retry. So the cut then also precedes the effects that began while other
+ * calls were open.
  */
 
 /** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
@@ -49,9 +50,9 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
   const turn = mayHaveReversed ? concurrentTurn : changedTurn;
   const isBefore = precedes(turn);
   const isKept = (call: Call): boolean => {
-    const { kind, outcome, turn: ownTurn = Infinity } = call;
+    const { outcome, turn: ownTurn = Infinity } = call;
     if (outcome === undefined || failed.has(call.id) || isUndone(call) || !isBefore(call)) return false;
-    return ownTurn < turn || ((kind === 'step' || kind === 'call') && outcome.error === undefined);
+    return ownTurn < turn || (isWork(call) && outcome.error === undefined);
   };
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call, index + 1]));

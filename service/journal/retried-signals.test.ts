@@ -1,20 +1,23 @@
 import { expect, test } from 'vitest';
 import { finishedRun } from '../archive/runs.fixture.js';
 import type { JournalRecord } from './records.js';
-import { keysToFree } from './retried-signals.js';
+import { signalKeysOf } from './retried-signals.js';
 
 const failed = finishedRun({ task: 'order', endedMs: 1_000, error: 'x', definition: { durable: true } });
 const taken = (step: string, messageId?: string): JournalRecord[] => [
   { type: 'ended', step, kind: 'signal', atMs: 1, value: true, ...(messageId !== undefined && { messageId }) },
 ];
 
-test('frees all keys but those of the signals that the retry has, because the archive has no inbox', () => {
-  const records = taken('paid', 'm1');
-  expect(keysToFree(failed, { old: records, records }, [])).toMatchObject({ messageIds: ['m1'], others: true });
+const [PAID, APPROVED, UNREAD] = ['a', 'b', 'c'].map((digit) => digit.repeat(32)) as [string, string, string];
+
+test('a retry gets the keys of its signals from their messages, which the archive has too', () => {
+  const records = [...taken('paid', `1-0${PAID}`), ...taken('ping', '1-0no-key')];
+  expect(signalKeysOf(failed, { old: records, records }, [`2-0${UNREAD}`])).toEqual([{ signalKeys: [PAID, UNREAD] }]);
 });
 
-test('frees only the keys of repeated waits if a kept record does not name its message', () => {
+test('if a kept record does not name its message, the keys in the store are copied, except for repeated waits', () => {
   const records = taken('paid');
-  const old = [...records, ...taken('approved', 'm2')];
-  expect(keysToFree(failed, { old, records }, ['m3'])).toMatchObject({ messageIds: ['m2'], others: false });
+  const old = [...records, ...taken('approved', `1-0${APPROVED}`)];
+  const copy = { signalKeysOf: { runId: failed.executionId, except: [APPROVED] } };
+  expect(signalKeysOf(failed, { old, records }, [])).toEqual([copy]);
 });

@@ -1,32 +1,32 @@
-import { scopeOf } from '../../scheduler/durable/index.js';
-import { firstRunIdOf, type RunRecord } from '../../scheduler/model/index.js';
+import { DURABLE_LIMITS, keyHashIn, runIdOfScope, scopeOf } from '../../scheduler/durable/index.js';
+import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import type { JournalRecord } from './records.js';
 
-/*
- * A run shares its signal keys with its retries. A retry lacks a signal if the wait that took it is repeated, or if the
- * signal was unread when the run left the store. Such a signal must not count as a duplicate when it is sent again.
- */
-
-type FreeKeys = NonNullable<Extract<SchedulerRequest, { type: 'copy-journal' }>['freeKeys']>;
+type SignalKeys = Pick<Extract<SchedulerRequest, { type: 'copy-journal' }>, 'signalKeys' | 'signalKeysOf'>;
 
 /**
- * The signal keys that the retry of `failed` must accept again.
+ * The requests that give a retry the keys of exactly the signals that it has. Any other signal can be sent again.
  * @param unreadIds The messages that the retry gets in its inbox.
  */
-export function keysToFree(
+export function signalKeysOf(
   failed: RunRecord,
-  journals: { readonly old: readonly JournalRecord[]; readonly records: readonly JournalRecord[] },
+  { old, records }: { readonly old: readonly JournalRecord[]; readonly records: readonly JournalRecord[] },
   unreadIds: readonly string[],
-): FreeKeys {
-  const { old, records } = journals;
-  const runId = firstRunIdOf(failed);
+): SignalKeys[] {
   const kept = new Set(takenSignals(records));
+  const hashes = hashesIn([...kept, ...unreadIds]);
+  const requests: SignalKeys[] = [];
+  while (hashes.length > 0) requests.push({ signalKeys: hashes.splice(0, DURABLE_LIMITS.copiedSignalKeys) });
   const scopes = [scopeOf(failed), ...old.flatMap((record) => (record.type === 'retried' ? record.scope : []))];
-  // After `continueAsNew`, no journal names the earlier signals. Their keys must stay.
-  const knowsAll = !kept.has(undefined) && scopes.every((scope) => scope.endsWith('.0'));
-  const ids = knowsAll ? [...kept, ...unreadIds] : takenSignals(old).filter((id) => !kept.has(id));
-  return { runId, messageIds: ids.filter((id) => id !== undefined), others: knowsAll };
+  if (!kept.has(undefined) && scopes.every((scope) => scope.endsWith('.0'))) return requests;
+  // After `continueAsNew`, and in a journal of 0.5.0, only the store knows the earlier signals.
+  const except = hashesIn(takenSignals(old).filter((id) => !kept.has(id)));
+  return [...requests, { signalKeysOf: { runId: runIdOfScope(scopeOf(failed)), except } }];
+}
+
+function hashesIn(messageIds: readonly (string | undefined)[]): string[] {
+  return messageIds.flatMap((id) => keyHashIn(id ?? '') ?? []);
 }
 
 function takenSignals(records: readonly JournalRecord[]): (string | undefined)[] {

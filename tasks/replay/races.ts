@@ -27,8 +27,11 @@ export class Races {
   turnNumber = 0;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
-  /** The first turn in which a race has rejected. If the function goes on, it has caught that error. */
-  rejectedTurn: number | undefined;
+  /** The number of steps and children whose outcome the function has not got yet. */
+  openWorkCount = 0;
+  #rejectedTurn = Infinity;
+  /** The losers that may have been doing work when they lost, with that turn. A loser that succeeds is removed. */
+  readonly #workingLosers = new Map<Readers, number>();
   /** The pending promises that have entered a race, and the turn in which they last did. */
   readonly #entrants = new Map<Readers, number>();
 
@@ -38,6 +41,15 @@ export class Races {
     for (const [{ isAbandoned, origin }, turn] of this.#entrants)
       if (isAbandoned && (origin === undefined || origin.ended !== undefined)) latest = Math.max(latest ?? 0, turn);
     return latest;
+  }
+
+  /**
+   * The first turn in which a race has rejected, or has left work behind that the function no longer awaits. Like the
+   * code in a `catch` block, any later call may be a refund. Infinity if there is no such turn.
+   */
+  get gaveUpTurn(): number {
+    const left = this.#workingLosers.entries().filter(([loser]) => loser.isAbandoned);
+    return left.reduce((first, [, turn]) => Math.min(first, turn), this.#rejectedTurn);
   }
 
   follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
@@ -57,15 +69,26 @@ export class Races {
       this.#entrants.set(source, this.turnNumber);
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
+        if (!rejects) this.#workingLosers.delete(source);
         if (!decides || isDecided) return;
         isDecided = true;
-        if (rejects) this.rejectedTurn ??= this.turnNumber;
+        if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
+        else if (this.openWorkCount > 0) this.#noteLosers(sources);
         race.decide();
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));
     });
     // A plain value among the items wins `race` and `any` immediately.
     if (value && items.some((item) => !isThenable(item))) race.decide();
+  }
+
+  #noteLosers(sources: readonly (Readers | undefined)[]): void {
+    for (const source of sources) {
+      if (source === undefined || !this.#entrants.has(source)) continue;
+      const { kind, ended } = source.origin ?? {};
+      const onlyWaits = (kind === 'sleep' || kind === 'signal') && ended === undefined;
+      if (!onlyWaits && !this.#workingLosers.has(source)) this.#workingLosers.set(source, this.turnNumber);
+    }
   }
 }
 

@@ -5,6 +5,7 @@
 
 /** The operation whose outcome a promise is waiting for. */
 interface Origin {
+  readonly kind?: string;
   readonly ended?: unknown;
 }
 

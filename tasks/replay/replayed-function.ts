@@ -9,6 +9,7 @@ import { Races, turnEnded, turnOpened } from './races.js';
 import {
   isFailure,
   isLongJournal,
+  isWork,
   NEWER_FORMAT,
   stepIdOf,
   type JournalRecord,
@@ -152,9 +153,10 @@ export class ReplayedFunction implements ContextHost {
     return [...this.#readLater, ...[...this.#unread].map(({ turn }) => ({ turn }))];
   }
 
-  /** The number of the outcome on whose delivery a race first rejected. */
+  /** The number of the outcome on whose delivery a race first rejected, or left unfinished work behind. */
   get rejectedIn(): number | undefined {
-    return this.#races.rejectedTurn && this.#races.rejectedTurn - 1;
+    const { gaveUpTurn } = this.#races;
+    return gaveUpTurn === Infinity ? undefined : gaveUpTurn - 1;
   }
 
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
@@ -187,6 +189,7 @@ export class ReplayedFunction implements ContextHost {
       : isLongJournal(this.#recordCount, this.#journalLength);
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     this.#origin = operation.step;
+    if (isWork(operation)) this.#races.openWorkCount--;
     if (isFailure(ended)) this.#failures.push(operation);
     const delivered = (): void => {
       this.#lostWork.delivered(operation, this.#hasCalledInTurn);
@@ -202,6 +205,7 @@ export class ReplayedFunction implements ContextHost {
     operation.origin = this.#origin;
     operation.calledInTurn = this.#turnNumber;
     this.#hasCalledInTurn = true;
+    if (isWork(operation)) this.#races.openWorkCount++;
     this.#failuresBeforeLastCall = this.#failures.length;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());

@@ -177,7 +177,7 @@ describe('the retry of a workflow', () => {
       .step('ship', ['charge'], step('ship'));
     const first = await saga.submit(null);
     await callsOf(first);
-    await expect(first.retry()).rejects.toThrow('step charge may have had an effect that was not undone');
+    await expect(first.retry()).rejects.toThrow('step "charge" may have had an effect that was not undone');
     await expect(first.retry({ repeat: ['charge', 'chrage'] })).rejects.toThrow('chrage is not a step');
     expect(await callsOf(first.retry({ repeat: ['charge'] }))).toEqual([
       'reserve 2',
@@ -198,9 +198,10 @@ describe('the retry of a workflow', () => {
     const first = await order.submit(null);
     expect(await callsOf(first)).toEqual(['charge 1', 'ship 1', 'refund 1']);
     await expect(first.retry()).rejects.toThrow(
-      /step refund may have had an effect.*earlier step that they have reversed/,
+      /step "refund" may have had an effect.*earlier step that they have reversed/,
     );
-    const second = await first.retry({ repeat: ['refund'] });
+    await expect(first.retry({ repeat: ['refund'] })).rejects.toThrow('would rely on "charge",');
+    const second = await first.retry({ repeat: ['refund'], keepOthers: true });
     expect(await callsOf(second)).toEqual(['ship 1', 'refund 2']);
     errors.clear();
     expect(await callsOf(second.retry({ repeat: ['charge', 'refund'] }))).toEqual(['charge 2', 'ship 2']);
@@ -218,8 +219,13 @@ describe('the retry of a workflow', () => {
     const first = await order.submit(null);
     await callsOf(first);
     await expect(first.retry({ repeat: ['pay+2'] })).rejects.toThrow('no longer lists its elements');
-    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow('step mail may have had an effect');
-    expect(await callsOf(first.retry({ repeat: ['pay', 'mail'] }))).toEqual(['ann 2', 'bob 2', 'mail 2', 'ship 2']);
+    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow('step "mail" may have had an effect');
+    expect(await callsOf(first.retry({ repeat: ['pay', 'mail'], keepOthers: true }))).toEqual([
+      'ann 2',
+      'bob 2',
+      'mail 2',
+      'ship 2',
+    ]);
   });
 });
 

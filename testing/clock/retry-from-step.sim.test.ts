@@ -68,7 +68,7 @@ test('an operator overrides a refusal by naming the steps to repeat, also those 
   await expect(first.retry()).rejects.toThrow(': "c > refund" came after');
   await expect(first.retry({ repeat: ['refund'] })).rejects.toThrow('repeat names "refund", but');
   await expect(first.retry({ repeat: ['c > quote', 'c > refund'] })).rejects.toThrow(': "c > charge" came after');
-  await (await first.retry({ repeat: ['c > charge', 'c > refund'] })).result();
+  await (await first.retry({ repeat: ['c > charge', 'c > refund'], keepOthers: true })).result();
   expect(calls.slice(4)).toEqual(['charge 2', 'ship 2']);
 });
 

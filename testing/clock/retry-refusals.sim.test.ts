@@ -156,7 +156,7 @@ test.each(['renamed', 'made a child', 'removed'])(
     await paused.cancel({ force: change === 'removed' });
     await next.advance('1m');
     expect(calls).toEqual(['quote 1']);
-    await (await paused.retry({ repeat: ['charge'] })).result();
+    await (await paused.retry({ repeat: ['charge'], keepOthers: true })).result();
     expect(calls).toEqual(change === 'removed' ? ['quote 1'] : ['quote 1', 'pay 1']);
   },
 );

@@ -90,6 +90,56 @@ describe('a caught failure', () => {
   });
 });
 
+describe('the loser of a race', () => {
+  const ship = (run: DurableContext) => run.step('ship', ({ signal }) => delay(60_000, signal), ONCE);
+  const pack = (run: DurableContext) => run.step('pack', () => delay(150));
+  const review = (run: DurableContext) => run.waitFor('review');
+  /** The deadline wins. The next step is slow, and loses its response once. */
+  const retryAfter = async (loser: (run: DurableContext) => Promise<unknown>) => {
+    const { scheduler, down, step, retry } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await step(run, 'charge');
+      await Promise.race([loser(run), run.sleep('deadline', { ms: 100 })]);
+      await run.step('refund', () => delay(500).then(() => down.has('refund') && fail('lost')), ONCE);
+    });
+    down.add('refund');
+    return retry(await order.submit(null));
+  };
+
+  test.each([
+    ['is a step', ship],
+    ['is an async function', async (run: DurableContext) => void (await pack(run), await ship(run))],
+    ['fails later', (run: DurableContext) => run.step('ship', () => delay(200).then(() => fail('no')), ONCE)],
+  ])('refuses the retry after a possible refund if it %s', async (_what, loser) => {
+    await expect(retryAfter(loser)).rejects.toThrow(/"refund".* came after/);
+  });
+
+  test.each([
+    ['has succeeded', pack],
+    ['is a wait', review],
+    ['is an async function that only waits', async (run: DurableContext) => void (await review(run))],
+  ])('permits the retry if it %s', async (_what, loser) => {
+    await (await retryAfter(loser)).result();
+  });
+});
+
+test('repeating a refund is refused until the operator has decided about the charge', async () => {
+  const { scheduler, calls, down, step } = await open();
+  const inner = scheduler.durable('inner', async (_input: null, run) => {
+    await step(run, 'quote');
+    await step(run, 'charge');
+    await step(run, 'ship').catch((error: unknown) => step(run, 'refund').then(() => Promise.reject(error)));
+  });
+  down.add('ship');
+  const first = await scheduler.durable('outer', (_input: null, run) => run.call('c', inner, null)).submit(null);
+  await first.result().catch(() => down.clear());
+  await expect(first.retry({ repeat: ['c > refund'] })).rejects.toThrow('would rely on "c > quote", "c > charge",');
+  const repeat = ['c > charge', 'c > refund'];
+  await expect(first.retry({ repeat })).rejects.toThrow('would rely on "c > quote",');
+  await (await first.retry({ repeat, keepOthers: true })).result();
+  expect(calls.slice(4)).toEqual(['charge 2', 'ship 2']);
+});
+
 describe('a child whose compensation has failed', () => {
   const failedFamily = async (hasUndo: boolean, depth: number) => {
     const setup = await open();
@@ -188,6 +238,18 @@ describe('a signal that is sent again with its key', () => {
     await scheduler.advance('3d');
     for (const cents of [5, 0]) await pay(cents);
     expect(await first.result()).toBe(5);
+  });
+
+  test('is ignored by the retry of a run that had got it days before it failed', async () => {
+    const { scheduler, down, retry, pay, first } = await openAccount();
+    await pay(5);
+    await scheduler.advance('3d');
+    down.add('book');
+    await pay(20);
+    await scheduler.advance('3d');
+    const second = await retry(first);
+    for (const cents of [5, 20, 0]) await pay(cents);
+    expect(await second.result()).toBe(25);
   });
 
   test.each([{}, { dedupeWhileOpen: true }])('is ignored by the retries of the run, with %j', async (options) => {

@@ -184,6 +184,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     expect(await page.locator('dialog [type=submit]').isDisabled()).toBe(true);
     await page.getByLabel('Steps to repeat').fill('apologise');
     await text(dialog()).toMatch(/charge\s+kept/);
+    await page.getByLabel('The effects of the other steps still stand').check();
     await confirm();
     await expect.poll(() => effects['refused']).toEqual(['charge', 'ship', 'apologise', 'ship']);
   });

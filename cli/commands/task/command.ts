@@ -60,7 +60,12 @@ export function register(program: Command): void {
     .option('--steps <n>', 'how many of the last steps of a durable run to list', wholeNumber(1, 100_000), 50)
     .action(lazyAction(async () => (await import('./show-task.js')).showTask));
   registerLogsCommand(task);
-  addRunOrFilters(addRetryOptions(addNodeOptions(task.command('retry'))), 'retry', ['with', 'input', 'repeat'])
+  addRunOrFilters(addRetryOptions(addNodeOptions(task.command('retry'))), 'retry', [
+    'with',
+    'input',
+    'repeat',
+    'keep-others',
+  ])
     .summary('rerun a finished run, or all that match filters')
     .description('Continues a failed run as a new run with the same idempotency keys, and prints its id.')
     .option('--with <file>', 'use the corrected task definition in this file')

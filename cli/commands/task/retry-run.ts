@@ -13,6 +13,7 @@ export interface RetryFlags extends TaskFlags {
   readonly input?: string;
   readonly fresh?: boolean;
   readonly repeat?: string[];
+  readonly keepOthers?: boolean;
   readonly fromFailedStep?: boolean;
   readonly dryRun?: boolean;
 }
@@ -30,6 +31,7 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
       ...changed,
       ...(flags.fresh === true && { fresh: true }),
       ...(flags.repeat && { repeat: flags.repeat }),
+      ...(flags.keepOthers === true && { keepOthers: true }),
       ...(flags.fromFailedStep === true && { fromFailedStep: true }),
     });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));

@@ -2,15 +2,14 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { packedText } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { firstRunIdOf, stepRetryId } from '../../model/durable/durable-run.js';
+import { entriesIn } from '../../durable/unread-signals.js';
+import { firstRunIdOf } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { newRun } from '../../model/run/run.js';
 import { dedupedRunId } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond, type Submitter } from '../../requests/responses.js';
-import { freshRetryId, retryDueMs } from '../../retries/index.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import {
   doneKey,
@@ -23,15 +22,9 @@ import {
   successorKey,
 } from '../../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
-import type {
-  CopyContinuation,
-  FreeKeysContinuation,
-  RetryContinuation,
-  RetryKeyContinuation,
-} from '../continuations.js';
+import type { CopyContinuation, CopyKeysContinuation, RetryKeyContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
-import { keyHashIn } from './signal-lines.js';
 import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
 /*
@@ -41,8 +34,6 @@ import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
 /** A journal that was copied for a retry is kept at least this long, and until the retry has ended. */
 const PREPARED_MS = 3_600_000;
-const KEYS_PAGE = 1_000;
-const DELETES_MAX = 50;
 
 export function copyJournal(
   context: ApiContext,
@@ -50,16 +41,21 @@ export function copyJournal(
   request: RequestOf<'copy-journal'>,
   caller = callerOf(context),
 ): void {
-  const { executionId, retryId, at, records, messages, freeKeys } = request;
-  if (freeKeys !== undefined)
-    return freeSignalKeys(context, state, { kind: 'free-signal-keys', retryId, ...freeKeys, ...caller }, []);
+  const { executionId, retryId, at, records, messages, signalKeys = [], signalKeysOf } = request;
   if (wouldOverfill(state.store)) {
     const measuring = { kind: 'copy-journal', waiting: request, ...caller } as const;
     return transact(context, state.store, { compare: [], then: [], else: [] }, measuring);
   }
+  if (signalKeysOf !== undefined)
+    return copySignalKeys(
+      context,
+      state,
+      { kind: 'copy-signal-keys', executionId, retryId, ...signalKeysOf, ...caller },
+      [],
+    );
   const untilMs = clusterMs(context, state) + PREPARED_MS;
   const cleanup: ExpiringKey = { executionId: retryId, untilMs, whileOpen: true, preparedFor: executionId };
-  const then = [put(signalKey(executionId, 'journal'), cleanup)];
+  const then = [put(signalKey(executionId, 'journal'), cleanup), ...putSignalKeys(executionId, signalKeys, untilMs)];
   if (records.length > 0) {
     const key = journalKey(executionId, at);
     const write = put(key, packedText(records, DURABLE_LIMITS.appendLength) ?? records);
@@ -76,29 +72,32 @@ function beforeRetry(retryId: string, then: readonly Operation[]): Transaction {
   return { compare: [isAbsent(openKey(retryId)), isAbsent(doneKey(retryId))], then, else: [] };
 }
 
-/** Deletes `keys`, and reads the keys that follow `after`. */
-function freeSignalKeys(
-  context: ApiContext,
-  { store }: ApiState,
-  request: FreeKeysContinuation,
-  keys: readonly string[],
-  after?: string,
-): void {
-  const prefix = signalDedupeKey(request.runId, '');
-  const from = after !== undefined && { from: `${after}\u0000` };
-  const deletes = keys.map((key): Operation => ({ kind: 'delete', key }));
-  const page: Operation = { kind: 'range', prefix, limit: KEYS_PAGE, keysOnly: true, ...from };
-  transact(context, store, beforeRetry(request.retryId, [...deletes, page]), request);
+function putSignalKeys(executionId: string, hashes: readonly string[], untilMs: number): Operation[] {
+  const record: ExpiringKey = { executionId, untilMs, whileOpen: true };
+  return hashes.map((hash) => put(signalDedupeKey(executionId, hash), record));
 }
 
-export function signalKeysRead(context: ApiContext, state: ApiState, settled: Completed<FreeKeysContinuation>): void {
+/** Copies the keys with these hashes, and reads the ones that follow. */
+function copySignalKeys(
+  context: ApiContext,
+  state: ApiState,
+  request: CopyKeysContinuation,
+  hashes: readonly string[],
+): void {
+  const { executionId, retryId, runId, except } = request;
+  const { signalKeyMs, copiedSignalKeys: limit } = DURABLE_LIMITS;
+  const wanted = hashes.filter((hash) => !except.includes(hash));
+  const then = putSignalKeys(executionId, wanted, clusterMs(context, state) + signalKeyMs);
+  const from = `${signalDedupeKey(runId, hashes.at(-1) ?? '')}\u0000`;
+  then.push({ kind: 'range', prefix: signalDedupeKey(runId, ''), from, limit, keysOnly: true });
+  transact(context, state.store, beforeRetry(retryId, then), request);
+}
+
+export function signalKeysRead(context: ApiContext, state: ApiState, settled: Completed<CopyKeysContinuation>): void {
   const { continuation: request, results } = settled;
-  const page = results.at(-1);
-  if (page?.kind !== 'range' || page.found.length === 0) return respond(context, request, { type: 'journal-copied' });
-  const listed = new Set(request.messageIds.map((id) => signalDedupeKey(request.runId, keyHashIn(id))));
-  const keys = page.found.map(({ key }) => key);
-  const freed = keys.filter((key) => listed.has(key) !== request.others).slice(0, DELETES_MAX);
-  freeSignalKeys(context, state, request, freed, (freed.length === DELETES_MAX ? freed : keys).at(-1));
+  const hashes = entriesIn(results.at(-1)).map(({ key }) => key.slice(signalDedupeKey(request.runId, '').length));
+  if (hashes.length === 0) respond(context, request, { type: 'journal-copied' });
+  else copySignalKeys(context, state, request, hashes);
 }
 
 export function journalCopied(context: ApiContext, state: ApiState, settled: Completed<CopyContinuation>): void {
@@ -106,38 +105,6 @@ export function journalCopied(context: ApiContext, state: ApiState, settled: Com
   if (waiting === undefined) respond(context, { replyTo }, { type: 'journal-copied' });
   else if (hasRoom(state.store, 'intake')) copyJournal(context, state, waiting, { replyTo });
   else reject(context, { replyTo }, STORE_IS_FULL);
-}
-
-export function retryFromFailedStep(
-  context: ApiContext,
-  state: ApiState,
-  { query, submissionId, replyTo }: RetryContinuation,
-  run: RunRecord,
-): void {
-  const caller = { submissionId, replyTo };
-  const { executionId: failedId, task, generation, nominalMs, trace, failure } = run;
-  if (query.task !== undefined) {
-    const reason =
-      'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`';
-    return respond(context, caller, { type: 'not-retried', executionId: failedId, reason });
-  }
-  const retryId = stepRetryId(run);
-  if (query.hasJournal !== true) return respond(context, caller, { type: 'journal-needed', run, retryId });
-  const createdMs = clusterMs(context, state);
-  const execution: RunRecord = {
-    ...newRun({
-      executionId: retryId,
-      task,
-      generation,
-      nominalMs,
-      createdMs,
-      notBeforeMs: retryDueMs(run, createdMs),
-    }),
-    retryOf: firstRunIdOf(run),
-    ...(trace && { trace }),
-    ...(failure && { failure }),
-  };
-  createSuccessor(context, state, { ...caller, rivalId: freshRetryId(run) }, run, execution);
 }
 
 /**

@@ -8,7 +8,7 @@ import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
 import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
-import { HASH_LENGTH, hashOf } from '../../model/user-key.js';
+import { hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
@@ -39,23 +39,15 @@ const TINY_BYTES = 512;
 const NO_ROOM =
   "the cluster's store is full and accepts no large signals: retry when some runs have finished, or send a reference to the data";
 
-type Addressed = Pick<
-  SignalContinuation,
-  'executionId' | 'addressedTo' | 'retryOf' | 'isContinued' | 'signal' | 'submission'
->;
+type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'isContinued' | 'signal' | 'submission'>;
 
 /**
  * The keys that can show that a signal was stored. A request id is remembered under the id that the client used, so
  * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key belongs to
- * one run and its retries.
+ * one run. A retry gets a copy of the keys whose signals it has.
  */
-export function receiptsOf({
-  signal: { id, key = '' },
-  executionId,
-  addressedTo,
-  retryOf = executionId,
-}: Addressed): readonly string[] {
-  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalDedupeKey(retryOf, hashOf(key))])];
+export function receiptsOf({ signal: { id, key = '' }, executionId, addressedTo }: Addressed): readonly string[] {
+  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalDedupeKey(executionId, hashOf(key))])];
 }
 
 /** One receipt is enough if a resent request reaches the same run again, as a submission does. */
@@ -108,11 +100,6 @@ function idOf(request: Addressed, atMs: number, index: number): string {
   const { id, key = '' } = request.signal;
   const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + (isRequired(request) ? REQUIRED_SIGNAL : '');
   return start + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
-}
-
-/** The end of a message's id is the hash of the signal's key, if the signal has one. */
-export function keyHashIn(messageId: string): string {
-  return messageId.slice(-HASH_LENGTH);
 }
 
 function messageWrites(request: Addressed, atMs: number, index = 0): readonly Operation[] {

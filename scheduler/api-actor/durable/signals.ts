@@ -142,12 +142,9 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
   if (done === undefined && run !== undefined) {
-    const { retryOf, continued } = run;
-    if (request.signal.key !== undefined && retryOf !== undefined && request.retryOf !== retryOf)
-      return lookUp(context, state, { ...request, retryOf });
     const isDurable = run.task.durable === true;
     const ancestors = [ownerOf(run) ?? executionId, ancestryOf(run).root];
-    const addressed: SignalContinuation = continued === undefined ? request : { ...request, isContinued: true };
+    const addressed: SignalContinuation = run.continued === undefined ? request : { ...request, isContinued: true };
     return storeSignal(context, state, addressed, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
   }
   const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
@@ -156,7 +153,7 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
   const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
   const next = (isKey && holder?.executionId !== executionId ? holder : undefined) ?? successor;
-  const { retryOf: _retryOf, isContinued: _isContinued, ...anyRun } = request;
+  const { isContinued: _isContinued, ...anyRun } = request;
   // A retry may lack a signal that this run has got. Each hop leads to a newer run, so it does not count as a try.
   if (open === undefined && next !== undefined) {
     const hop = { executionId: next.executionId, triesLeft: LOOKUPS_MAX };

@@ -3,13 +3,13 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
-import { scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
+import { firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
 import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
-import { keysOfRetry, stepsToRetry, withUndoneSteps } from '../../workflows/retry.js';
+import { effectsIn, keysOfRetry, stepsToRetry, withUndoneSteps } from '../../workflows/retry.js';
 import {
   correctedTask,
   freshRetryId,
@@ -19,9 +19,10 @@ import {
   retryDueMs,
   startsAfresh,
   whyNotRetriable,
+  whyUnconfirmed,
 } from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
-import { createSuccessor, retryFromFailedStep } from '../durable/retry-from-step.js';
+import { createSuccessor } from '../durable/retry-from-step.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';
@@ -67,16 +68,14 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
     (isFresh ? validateFreshStart(query) : validateContinuation(run, task, query)) ??
     findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
   if (reason !== undefined) return refuse(reason);
-  const hasJournal = run.task.durable === true && !isFresh;
-  if (hasJournal && !resumesCompensation(run)) return retryFromFailedStep(context, state, request, run);
   const nextId = isFresh ? submittedRunId(task.id, submissionId) : (resumedCompensationId(run) ?? stepRetryId(run));
-  if (hasJournal && query.hasJournal !== true)
+  if (run.task.durable === true && !isFresh && query.hasJournal !== true)
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
   const { nominalMs, generation, trace, failure } = run;
   const createdMs = clusterMs(context, state);
   const notBeforeMs = retryDueMs(run, createdMs);
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
-  const retry = isFresh ? next : continuing(next, run, query.repeat);
+  const retry = isFresh ? next : continuing(next, run, query);
   if (typeof retry === 'string') return refuse(retry);
   const execution = { ...retry, ...(trace && { trace }), ...(failure && { failure }) };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
@@ -89,17 +88,19 @@ export const NO_FINISHED_RUN =
   'no finished run has this id, or its history has been deleted; pass a run id, not a task id';
 
 /** Gives `next` the progress and the idempotency keys of `run`. Returns a reason if that is not safe. */
-function continuing(next: RunRecord, run: RunRecord, repeat: readonly string[] | undefined): RunRecord | string {
+function continuing(next: RunRecord, run: RunRecord, query: RequestOf<'retry-run'>): RunRecord | string {
   const { task, undo, steps = [], executionId, retryOf = executionId } = run;
-  if (task.executor.kind !== 'workflow')
-    return task.durable === true ? resumedJournal(next, run) : { ...next, ...(hasUsedKey(run) && { retryOf }) };
+  if (task.executor.kind !== 'workflow') {
+    if (task.durable !== true) return { ...next, ...(hasUsedKey(run) && { retryOf }) };
+    return resumesCompensation(run) ? resumedJournal(next, run) : { ...next, task, retryOf: firstRunIdOf(run) };
+  }
   if (undo?.state === 'UNDO_FAILED')
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
-  const marked = withUndoneSteps(run, repeat);
-  const keys = keysOfRetry(marked, next.task, repeat);
-  return typeof keys === 'string'
-    ? keys
-    : { ...next, ...keys, steps: stepsToRetry(next.task, marked.steps ?? [], task) };
+  const marked = withUndoneSteps(run, query.repeat);
+  const keys = keysOfRetry(marked, next.task, query.repeat);
+  if (typeof keys === 'string') return keys;
+  const unconfirmed = whyUnconfirmed(query, effectsIn({ steps }, query.repeat));
+  return unconfirmed ?? { ...next, ...keys, steps: stepsToRetry(next.task, marked.steps ?? [], task) };
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */
@@ -139,7 +140,10 @@ function validateContinuation(run: RunRecord, task: TaskDefinition, query: Reque
   const isWorkflow = run.task.executor.kind === 'workflow';
   if (repeat !== undefined && !isWorkflow && run.task.durable !== true)
     return 'only a durable function or a workflow has steps to repeat; pass `fresh` for a new idempotency key';
-  if (!resumesCompensation(run)) return undefined;
+  if (!resumesCompensation(run))
+    return run.task.durable === true && query.task !== undefined
+      ? 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`'
+      : undefined;
   if (fresh === true || input !== undefined || repeat !== undefined || (fromFailedStep === true && !isWorkflow))
     return 'a retry only resumes the compensation of this run; retry it without options, and then retry the new run';
   if (!isWorkflow) return undefined;

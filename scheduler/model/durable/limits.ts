@@ -18,6 +18,8 @@ export const DURABLE_LIMITS = Object.freeze({
   signalNameLength: 128,
   /** How long a signal's dedupe key is remembered at least. */
   signalKeyMs: 86_400_000,
+  /** The signal keys that one transaction copies to a retry. */
+  copiedSignalKeys: 50,
   /** How long the request id of a signal without a dedupe key is remembered. */
   signalRetryMs: 600_000,
   /** The name that identifies a child within its parent. */

@@ -47,6 +47,10 @@ export const retryQuery = z.strictObject({
     .refine((text) => stepNamesIn(text) !== undefined, 'use a JSON array of step names, such as ["notify"]')
     .optional()
     .describe('A JSON array of the steps that count as undone, and so run again with new keys.'),
+  keepOthers: z
+    .stringbool()
+    .default(false)
+    .describe('Confirms that the effects of the steps outside `repeat` still stand.'),
   fromFailedStep: z.stringbool().default(false).describe('Refuses a retry that would start from the top.'),
 });
 
@@ -190,6 +194,7 @@ async function retry(
     submissionId,
     ...(fresh && { fresh }),
     ...(repeat && { repeat }),
+    ...(query.keepOthers && { keepOthers: true }),
     ...(fromFailedStep && { fromFailedStep }),
   } as const;
   return schedulerReply(client, corrected === undefined ? request : { ...request, task: corrected }, (response) =>

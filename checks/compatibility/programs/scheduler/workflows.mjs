@@ -121,7 +121,7 @@ say('saga', await end(trip.submit('Rome')), journal.splice(0));
 const failed = await order.submit(null);
 say('failure', await end(failed), journal.splice(0));
 hasMoney = true;
-say('goes on from there', await end(failed.retry({ repeat: ['alert'] })), journal.splice(0));
+say('goes on from there', await end(failed.retry({ repeat: ['alert'], keepOthers: true })), journal.splice(0));
 const hanging = await order.submit('hang');
 say('progress of a step', (await until('progress', () => hanging.progress('pay'))).value);
 say('cancel', await hanging.cancel(), await end(hanging), journal.splice(0).includes('shipped'));

@@ -44,7 +44,7 @@ export function drawDataflow(random: Random, cluster: Cluster): readonly WorkIte
         type: 'retry-run',
         executionId,
         submissionId: 'retry-1',
-        ...(repeat && { repeat }),
+        ...(repeat && { repeat, keepOthers: true }),
         ...(fixed && { task: workflowTask(id, fixed) }),
       } as const;
       const expected = retried === 'refused' ? (['not-retried', 'rejected'] as const) : undefined;

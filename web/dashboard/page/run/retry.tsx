@@ -33,7 +33,11 @@ export function RetryActions({ run }: Props): VNode | null {
     if (accepted.isDuplicate) return { message: `${executionId} had already been retried as this run.` };
     return { message: `Retried ${executionId} as this run.` };
   };
-  const resume = (form: FormData): Promise<Outcome> => retry({ repeat: repeatOf(String(form.get('repeat') ?? '')) });
+  const resume = (form: FormData): Promise<Outcome> =>
+    retry({
+      repeat: repeatOf(String(form.get('repeat') ?? '')),
+      keepOthers: form.has('keepOthers') ? 'true' : undefined,
+    });
   if (undo === undefined ? resumes !== undefined : undo.state === 'UNDO_FAILED')
     return <Action label="Resume compensation" icon={Undo2} perform={resume} />;
   if (parent !== undefined) return null;
@@ -79,8 +83,12 @@ function RepeatField({ onInput }: { readonly onInput?: (lines: string) => void }
       </label>
       <p class="muted">
         To override a refusal, check the effects of the steps that it names, and enter them without quotes. They run
-        again with new keys, so their effects repeat.
+        again with new keys, so their effects repeat. Also enter any step that they have reversed, such as a refunded
+        charge.
       </p>
+      <label>
+        <input type="checkbox" name="keepOthers" /> The effects of the other steps still stand
+      </label>
     </>
   );
 }
