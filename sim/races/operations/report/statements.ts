@@ -3,12 +3,14 @@
 // `sideBySide`, at the end, is the entry point. It drops the pollers that took no part, splits the statements between the
 // operations, selects about ten, and formats them.
 import { isBefore, startOf, type Access } from '../../access/access.js';
+import type { StatementTable } from '../../access/cause.js';
 import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
 import type { Polls, Trial, TrialRun } from '../trials/trial.js';
 import { required } from '../../../../runtime/assert.js';
+import { storedTable } from './stored-table.js';
 
 /** A trial, and the tables in which it left wrong rows. */
 type Case = { readonly run: TrialRun; readonly tables: ReadonlySet<string>; readonly polls: Polls };
@@ -135,8 +137,15 @@ function entriesOf(access: Access, shown: readonly Access[], notes: readonly str
   ];
 }
 
+interface SideBySide {
+  readonly shown: readonly Access[];
+  readonly lines: readonly string[];
+  /** The same statements for the artifact, and the sentences above them. */
+  readonly stored: StatementTable & { readonly notes: readonly string[] };
+}
+
 /** Shows a trial's statements in one column for each operation. */
-export function sideBySide(wrong: Case, all: readonly Access[]): { shown: Access[]; lines: string[] } {
+export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
   const { run } = wrong;
   const { spans, trial } = run;
   const ofTrial = all.filter(({ sent }) => sent.atUs >= run.startMs * 1000);
@@ -151,7 +160,7 @@ export function sideBySide(wrong: Case, all: readonly Access[]): { shown: Access
   };
   const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
   const shown = select(wrong, columns, faultedAccess);
-  if (shown.length === 0) return { shown, lines: [] };
+  if (shown.length === 0) return { shown, lines: [], stored: { ...storedTable([], []), notes: [] } };
 
   const width = (COLUMN_WIDTH * 2) / spans.length;
   const row = (cells: readonly string[]): string =>
@@ -164,15 +173,17 @@ export function sideBySide(wrong: Case, all: readonly Access[]): { shown: Access
     const parts = [trial.startsTogether ? '' : trial.operations[column], work && `${work.label} on ${work.node}`];
     return parts.filter(Boolean).join(': ');
   });
-  const lines = shown
+  const placed = shown
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
-    .flatMap((access) => {
+    .map((access) => {
       const { kind, node } = access.work;
       const notes: string[] = [];
       if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
       if (access === faultedAccess) notes.push(noteOf(trial, 'this'));
-      return entriesOf(access, shown, notes, width);
-    })
+      return { access, column: columnOf(access), notes };
+    });
+  const lines = placed
+    .flatMap(({ access, notes }) => entriesOf(access, shown, notes, width))
     .sort((a, b) => a.order - b.order)
     .flatMap(({ access, cells }) =>
       cells.map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : '')))),
@@ -180,5 +191,9 @@ export function sideBySide(wrong: Case, all: readonly Access[]): { shown: Access
   const folded = accesses.length - shown.length;
   const other =
     run.interrupted && !faultedAccess ? [noteOf(trial, `the request to ${trial.interruption?.place.subject}`)] : [];
-  return { shown, lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])] };
+  return {
+    shown,
+    lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])],
+    stored: { ...storedTable(titles, placed), notes: other },
+  };
 }
