@@ -1,6 +1,6 @@
 import type { Operation } from '../../coordinator/index.js';
 import { spanOf } from './range.js';
-import { isWithin, type Span } from '../data/sorted-keys.js';
+import { firstKeyFrom, isWithin, leastOf, type SortedKeys, type Span } from '../data/sorted-keys.js';
 
 /** The keys that a list of operations may change, on any branch. */
 interface Changed {
@@ -15,7 +15,7 @@ interface Changed {
  * one deletes it.
  */
 export function findDuplicateKey(place: string, operations: readonly Operation[]): string | undefined {
-  if (!hasSeveralWrites(operations) || changesEachKeyOnce(operations, new Set())) return undefined;
+  if (!hasSeveralWrites(operations) || hasSeparatePuts(operations)) return undefined;
   const changed: Changed = { puts: new Set(), deletes: [] };
   return addOperations(changed, operations, place);
 }
@@ -31,18 +31,29 @@ function hasSeveralWrites(operations: readonly Operation[]): boolean {
 }
 
 /**
- * Fast path: if no key appears in two writes, no branch can have a duplicate. This is true of nearly all transactions.
+ * Whether no put shares its key with another write, on any branch. That is true of nearly all transactions. The exact
+ * check below takes quadratic time, because it copies the changes for each branch.
  */
-function changesEachKeyOnce(operations: readonly Operation[], changed: Set<string>): boolean {
-  for (const operation of operations) {
-    if (operation.kind === 'txn') {
-      if (!changesEachKeyOnce(operation.then, changed) || !changesEachKeyOnce(operation.else, changed)) return false;
-    } else if (operation.kind === 'put' || operation.kind === 'delete') {
-      if (changed.has(operation.key)) return false;
-      changed.add(operation.key);
-    } else if (operation.kind === 'delete-prefix') return false;
-  }
-  return true;
+function hasSeparatePuts(operations: readonly Operation[]): boolean {
+  const [puts, deleted] = [new Set<string>(), new Set<string>()];
+  const spans: Span[] = [];
+  const add = (operation: Operation): boolean => {
+    if (operation.kind === 'txn') return operation.then.every(add) && operation.else.every(add);
+    if (operation.kind === 'put') {
+      if (puts.has(operation.key)) return false;
+      puts.add(operation.key);
+    } else if (operation.kind === 'delete') deleted.add(operation.key);
+    else if (operation.kind === 'delete-prefix') spans.push(spanOf(operation));
+    return true;
+  };
+  if (!operations.every(add)) return false;
+  for (const key of deleted) if (puts.has(key)) return false;
+  if (spans.length === 0 || puts.size === 0) return true;
+  const sorted: SortedKeys = { blocks: [[...puts].sort()] };
+  return spans.every((span) => {
+    const first = firstKeyFrom(sorted, leastOf(span));
+    return first === undefined || !isWithin(span, first);
+  });
 }
 
 function addOperations(changed: Changed, operations: readonly Operation[], place: string): string | undefined {
