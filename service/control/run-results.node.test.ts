@@ -37,6 +37,15 @@ describe.each(BACKENDS)('%s', (_backend, settings) => {
     expect(reads()).toBe(CALLERS);
   }, 180_000);
 
+  it('a new run with a key needs no read, and a duplicate gets its result too', async () => {
+    const echo = await started();
+    await (await echo.submit('opens the watch')).result();
+    const reads = countReads();
+    expect(await (await echo.submit('first', { key: 'k' })).result()).toBe('first');
+    expect(reads()).toBe(0);
+    expect(await (await echo.submit('second', { key: 'k' })).result()).toBe('first');
+  });
+
   it('a result arrives although the watch broke instead of reporting it', async () => {
     const run = await (await started()).submit(null, TOMORROW);
     const reads = countReads();

@@ -2,7 +2,7 @@ import { COORDINATOR_ACTOR, type KeyValue, type WatchEvent } from '../../protoco
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
-import { isTerminal, submittedRunId, type RunRecord, type TaskDefinition } from '../../scheduler/model/index.js';
+import { isTerminal, runIdOfSubmission, type RunRecord, type TaskDefinition } from '../../scheduler/model/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import { KEYS, lastPartOf, opaqueRunIn } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
@@ -82,8 +82,8 @@ export class RunResults {
     { task, submissionId }: { readonly task: TaskDefinition; readonly submissionId: string },
     reply: Promise<ControlReply>,
   ): void {
-    if (!this.#isWatching || task.dedupeKey !== '') return;
-    const runId = submittedRunId(task.id, submissionId);
+    if (!this.#isWatching) return;
+    const runId = runIdOfSubmission(task, submissionId);
     const run = this.#remember(runId, { wasOpen: false, entry: undefined });
     void reply.then((sent) => {
       run.wasOpen =
