@@ -238,10 +238,15 @@ it("an archived run has its result and a durable run's steps, and can be retried
   const start = async () => {
     const { scheduler } = testScheduler({ config });
     const double = scheduler.durable('double', (input: number, run) => run.step('multiply', () => 2n * BigInt(input)));
+    const long = scheduler.durable('long', async (_input: null, run) => {
+      for (let index = 1; index <= 20; index++) await run.step(`step-${index}`, () => index);
+    });
     await scheduler.start();
-    return { scheduler, double };
+    return { scheduler, double, long };
   };
   const first = await start();
+  const longRun = await first.long.submit(null);
+  await longRun.result();
   const run = await first.double.submit(4);
   await run.result();
   await first.scheduler.close();
@@ -252,6 +257,7 @@ it("an archived run has its result and a durable run's steps, and can be retried
   const { scheduler } = await start();
   expect(await scheduler.run(run.id).result()).toBe(8n);
   expect((await runHere(folder, 'task', 'show', run.id, '--config', config)).stdout).toContain('multiply');
+  expect((await runHere(folder, 'task', 'show', longRun.id, '--config', config)).stdout).toContain('step-20');
   expect(await (await scheduler.run(run.id).retry({ input: 5, fresh: true })).result()).toBe(10n);
 }, 180_000);
 

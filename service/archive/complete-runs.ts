@@ -62,17 +62,24 @@ export async function* completeRuns(
 
 /** The records are read again last. If a record is unchanged, nothing else of its run had been deleted. */
 async function complete(feed: Feed, runs: readonly CompleteRun[]): Promise<readonly (CompleteRun | null)[]> {
-  const journals = await Promise.all(
-    runs.map(async ({ id, value }) => (mayBeDurable(value) ? readJournal(feed, id) : [])),
+  const journals = await readJournals(
+    feed,
+    runs.filter(({ value }) => mayBeDurable(value)).map(({ id }) => id),
   );
   const found = await feed.get(runs.flatMap(({ id }) => [keys.doneKey(id), keys.inputKey(id)]));
   return runs.map((run, at) =>
-    plainEqual(found[2 * at]!, run.value) ? { ...run, journal: journals[at]!, input: found[2 * at + 1]! } : null,
+    plainEqual(found[2 * at]!, run.value)
+      ? { ...run, journal: journals.get(run.id) ?? [], input: found[2 * at + 1]! }
+      : null,
   );
 }
 
-async function readJournal(feed: Feed, runId: string): Promise<readonly Plain[]> {
-  const values: Plain[] = [];
-  for await (const page of feed.scan(keys.journalPrefix(runId))) values.push(...page.map(({ value }) => value));
-  return values;
+/** Returns the values of each journal's keys, by run id. */
+async function readJournals(feed: Feed, runIds: readonly string[]): Promise<ReadonlyMap<string, readonly Plain[]>> {
+  const short = await feed.scanShort(runIds.map((id) => keys.journalPrefix(id)));
+  const read = async (id: string, at: number): Promise<[string, Plain[]]> => {
+    const entries = short[at] ?? (await Array.fromAsync(feed.scan(keys.journalPrefix(id)))).flat();
+    return [id, entries.map(({ value }) => value)];
+  };
+  return new Map(await Promise.all(runIds.map(read)));
 }

@@ -76,6 +76,7 @@ class Member {
       async *scan() {
         for (const entry of store.entries) yield [entry];
       },
+      scanShort: async (prefixes) => prefixes.map(() => undefined),
       get: async (keys) => keys.map((key) => store.entries.find((entry) => entry.key === key)?.value ?? null),
       pruned: async () => store.pruned,
       revision: async () => store.runs.length,

@@ -25,6 +25,7 @@ import { tunableCount, tunableMs } from '../../runtime/node/requests/tunable.js'
 
 const TIMEOUT_MS = tunableMs(10_000);
 const PAGE_MAX = tunableCount(1_000);
+const SHORT_KEYS = tunableCount(16);
 
 /** The store cannot be read at the moment, for example during an election. The archive itself is not at fault. */
 export class StoreUnavailable extends Error {}
@@ -37,6 +38,8 @@ export interface Feed {
   take(): Promise<Omit<Taken, 'type'>>;
   /** Yields the entries under a prefix in pages. */
   scan(prefix: string): AsyncIterable<readonly KeyValue[]>;
+  /** Reads several prefixes with one request. A prefix gives undefined if it has to be read with `scan`. */
+  scanShort(prefixes: readonly string[]): Promise<readonly (readonly KeyValue[] | undefined)[]>;
   /** Reads the values of some keys at one revision. A missing key gives null. */
   get(keys: readonly string[]): Promise<readonly Plain[]>;
   /** Undefined if retention has not recorded any deletion. */
@@ -92,6 +95,15 @@ export class StoreFeed implements Feed {
       // A page that exceeds the size of a message never arrives.
       else reading = error === 'unknown' && reading.size > 1 ? { ...reading, size: 1 } : fail(error);
     }
+  }
+
+  async scanShort(prefixes: readonly string[]): Promise<readonly (readonly KeyValue[] | undefined)[]> {
+    if (prefixes.length === 0) return [];
+    const { results = [] } = await this.#read(prefixes.map((prefix) => ({ kind: 'range', prefix, limit: SHORT_KEYS })));
+    return prefixes.map((_prefix, at) => {
+      const result = results[at];
+      return result?.kind === 'range' && !result.more ? result.found : undefined;
+    });
   }
 
   async get(keys: readonly string[]): Promise<readonly Plain[]> {
