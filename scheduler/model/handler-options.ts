@@ -53,11 +53,16 @@ export function notAHandler(name: string): string {
 /** The options that do not have their default values, except for those in `omitted`. */
 export function optionsOf(task: HandlerOptions, omitted: readonly string[] = []): HandlerOptions {
   const options: Record<string, unknown> = {};
-  for (const name of NAMES) {
+  for (const name in task) {
+    if (!isOptionName(name)) continue;
     const value = task[name];
     if (value !== undefined && !omitted.includes(name) && !isDefault(name, value)) options[name] = value;
   }
   return options;
+}
+
+function isOptionName(name: string): name is OptionName {
+  return Object.hasOwn(optionFields, name);
 }
 
 function isDefault(name: OptionName, value: NonNullable<HandlerOptions[OptionName]>): boolean {

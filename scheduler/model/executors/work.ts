@@ -1,10 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { WorkResult } from '../../../runtime/ports.js';
-import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
-import { fieldValues } from '../field-spec.js';
-import { FIELDS } from '../fields.js';
-import { DEFAULT_RETRY, executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
+import { executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
 import { contextFields, type RunRecord } from '../run/records.js';
 import { withFieldsInBody } from './body-template.js';
 import { handlerOptionsType, type Amendment, type HandlerOptions } from '../handler-options.js';
@@ -86,38 +83,19 @@ export const runDetailsType = t.object({
 });
 export type RunDetails = Infer<typeof runDetailsType>;
 
-function runDetailsOf(run: RunRecord): RunDetails {
-  const options = customOptionsOf(run.task);
+function runDetailsOf(run: RunRecord, sent: HandlerOptions): RunDetails {
+  const options = customOptionsOf(run.task, sent);
   return run.task.durable === true ? { options, isUnstarted: isUnstarted(run) } : { options };
 }
 
-const OPTIONAL = Object.freeze([
-  'heartbeatMs',
-  'priority',
-  'limit',
-  'fairnessKey',
-  'fairnessWeight',
-  'orderKey',
-  'debounceMs',
-  'debounceMaxWaitMs',
-  'dedupeForMs',
-  'dedupeWhileOpen',
-  'rollout',
-  'attributes',
-  'onFailure',
-] as const);
-const DEFAULTS = Object.freeze(fieldValues(FIELDS.work));
-
-/** The names of the options that do not have their default values, as the library spells them. */
-function customOptionsOf(task: TaskDefinition): string[] {
-  const names: string[] = OPTIONAL.filter((name) => task[name] !== undefined);
-  if (!plainEqual(task.retry, DEFAULT_RETRY)) names.push('retry');
-  if (task.timeoutMs !== DEFAULTS.timeoutMs) names.push('timeoutMs');
-  if (task.leaseMs !== DEFAULTS.leaseMs) names.push('leaseMs');
-  if (task.dedupeKey !== '') names.push('key');
-  if (task.route !== undefined && Object.keys(task.route).length > 0) names.push('route');
-  if (task.limit?.breaker !== undefined) names.push('limit.breaker');
-  if (task.limit?.retryBudget !== undefined) names.push('limit.retryBudget');
+/** The names of the options that do not have their default values. `sent` has those that a worker may see. */
+function customOptionsOf({ dedupeKey, limit, onFailure, rollout }: TaskDefinition, sent: HandlerOptions): string[] {
+  const names = Object.keys(sent);
+  if (onFailure !== undefined) names.push('onFailure');
+  if (rollout !== undefined) names.push('rollout');
+  if (dedupeKey !== '') names.push('key');
+  if (limit?.breaker !== undefined) names.push('limit.breaker');
+  if (limit?.retryBudget !== undefined) names.push('limit.retryBudget');
   return names;
 }
 
@@ -151,7 +129,7 @@ export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, o
   const { executionId, attempt, nominalMs, task } = run;
   const { id: taskId, executor, simulate } = task;
   const timeoutMs = attemptTimeoutMs(run);
-  const details = options && runDetailsOf(run);
+  const details = options && runDetailsOf(run, options);
   // Lists the fields twice, because V8 is much slower at spreading an object and then adding a field.
   let input: WorkInput =
     details === undefined || options === undefined
