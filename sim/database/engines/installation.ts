@@ -59,7 +59,7 @@ function inspect(engine: Engine, binary: string): Installation {
     throw new ServerUnavailable(
       `the user nobody, who runs servers for root, cannot start ${binary} (${(error as NodeJS.ErrnoException).code}); install it where all users can read it, such as /opt, or run as an ordinary user`,
     );
-  const [, name, number] = /(PostgreSQL|Redis|Valkey)(?:\) | server v=)(\d[\w.]*)/.exec(stdout ?? '') ?? [];
+  const { name, number } = versionIn(stdout ?? '') ?? {};
   const major = parseInt(number ?? '0', 10);
   if (name?.replace('Valkey', 'Redis') === engine.name && major >= engine.oldestMajor)
     return { engine, binary, version: `${name} ${number}`, major };
@@ -67,4 +67,11 @@ function inspect(engine: Engine, binary: string): Installation {
   throw new ServerUnavailable(
     `${binary} is not ${engine.name} ${engine.oldestMajor} or newer (${JSON.stringify(output)}); ${remedy(engine)}`,
   );
+}
+
+/** Reads the output of `--version`. Valkey 7 calls itself only "Server". */
+export function versionIn(output: string): { readonly name: string; readonly number: string } | undefined {
+  const [, name = 'Valkey', number] =
+    /(?:(PostgreSQL|Redis|Valkey)(?:\) | server v=)|^Server v=)(\d[\w.]*)/.exec(output) ?? [];
+  return number === undefined ? undefined : { name, number };
 }
