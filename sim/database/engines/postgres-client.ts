@@ -11,6 +11,16 @@ interface Message {
   readonly body: Buffer;
 }
 
+/** An error that PostgreSQL has reported. */
+export class StatementError extends ServerError {
+  constructor(
+    text: string,
+    readonly sqlState: string,
+  ) {
+    super(text);
+  }
+}
+
 export class PostgresClient implements Client {
   isInTransaction = false;
 
@@ -56,12 +66,14 @@ export function repliesIn(received: Buffer): readonly Message[] | undefined {
 export function resultOf(replies: readonly Message[]): Record<string, unknown>[] {
   const error = replies.find(({ type }) => type === 'E');
   if (error === undefined) return rowsOf(replies);
-  // The message, the detail and the hint.
-  const fields = error.body
-    .toString()
-    .split('\0')
-    .filter((field) => /^[MDH]/.test(field));
-  throw new ServerError(fields.map((field) => field.slice(1)).join('; '));
+  const fields = error.body.toString().split('\0');
+  const fieldsOf = (types: RegExp): string =>
+    fields
+      .filter((field) => types.test(field))
+      .map((field) => field.slice(1))
+      .join('; ');
+  // The message, the detail and the hint, and then the code.
+  throw new StatementError(fieldsOf(/^[MDH]/), fieldsOf(/^C/));
 }
 
 /** The backend's process id, if these bytes are PostgreSQL's reply to the start of a session. */

@@ -3,15 +3,13 @@ import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { COMMAND_EXAMPLE } from '../params.js';
 import { ServerError } from '../server/server.js';
+import { findAmbiguousPair } from './ambiguous-scripts.js';
+import { compareNames, FLYWAY_VERSION, flywayStageOf, numberOf } from './script-names.js';
 
 const SQL_FILE = /\.(pg|p)?sql$/i;
 /** A compressed script, or a plan that defines the order. */
 const NEEDS_TOOL = /\.sql\.(gz|xz|zst)$|^sqitch\.plan$/;
 const PROGRAM = /^(V|Migration)?\d.*\.([cm]?[jt]s|py|rb|go|java|sh|xml)$/;
-const FLYWAY_VERSION = /^V(\d+(?:[._]\d+)*)__/;
-const FLYWAY_STAGES = [/^beforeMigrate(__|\.)/, FLYWAY_VERSION, /^R__/, /^afterMigrate(__|\.)/];
-
-const { compare } = new Intl.Collator('en', { numeric: true });
 
 /** Adds the folders that it has listed to `inputs`. */
 export function migrationsIn(root: string, inputs: Set<string>): readonly string[] {
@@ -19,7 +17,12 @@ export function migrationsIn(root: string, inputs: Set<string>): readonly string
   const other = withoutScript(files, NEEDS_TOOL);
   if (other !== undefined)
     throw new ServerError(`init: ${other} is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}`);
-  return inFlywayOrder(withoutRollbacks(files.filter((path) => SQL_FILE.test(path))));
+  const scripts = inFlywayOrder(withoutRollbacks(files.filter((path) => SQL_FILE.test(path))));
+  const pair = findAmbiguousPair(root, scripts);
+  if (pair === undefined) return scripts;
+  throw new ServerError(
+    `init cannot tell whether both ${pair.join(' and ')} should run, or in which order; list the files or folders to run in init, or run your migration tool with ${COMMAND_EXAMPLE}`,
+  );
 }
 
 /** The first numbered program or changelog in a folder. Only its own tool can run it. */
@@ -38,8 +41,8 @@ function listFiles(folder: string, inputs: Set<string>, visited: Set<string>): s
   visited.add(realpathSync(folder));
   inputs.add(folder);
   return readdirSync(folder)
-    .filter((name, _index, names) => name !== 'down' || !names.includes('up'))
-    .sort(compare)
+    .filter((name) => name.toLowerCase() !== 'down')
+    .sort(compareNames)
     .map((name) => join(folder, name))
     .flatMap((path) => (existsSync(path) && statSync(path).isDirectory() ? listFiles(path, inputs, visited) : [path]));
 }
@@ -59,18 +62,16 @@ function withoutRollbacks(paths: readonly string[]): string[] {
   });
 }
 
-function numberOf(name: string): string | undefined {
-  return /^V?\d+([._-]\d+)*/.exec(name)?.[0];
-}
-
 /** Flyway orders its files across all subfolders. Other files keep their places. */
 function inFlywayOrder(paths: readonly string[]): readonly string[] {
   const keys = paths.map((path) => {
     const name = basename(path);
-    const stage = FLYWAY_STAGES.findIndex((pattern) => pattern.test(name));
+    const stage = flywayStageOf(name);
     return { path, stage, name: FLYWAY_VERSION.exec(name)?.[1]!.replaceAll('_', '.') ?? name.replace(SQL_FILE, '') };
   });
-  const ordered = keys.filter(({ stage }) => stage >= 0).sort((a, b) => a.stage - b.stage || compare(a.name, b.name));
+  const ordered = keys
+    .filter(({ stage }) => stage >= 0)
+    .sort((a, b) => a.stage - b.stage || compareNames(a.name, b.name));
   let next = 0;
   return keys.map(({ path, stage }) => (stage < 0 ? path : ordered[next++]!.path));
 }

@@ -8,6 +8,7 @@ import { COMMAND_EXAMPLE } from '../params.js';
 import type { Lockstep } from '../server/lockstep.js';
 import { ServerError } from '../server/server.js';
 import { migrationsIn, skippedProgramIn } from './migration-folder.js';
+import { ScriptSession } from './script-session.js';
 import { readScript, refuseArchive, type Script } from './sql-file.js';
 import { splitStatements } from './sql-statements.js';
 
@@ -39,23 +40,29 @@ function pathOf(location: string): string {
   return location.startsWith('file:') ? fileURLToPath(location) : location;
 }
 
-/** Runs a script as `psql` does: statement by statement, in a session of its own. */
+/** Runs a script statement by statement, in a session of its own. */
 export function runScript(server: Lockstep, { name, sql }: Script): void {
   const { installation, params } = server;
   const client = new PostgresClient(server.connect(), params.user, params.database);
-  for (const { text, offset, copyData, psqlCommand } of splitStatements(sql)) {
+  const session = new ScriptSession(client);
+  for (const statement of splitStatements(sql)) {
+    const { text, offset, psqlCommand } = statement;
     const fail = (problem: string): never => {
       throw new ServerError(`init failed at line ${sql.slice(0, offset).split('\n').length} of ${name}: ${problem}`);
     };
     if (psqlCommand !== undefined) fail(`${psqlCommand} is a command of psql; remove it, or ${USE_PSQL}`);
     if (text === NEWER_DEFAULT.statement && installation.major < NEWER_DEFAULT.major) continue;
     try {
-      if (copyData === undefined) client.query(text, []);
-      else client.copy(text, copyData);
+      session.run(statement);
     } catch (error) {
       if (!(error instanceof ServerError)) throw error;
       fail([error.message, ...likelyCauses(sql, text, installation)].join('; '));
     }
+  }
+  try {
+    session.commit();
+  } catch (error) {
+    throw error instanceof ServerError ? new ServerError(`init failed at the end of ${name}: ${error.message}`) : error;
   }
   if (client.isInTransaction) throw new ServerError(`init: ${name} leaves a transaction open; end it with COMMIT`);
   server.disconnect();

@@ -12,7 +12,7 @@ const TOKEN = /--.*|\\.*|e'[^'\\]*(?:(?:\\[^]|'')[^'\\]*)*'|[\p{L}_][\p{L}\w$]*|
 /** pg_dump writes `\restrict`, which only concerns psql. */
 const IGNORED = /^(--|\/\*|\\(un)?restrict\b)/;
 
-/** Splits a script at its semicolons. Sent whole, it would be one transaction, in which some statements cannot run. */
+/** Splits a script at its semicolons. Some statements cannot run in a transaction, so they are sent one by one. */
 export function* splitStatements(sql: string): Generator<Statement> {
   const tokens = new RegExp(TOKEN);
   let offset: number | undefined;

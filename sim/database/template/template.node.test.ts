@@ -38,6 +38,20 @@ describe.skipIf(!hasDatabases)('init', () => {
     expect([await take(), await take()]).toEqual([rows, rows]);
   });
 
+  it('runs each file in a transaction, which it leaves for a statement that cannot run in one', async () => {
+    const init = writeProject({
+      '1.sql': "create type mood as enum ('a'); create table t (v mood unique deferrable initially deferred)",
+      '2.sql': `lock table t; create temp table staged (v mood) on commit drop; insert into staged values ('a');
+        savepoint own; delete from staged; rollback to own; insert into t table staged;
+        create index concurrently on t (v); lock table t;
+        alter type mood add value 'b'; insert into t values ('b');
+        do $$ begin commit; end $$;
+        begin; delete from t; rollback; lock table t -- the end`,
+    });
+    const rows = await queryFresh(postgres({ init }), (query) => query('db', 'table t'));
+    expect(rows).toEqual([{ v: 'a' }, { v: 'b' }]);
+  });
+
   it('names a migration program that it skips', async () => {
     const warn = vi.spyOn(console, 'warn').mockReturnValue();
     onTestFinished(() => warn.mockRestore());
@@ -61,6 +75,10 @@ describe.skipIf(!hasDatabases)('init', () => {
     [
       "use init: { command: 'npm run migrate'",
       () => postgres({ init: program("load('child_process').execSync('true')") }),
+    ],
+    [
+      'at the end of its SQL: duplicate key',
+      () => postgres({ init: 'create table t (v int unique initially deferred); insert into t values (1), (1)' }),
     ],
     ['leaves a transaction open', () => postgres({ init: 'begin; create table t ()' })],
     ['/missing.sql does not exist', () => postgres({ init: '/missing.sql' })],

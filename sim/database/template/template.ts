@@ -15,7 +15,7 @@ import { requireDeterminism, requireDynamicLinking } from './self-test.js';
 import { runScript, scriptsAt, warnOfSkippedProgram } from './sql-scripts.js';
 
 /** Raise it when a change to this code alters templates, so that cached ones are built again. */
-const TEMPLATE_VERSION = 3;
+const TEMPLATE_VERSION = 4;
 /** Migration programs get seeds that no hunt reaches. A run with the same seed would draw their UUIDs again. */
 const FIRST_INIT_SEED = 2 ** 52;
 const LOADED_MAX = 4;
