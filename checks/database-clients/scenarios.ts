@@ -15,7 +15,7 @@ export function clientScenario(
   return scenario({
     name: library,
     programs: {
-      db: () => [/redis|bullmq/.test(library) ? redis() : postgres({ init })],
+      db: () => [/redis|bullmq/.test(library) ? redis({ settings: { appendfsync: 'always' } }) : postgres({ init })],
       client: () => [nodeProcess(`${FOLDER}/programs/main.mjs`, { env: { LIBRARY: library, TLS: hasTls } })],
     },
     setup: () => ({ nodes: [{ id: 'db' }, { id: 'client', role: 'client' }] }),

@@ -113,7 +113,8 @@ const SCHEMA = `
   INSERT INTO doctors VALUES ('ann', true), ('bob', true);
   INSERT INTO pages VALUES (0);`;
 const db: Nodes[string] = ['store', postgres({ init: SCHEMA })];
-const cache: Nodes[string] = ['store', redis()];
+// This Redis holds the invoice numbers, so it must keep them through a crash.
+const cache: Nodes[string] = ['store', redis({ settings: { appendfsync: 'always' } })];
 const service: Nodes = { db, app: ['server', SUSPECT], client: ['client', 'client.js'] };
 
 export const [checkThenInsert, checkThenInsertFixed] = buggyAndFixed('check-then-insert', service);

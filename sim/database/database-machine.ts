@@ -53,6 +53,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   private lastSessionId = 0;
   private isRunning = false;
   private hasStarted = false;
+  private hasCrashed = false;
   private hasRefusedLogin = false;
   private hasNarrated = false;
   private serverDueUs = Infinity;
@@ -106,6 +107,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     const keptPercent = kind === 'process' || bias === 'all' ? 100 : bias === 'none' ? 0 : drawn;
     this.ask({ kind: 'crash', keptPercent });
     super.crash(kind);
+    this.hasCrashed = true;
     this.isRunning = false;
     this.timer = undefined;
     this.inputs = [];
@@ -132,7 +134,11 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
 
   inject(fault: DatabaseFault): void {
     const { host } = this;
-    if (fault.kind === 'failover') return void this.ask({ kind: 'rewind', toUs: host.timeAfterUs(0) - fault.lagUs });
+    if (fault.kind === 'failover') {
+      // The replica's data replaces what the crash left.
+      this.hasCrashed = false;
+      return void this.ask({ kind: 'rewind', toUs: host.timeAfterUs(0) - fault.lagUs });
+    }
     if (fault.kind === 'delay') return this.delays.add(fault.name, fault.delay);
     const held = this.delays.remove(fault.name);
     if (held === undefined) return;
@@ -172,7 +178,8 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   advice(attempts: readonly LocalhostAttempt[]): string | undefined {
     const { node } = this.host;
     if (this.hasRefusedLogin) return `${node} refused a login: ${this.engine.loginAdvice(this.params)}`;
-    return localhostAdvice(node, this.params, attempts);
+    const loss = this.hasCrashed ? this.engine.crashAdvice?.(this.params.settings) : undefined;
+    return localhostAdvice(node, this.params, attempts) ?? (loss && `${node} ${loss}`);
   }
 
   recording(): DatabaseRecording | undefined {

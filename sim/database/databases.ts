@@ -51,7 +51,8 @@ export function postgres(options: PostgresOptions = {}): ActorSpec {
 }
 
 /**
- * Runs a real Redis or Valkey server as a simulated node, like `postgres`. By default it syncs each write to disk.
+ * Runs a real Redis or Valkey server as a simulated node, like `postgres`. As with Redis's defaults, a crash loses its
+ * keys. If your server syncs each write, pass `settings: { appendfsync: 'always' }`.
  *
  * @throws TypeError if an option is invalid.
  */

@@ -86,10 +86,11 @@ describe.skipIf(!hasDatabases)('faults of a database', () => {
   });
 
   it.each([
-    [{}, 'power', 2],
+    [{}, 'process', 0],
+    [{ appendonly: 'yes', appendfsync: 'always' }, 'power', 2],
+    [{ appendonly: 'yes' }, 'power', 1],
     [{ appendfsync: 'everysec' }, 'process', 2],
     [{ appendfsync: 'everysec' }, 'power', 1],
-    [{ appendonly: 'no' }, 'process', 0],
   ])('recovers Redis with %j after a loss of %s', async (settings, loss, value) => {
     const run = await under(redisWriter(settings), [unsyncedLost, { fault: 'crash', params: { loss } }], 'GET v');
     expect(run.value).toBe(value);
@@ -105,7 +106,7 @@ describe.skipIf(!hasDatabases)('faults of a database', () => {
       { fault: 'failover', at: { ms: 2_800 }, params: { lagMs: 10 } },
     ];
     expect(await under(postgresWriter('on'), faults)).toMatchObject({ value });
-    expect(await under(redisWriter({ appendonly: 'no' }), faults, 'GET v')).toMatchObject({ value });
+    expect(await under(redisWriter({}), faults, 'GET v')).toMatchObject({ value });
   });
 
   it('slows commits, but not reads, on a slow disk', async () => {

@@ -39,6 +39,8 @@ export interface Engine {
   /** @param statement The name of the session's latest statement. */
   refusesLogin(reply: string, statement: string | undefined): boolean;
   loginAdvice(params: DatabaseParams): string;
+  /** Explains a loss of data that these settings allow. The text follows the node's name. */
+  crashAdvice?(settings: Settings): string | undefined;
   encodeParameter(value: unknown): string | null;
   /** For the self-test: waits 10 s, then returns the server's clock and a value from each source of randomness. */
   probe(client: Client): { readonly wallSeconds: number; readonly randoms: readonly unknown[] };

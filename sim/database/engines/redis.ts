@@ -1,8 +1,12 @@
+import type { Settings } from '../params.js';
 import { DATA_PATH, type Engine } from './engine.js';
 import { RedisClient } from './redis-client.js';
 
-/** With Redis's own defaults, a crash would lose everything. */
-const DEFAULTS = { appendonly: 'yes', appendfsync: 'always', save: '', maxclients: 900, loglevel: 'warning' };
+/**
+ * As by default, Redis keeps no log, so a crash loses its keys. Its default snapshots are minutes to an hour apart, and a
+ * crash can come just before one. So they are left out, which lets an idle server skip its timers.
+ */
+const DEFAULTS = { save: '', maxclients: 900, loglevel: 'warning' };
 const FIXED = { dir: DATA_PATH, port: 0, unixsocket: 'socket', 'jemalloc-bg-thread': 'no' };
 const RESERVED =
   'bind|include|daemonize|supervised|sentinel|replicaof|slaveof|io-threads|(tls|cluster|syslog)-.*|\\w+file|append(file|dir)name|enable-protected-configs';
@@ -29,7 +33,9 @@ export const redisEngine: Engine = {
   exampleQuery: "query('cache', 'GET', ['key'])",
   createData: () => undefined,
   commandLine: (settings) =>
-    Object.entries({ ...DEFAULTS, ...settings, ...FIXED }).flatMap(([name, value]) => [`--${name}`, String(value)]),
+    Object.entries({ ...DEFAULTS, appendonly: appendOnlyOf(settings), ...settings, ...FIXED }).flatMap(
+      ([name, value]) => [`--${name}`, String(value)],
+    ),
   connect(channel, { settings: { requirepass } }) {
     const client = new RedisClient(channel);
     client.query(requirepass ? 'AUTH' : 'PING', requirepass ? [requirepass] : []);
@@ -37,6 +43,10 @@ export const redisEngine: Engine = {
   },
   refusesLogin: (reply, statement) => reply.startsWith(statement === 'AUTH' ? '-' : '-NOAUTH'),
   loginAdvice: () => "set settings.requirepass of redis() to the client's password",
+  crashAdvice: (settings) =>
+    appendOnlyOf(settings) === 'yes'
+      ? undefined
+      : "lost its recent keys in a crash, as Redis does by default; if yours syncs every write, use redis({ settings: { appendfsync: 'always' } })",
   encodeParameter: String,
   probe(client) {
     client.query('BLPOP nothing 10', []);
@@ -52,6 +62,11 @@ export const redisEngine: Engine = {
   maySkipTimers: ({ timeout, save }) => timeout === undefined && !save,
   waitsForTimers: (statement) => WAITING_COMMAND.test(statement),
 };
+
+/** `appendfsync` means nothing without the log, so it switches the log on. */
+function appendOnlyOf({ appendonly, appendfsync }: Settings): string {
+  return appendonly ?? (appendfsync === undefined ? 'no' : 'yes');
+}
 
 /** Clients send `INFO` when they connect. Its figures about the real machine, such as memory use, become 0. */
 function withStableInfo(bytes: string): string {
