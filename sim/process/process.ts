@@ -190,6 +190,7 @@ export interface OriginTracker {
   loaded(file: string, module: { readonly exports: unknown }): void;
   idOf(resource?: object): number;
   ofWrite(): Attribution;
+  ofCall(): { readonly forRequest?: number };
   enterReply(connection: string): Attribution;
   enterRequest(handle: object, connection: string): void;
   enterHttp(channel: object, label?: string, connection?: string): void;

@@ -120,6 +120,7 @@ export class SocketHandle implements EndpointOwner {
     if (isDatabase) Object.assign(record, event === 'write' ? origins?.ofWrite() : origins?.enterReply(label));
     else if (event === 'read' && side === 'server') origins?.enterRequest(this, label);
     else if (side === 'server') Object.assign(record, origins?.ofWrite());
+    else if (event === 'write') Object.assign(record, origins?.ofCall());
     // The program may reuse its buffer.
     system.narrate({ ...record, bytes: new Uint8Array(system.isNarrated || isDatabase ? details.bytes : []) });
   }

@@ -91,6 +91,12 @@ export class Origins implements OriginTracker {
     return { id, origin, ...(isExact && { isExact }) };
   }
 
+  /** For a write of a request to another process. */
+  ofCall(): { readonly forRequest?: number } {
+    const { request } = this.current().origin;
+    return request === undefined ? {} : { forRequest: request };
+  }
+
   /** Call this before a driver gets bytes from its database, and `leave` afterwards. */
   enterReply(connection: string): Attribution {
     const id = ++this.ids.last;

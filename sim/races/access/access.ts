@@ -38,6 +38,8 @@ export interface Work {
   readonly node: NodeId;
   /** For a request: the connection on which it arrived, such as `client:32768->api:80`. */
   readonly connection?: string;
+  /** For a request that another server sent: the request that that server was working for, if any. */
+  readonly parent?: Work;
   readonly started: Moment;
   /** For a request: the last write of its response. Accesses that it did not await can come later. */
   readonly ended?: Moment;

@@ -28,6 +28,8 @@ interface Request {
   readonly isHttp: boolean;
   /** The order in which the client issued it. Unlike the order of arrival, the network does not change it. */
   readonly issued: number;
+  /** The `recordKey` of the request for which its sender was working. */
+  readonly parentKey?: string | undefined;
   /** The origin of the last write of its response. */
   response?: Origin | undefined;
 }
@@ -36,6 +38,8 @@ interface Request {
 interface Inbound {
   /** The id of the client's first write since the last response. It becomes `Request.issued`. */
   issued?: number | undefined;
+  /** Of the client's latest write. It becomes `Request.parentKey`. */
+  parentKey?: string;
   /** `issued` of the latest request. A request that is pipelined behind it has no write of its own, and reuses this. */
   lastIssued?: number;
   /** The request that the server's writes respond to. */
@@ -124,7 +128,7 @@ export class AccessRecorder {
     switch (record.type) {
       case 'process-socket':
         if (this.databases.has(hostsOf(record.connection).server)) return this.addTraffic(node, record, now());
-        return this.addInbound(record, now());
+        return this.addInbound(node, record, now());
       case 'process-request':
         return this.addRequest(node, record, now());
       case 'process-response':
@@ -162,13 +166,16 @@ export class AccessRecorder {
   }
 
   /** Follows the writes on a connection between processes, to learn when each request was issued and answered. */
-  private addInbound({ event, side, connection, id, origin }: SocketEvent, moment: Moment): void {
+  private addInbound(node: string, record: SocketEvent, moment: Moment): void {
+    const { event, side, connection, id, origin, forRequest } = record;
     if (event === 'connect') this.inbound.set(connection, { issued: id });
     if (event === 'close' && side === 'server') this.inbound.delete(connection);
     const inbound = this.inbound.get(connection);
     if (event !== 'write' || inbound === undefined) return;
-    if (side === 'client') inbound.issued ??= id;
-    else if (inbound.request !== undefined) {
+    if (side === 'client') {
+      inbound.issued ??= id;
+      inbound.parentKey = recordKey(node, forRequest);
+    } else if (inbound.request !== undefined) {
       inbound.request.work.ended = moment;
       inbound.request.response = origin;
       inbound.issued = undefined;
@@ -191,7 +198,9 @@ export class AccessRecorder {
       label?.replaceAll(SECRET_PARAMETER, '$1***') ?? `message from ${hostsOf(connection).client}`,
     );
     const work = { kind: 'request', label: shown, node, connection, started } as const;
-    const request = { work, isHttp: label !== undefined, issued: inbound.issued ?? inbound.lastIssued ?? 0 };
+    const issued = inbound.issued ?? inbound.lastIssued ?? 0;
+    // The writes of streams are mixed, so the latest one says nothing about this request.
+    const request = { work, isHttp: label !== undefined, issued, parentKey: isStream ? undefined : inbound.parentKey };
     // Streams share their connection, so a write may be for any of them. A `process-response` record ends them instead.
     inbound.request = isStream ? undefined : request;
     inbound.lastIssued = request.issued;
@@ -201,11 +210,15 @@ export class AccessRecorder {
   /** Gives each request its id, such as `client POST /orders #2`. Returns copies, which later records do not change. */
   private numberRequests(): ReadonlyMap<string, Work> {
     const numbering = new Numbering();
-    const works = new Map<string, Work>();
+    const works = new Map<string, Mutable<Work>>();
     for (const [key, { work }] of [...this.requests].sort(([, a], [, b]) => a.issued - b.issued)) {
       const sender = hostsOf(work.connection ?? work.node).client;
       const route = withoutIds(firstOf(work.label.split('?')));
       works.set(key, { id: numbering.next(`${sender} ${route}`), ...work });
+    }
+    for (const [key, work] of works) {
+      const parent = works.get(this.requests.get(key)?.parentKey ?? '');
+      if (parent !== undefined) work.parent = parent;
     }
     return works;
   }

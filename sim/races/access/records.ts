@@ -84,6 +84,8 @@ export type SocketEvent = Attribution & {
   readonly connection: string;
   readonly side: 'client' | 'server';
   readonly bytes?: Uint8Array;
+  /** For a write of a request to another process: the `RequestRecord` on whose behalf it is sent. */
+  readonly forRequest?: number;
 };
 
 /** Identifies a record among those of all nodes. Without an id, the key matches no record. */

@@ -1,15 +1,15 @@
 // Chooses the statements that explain a finding, and prints them side by side, in one column for each operation.
 //
 // `sideBySide`, at the end, is the entry point. It drops the pollers that took no part, splits the statements between the
-// operations, selects about ten, and formats them.
+// columns (`columns.ts`), selects about ten, and formats them.
 import { isBefore, startOf, type Access } from '../../access/access.js';
 import type { StatementTable } from '../../access/cause.js';
-import { changesData, endsTransaction, isWrite } from '../../access/conflicts.js';
+import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
-import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
 import type { Polls, Trial, TrialRun } from '../trials/trial.js';
 import { required } from '../../../../runtime/assert.js';
+import { changesAny, isBackground, isRace, layoutOf, nestedNameOf, usesAny } from './columns.js';
 import { storedTable } from './stored-table.js';
 
 /** A trial, and the tables in which it left wrong rows. */
@@ -55,11 +55,6 @@ export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: re
   });
 }
 
-/** Whether the statement comes from a job or background work, including a poller that `setup` started. */
-function isBackground({ work }: Access, { startMs }: TrialRun): boolean {
-  return work.node !== CLIENT && (work.kind !== 'request' || work.started.atUs < startMs * 1000);
-}
-
 /** Keeps a poller only if it was interrupted, or went on to write the wrong rows. */
 function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[]): readonly Access[] {
   const faultedAccess = interruptedAccess(run, accesses);
@@ -78,23 +73,26 @@ function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[
   });
 }
 
-function changesAny({ touches }: Access, tables: ReadonlySet<string>): boolean {
-  return touches.some((touch) => changesData(touch) && tables.has(touch.name));
-}
-
 /** Picks the statements that explain the wrong rows, and the ends of their transactions. */
-function select({ run, tables }: Case, columns: readonly Access[][], faultedAccess: Access | undefined): Access[] {
-  const isRace = run.trial.interruption?.kind === 'hold' || run.trial.startsTogether;
+function select(
+  { run, tables }: Case,
+  columns: readonly (readonly Access[])[],
+  faultedAccess: Access | undefined,
+): Access[] {
   const rankOf = (access: Access): number => {
     if (access === faultedAccess) return RANK.interrupted;
     if (access.wait) return RANK.waiting;
-    return access.touches.some(({ name }) => tables.has(name)) ? RANK.onWrongTable : RANK.other;
+    return usesAny(access, tables) ? RANK.onWrongTable : RANK.other;
   };
+  // A nested request can race with the operation in whose column it is.
+  const isNestedOnWrongTable = (access: Access): boolean =>
+    nestedNameOf(access.work) !== undefined && rankOf(access) === RANK.onWrongTable;
   const candidates = columns.flatMap((own, column) => {
     const rivals = new ConflictIndex(columns[1 - column] ?? []);
     // The inserts of duplicate rows need not conflict with anything.
-    const races = (access: Access): boolean => changesAny(access, tables) || rivals.conflictsWith(access);
-    return own.filter((access) => rankOf(access) <= RANK.waiting || (isRace ? races(access) : isWrite(access)));
+    const races = (access: Access): boolean =>
+      changesAny(access, tables) || rivals.conflictsWith(access) || isNestedOnWrongTable(access);
+    return own.filter((access) => rankOf(access) <= RANK.waiting || (isRace(run) ? races(access) : isWrite(access)));
   });
   const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
   // If the candidates do not all fit, and enough essential ones exist to show a race, show only the essential ones.
@@ -146,19 +144,14 @@ interface SideBySide {
 
 /** Shows a trial's statements in one column for each operation. */
 export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
-  const { run } = wrong;
+  const { run, tables } = wrong;
   const { spans, trial } = run;
   const ofTrial = all.filter(({ sent }) => sent.atUs >= run.startMs * 1000);
   const accesses = withoutPollers(wrong, ofTrial);
-  const firstWork = accesses.find((access) => !isBackground(access, run))?.work;
   const faultedAccess = interruptedAccess(run, accesses);
-  const [, second] = spans;
-  const columnOf = ({ work }: Access): number => {
-    if (trial.startsTogether) return work.id === firstWork?.id ? 0 : 1;
-    const isSecond = second !== undefined && work.started.atUs >= second.startMs * 1000;
-    return isSecond ? 1 : 0;
-  };
-  const columns = spans.map((_, column) => accesses.filter((access) => columnOf(access) === column));
+  const layout = layoutOf(run, tables, accesses);
+  const columns = layout.columns.map((column) => column.accesses);
+  const columnOf = (access: Access): number => columns.findIndex((own) => own.includes(access));
   const shown = select(wrong, columns, faultedAccess);
   if (shown.length === 0) return { shown, lines: [], stored: { ...storedTable([], []), notes: [] } };
 
@@ -168,17 +161,16 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
       .map((cell) => cut(cell, width - 1).padEnd(width))
       .join(' | ')
       .trimEnd();
-  const titles = columns.map((own, column) => {
-    const { work } = own.find((access) => access.work.kind === 'request' && !isBackground(access, run)) ?? {};
-    const parts = [trial.startsTogether ? '' : trial.operations[column], work && `${work.label} on ${work.node}`];
-    return parts.filter(Boolean).join(': ');
-  });
+  const titles = layout.columns.map(({ title }) => title);
   const placed = shown
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
     .map((access) => {
       const { kind, node } = access.work;
       const notes: string[] = [];
+      const isInTitle = layout.columns.some(({ work }) => work === access.work);
+      const nestedName = isInTitle ? undefined : nestedNameOf(access.work);
       if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
+      else if (nestedName !== undefined) notes.push(nestedName);
       if (access === faultedAccess) notes.push(noteOf(trial, 'this'));
       return { access, column: columnOf(access), notes };
     });
@@ -189,8 +181,9 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
       cells.map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : '')))),
     );
   const folded = accesses.length - shown.length;
-  const other =
+  const elsewhere =
     run.interrupted && !faultedAccess ? [noteOf(trial, `the request to ${trial.interruption?.place.subject}`)] : [];
+  const other = [...layout.notes, ...elsewhere];
   return {
     shown,
     lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])],

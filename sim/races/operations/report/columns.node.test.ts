@@ -1,0 +1,65 @@
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { hasDatabases } from '../../../database/database.fixture.js';
+import { postgres } from '../../../database/databases.js';
+import { testOperations } from '../../../hunt/operations-test.js';
+import { writeProject } from '../../../process/simulate.fixture.js';
+
+const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres' });
+  const get = async (url) => (await fetch(url)).text();
+  const routes = {
+    async ship() {
+      if ((await pool.query("UPDATE parcels SET state = 'sent' WHERE state = 'new'")).rowCount === 0) return;
+      await pool.query('UPDATE parcels SET label = $1', [await get('http://carrier/labels')]);
+    },
+    delivered: () => pool.query("UPDATE parcels SET state = 'delivered' WHERE label = 'L1'"),
+    read: async () => String((await pool.query('SELECT scans FROM parcels')).rows[0].scans),
+    write: (scans) => pool.query('UPDATE parcels SET scans = $1', [scans]),
+  };
+  require('http').createServer(async ({ url }, response) => {
+    const [name, argument] = url.slice(1).split('?');
+    const result = await routes[name](argument);
+    response.end(typeof result === 'string' ? result : '');
+  }).listen(80);`;
+
+async function reportOf(url: string): Promise<string> {
+  const folder = writeProject({
+    'api.cjs': API,
+    'carrier.cjs': `require('http').createServer((_, response) => {
+      response.end('L1');
+      setTimeout(() => fetch('http://api/delivered'), 150);
+    }).listen(80);`,
+    'gateway.cjs': `require('http').createServer(async (_, response) => {
+      const scans = Number(await (await fetch('http://api/read')).text());
+      await (await fetch('http://api/write?' + (scans + 1))).text();
+      response.end();
+    }).listen(80);`,
+    'a.test.mjs': `import { simulateServers } from 'orrery/vitest';
+      simulateServers('a', { operations: { call: () => fetch('${url}') } });`,
+  });
+  const servers = {
+    db: postgres({ init: "CREATE TABLE parcels AS SELECT 'new' AS state, '' AS label, 0 AS scans" }),
+    api: './api.cjs',
+    gateway: './gateway.cjs',
+    carrier: { module: './carrier.cjs', role: 'sink' },
+  };
+  const place = { file: join(folder, 'a.test.mjs'), test: 'a', index: 0 };
+  const { report } = await testOperations(place, { servers, operations: { call() {} } }, 0, async () => []);
+  return report;
+}
+
+describe.skipIf(!hasDatabases)('the columns of a finding', () => {
+  test('show a webhook in place of an operation that had no part', async () => {
+    const report = await reportOf('http://api/ship');
+    expect(report).toMatch(/call: GET \/ship on api +\| GET \/delivered from carrier on api/);
+    expect(report).toMatch(/\| UPDATE parcels SET state = 'delivered'/);
+    expect(report).not.toMatch(/\| UPDATE parcels SET state = 'sent'/);
+  });
+
+  test("keep a server's requests with the operation that caused them", async () => {
+    const report = await reportOf('http://gateway/scan');
+    expect(report).toMatch(/call: GET \/scan on gateway +\| call: GET \/scan on gateway/);
+    expect(report).toMatch(/^ +-- .*GET \/write\?1 from gateway.*\|$/m);
+    expect(report).toMatch(/\| -- .*GET \/write\?1 from gateway/);
+  });
+});
