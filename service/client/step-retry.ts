@@ -25,11 +25,11 @@ import {
   whyUnconfirmed,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
-import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
+import { firstOf, readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, isWork, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
-import { signalKeysOf } from '../journal/retried-signals.js';
+import { signalKeysOf, type RetriedJournal } from '../journal/retried-signals.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, type AnswerOf, type AskScheduler, type RequestFailure, type SchedulerReply } from './replies.js';
@@ -114,13 +114,7 @@ function actionOf({ kind, undone }: Call, next: Earlier): PreviewedStep['action'
   return next.undone === undone ? 'repeat' : 'repeat-with-new-key';
 }
 
-/** The journal of the run `failed`, and the one that its retry `nextId` starts with. */
-interface Journal {
-  readonly failed: RunRecord;
-  readonly nextId: string;
-  readonly old: readonly JournalRecord[];
-  readonly records: readonly JournalRecord[];
-}
+type Journal = RetriedJournal & { readonly failed: RunRecord; readonly nextId: string };
 
 /** The retry of a run, and of the durable children that continue with it. */
 interface Plan {
@@ -216,25 +210,51 @@ class JournalCopy {
       const input = storedValue(executor.input, executor.inputTypes);
       if (inputChanges(records, input).length === 0) records.push(inputRecord(input));
     }
+    const staleSignals = await this.#staleSignals(
+      run,
+      failed.calls.filter((call) => isWork(call) && (call.isUndone ?? repeat.has(nameOf(call)))),
+    );
+    const stale = [...new Set(staleSignals.values())];
     const remains = await mapInBatches(cut.obstacles, (call) => this.#hasEffectLeft(call));
     const children = prepared.flatMap(({ inner }) => inner ?? []);
     const byId = new Map(prepared.map((one) => [one.step.id, one]));
+    const steps = failed.calls.flatMap((call): PreviewedStep[] => {
+      const { step, inner } = byId.get(call.id) ?? {};
+      if (step === undefined || !wasMade(call)) return [];
+      const action = inner ? 'continue' : actionOf(call, step);
+      return [{ path: [...parents, call.id], kind: call.kind, action }, ...(inner?.steps ?? [])];
+    });
+    const unlisted = stale.filter((id) => !failed.calls.some((call) => call.id === id && wasMade(call)));
+    const obstacles = [...cut.obstacles.filter((_call, index) => remains[index]), ...stale.map((id) => ({ id }))]
+      .map(nameOf)
+      .filter((name) => !repeat.has(name));
     return {
-      journals: [{ failed: run, nextId, old, records }, ...children.flatMap(({ journals }) => journals)],
-      steps: failed.calls.flatMap((call) => {
-        const { step, inner } = byId.get(call.id) ?? {};
-        if (step === undefined || !wasMade(call)) return [];
-        const action = inner ? 'continue' : actionOf(call, step);
-        return [{ path: [...parents, call.id], kind: call.kind, action } as const, ...(inner?.steps ?? [])];
-      }),
-      obstacles: cut.obstacles
-        .filter((_call, index) => remains[index])
-        .map(nameOf)
-        .concat(children.flatMap(({ obstacles }) => obstacles)),
+      journals: [{ failed: run, nextId, old, records, staleSignals }, ...children.flatMap(({ journals }) => journals)],
+      steps: [
+        ...steps,
+        ...unlisted.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
+      ],
+      obstacles: [...new Set(obstacles), ...children.flatMap((child) => child.obstacles)],
       kept: prepared.flatMap(
         ({ step, inner }) => inner?.kept ?? (isWork(step) && !step.hadNoEffect ? nameOf(step) : []),
       ),
     };
+  }
+
+  /**
+   * The names of the unread signals that may be about one of the `undone` calls, by message id. Only a signal that came
+   * with the submission is certainly older, because the worker and the member have different clocks.
+   */
+  async #staleSignals(run: RunRecord, undone: readonly Call[]): Promise<ReadonlyMap<string, string>> {
+    const names = new Map<string, string>();
+    if (undone.length === 0) return names;
+    const sinceMs = firstOf([
+      run.createdMs,
+      ...undone.map(({ startedMs, outcome }) => startedMs ?? outcome?.startedMs),
+    ]);
+    for await (const { id, atMs, body } of this.#inbox(run.executionId))
+      if (body.kind === 'signal' && atMs > sinceMs) names.set(id, body.name);
+    return names;
   }
 
   async #readFailed(run: RunRecord): Promise<{ old: JournalRecord[]; failed: FailedRun }> {
@@ -360,7 +380,7 @@ class JournalCopy {
 
   /** Writes the journal, the unread signals and the signal keys of one run. */
   async #write(journal: Journal): Promise<void> {
-    const { failed, nextId, records } = journal;
+    const { failed, nextId, records, staleSignals } = journal;
     let at = 0;
     for (const part of inAppends(records)) {
       await this.#copy(nextId, { at, records: part });
@@ -368,7 +388,7 @@ class JournalCopy {
     }
     const unreadIds: string[] = [];
     for await (const message of this.#inbox(failed.executionId)) {
-      if (message.body.kind !== 'signal') continue;
+      if (message.body.kind !== 'signal' || staleSignals?.has(message.id) === true) continue;
       // If the run has failed for an unread signal, its retry may succeed without reading it.
       await this.#copy(nextId, { messages: [hasUnreadSignal(failed) ? notRequired(message) : message] });
       unreadIds.push(message.id);

@@ -16,7 +16,7 @@ import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './record
 const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
 
 export interface Cut {
-  /** Maps each turn of the old journal that precedes the cut to its number in the retry. */
+  /** Maps each turn of the old journal whose random values are kept to its number in the retry. */
   readonly replayed: ReadonlyMap<number, number>;
   /** What the retry knows about each call of the failed run, in the same order. */
   readonly steps: readonly Earlier[];
@@ -76,7 +76,13 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
   const isLost = (call: Call): boolean => (call.kind === 'signal' ? !isKept(call) : !isBefore(call));
   const nextTurns = new Map(kept.map((call, index) => [call.turn, index + 1])).set(0, 0);
   const replayed = new Map<number, number>();
-  for (const [old, own] of renumbered) if (own < turn) replayed.set(old, nextTurns.get(own) ?? own);
+  // A service may use a random id as a key. So a value that only undone calls can have seen is drawn again.
+  const { undone = [], others = [] } = Object.groupBy(calls.filter(isBefore).filter(wasMade), (call) =>
+    isUndone(call) ? 'undone' : 'others',
+  );
+  const lastCallTurn = others.reduce((last, call) => Math.max(last, calledIn(call) ?? (call.turn ?? Infinity) - 1), -1);
+  const valuesEnd = undone.length === 0 ? turn : Math.min(turn, lastCallTurn + 1);
+  for (const [old, own] of renumbered) if (own < valuesEnd) replayed.set(old, nextTurns.get(own) ?? own);
   return { replayed, steps, obstacles: calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call)) };
 }
 

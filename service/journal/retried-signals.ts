@@ -5,13 +5,21 @@ import type { JournalRecord } from './records.js';
 
 type SignalKeys = Pick<Extract<SchedulerRequest, { type: 'copy-journal' }>, 'signalKeys' | 'signalKeysOf'>;
 
+/** The journal of a failed run, and the one that its retry starts with. */
+export interface RetriedJournal {
+  readonly old: readonly JournalRecord[];
+  readonly records: readonly JournalRecord[];
+  /** The names of the unread signals that the retry does not get, by message id. */
+  readonly staleSignals?: ReadonlyMap<string, string>;
+}
+
 /**
  * The requests that give a retry the keys of exactly the signals that it has. Any other signal can be sent again.
  * @param unreadIds The messages that the retry gets in its inbox.
  */
 export function signalKeysOf(
   failed: RunRecord,
-  { old, records }: { readonly old: readonly JournalRecord[]; readonly records: readonly JournalRecord[] },
+  { old, records, staleSignals }: RetriedJournal,
   unreadIds: readonly string[],
 ): SignalKeys[] {
   const kept = new Set(takenSignals(records));
@@ -21,7 +29,7 @@ export function signalKeysOf(
   const scopes = [scopeOf(failed), ...old.flatMap((record) => (record.type === 'retried' ? record.scope : []))];
   if (!kept.has(undefined) && scopes.every((scope) => scope.endsWith('.0'))) return requests;
   // After `continueAsNew`, and in a journal of 0.5.0, only the store knows the earlier signals.
-  const except = hashesIn(takenSignals(old).filter((id) => !kept.has(id)));
+  const except = hashesIn([...takenSignals(old).filter((id) => !kept.has(id)), ...(staleSignals?.keys() ?? [])]);
   return [...requests, { signalKeysOf: { runId: runIdOfScope(scopeOf(failed)), except } }];
 }
 

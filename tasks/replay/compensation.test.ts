@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { NEWER_FORMAT } from '../../service/journal/records.js';
 import type { Effect } from '../../testing/durable/options.js';
 import { DAY_MS, delay, fail, ONCE, trialOf } from '../../testing/durable/trial.fixture.js';
 import { runTrial } from '../../testing/durable/trial.js';
@@ -145,4 +146,29 @@ test('a child that has timed out is compensated', async () => {
     );
   }, {});
   expect(outcome).toMatchObject({ state: 'FAILED', effects: ['undo slow'] });
+});
+
+test('the result of a compensation is dropped, even if it cannot be stored', async () => {
+  const { outcome } = await trialOf(async (run, effect) => {
+    await sagaOf(run, effect)('charge');
+    await run.step('reserve', () => 1, { undo: () => new Response('released') });
+    fail('no stock');
+  });
+  expect(outcome).toMatchObject({ undo: 'UNDONE', effects: ['undo charge: charge'] });
+});
+
+test('a worker of 0.5.0 pauses before a compensation in a run that goes on, and before no other', async () => {
+  const recordsOf = async (catches: boolean): Promise<string[]> => {
+    const journal = new TestJournal();
+    await journal.execute((run) =>
+      run
+        .step('charge', () => fail('lost'), { ...ONCE, undo: () => 0 })
+        .catch(() => (catches ? run.step('backup', () => 1) : fail('no'))),
+    );
+    const shown = journal.records.filter((record) => record.type === 'patch' || record.type === 'ended');
+    return shown.map((record) => (record.type === 'patch' ? record.name : record.kind));
+  };
+  // That release pauses at a patch that its function has not asked for.
+  expect(await recordsOf(true)).toEqual(['step', NEWER_FORMAT.name, 'undo', 'step']);
+  expect(await recordsOf(false)).toEqual(['step', 'undo']);
 });

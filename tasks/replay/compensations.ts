@@ -66,6 +66,11 @@ export class Compensations {
     );
   }
 
+  /** Whether a child has left effects that it failed to compensate. The run must then neither go on nor succeed. */
+  get hasUncompensatedChild(): boolean {
+    return this.#uncompensatedChild !== undefined;
+  }
+
   /**
    * Whether this call must wait for the compensation of an earlier failure. That compensation has no result to go by,
    * so it could mistake the call's effect for its own.
@@ -158,7 +163,9 @@ export class Compensations {
     assert(undo !== undefined, 'only a step with an undo is owed a compensation');
     const { call, policy } = undo;
     const outcome = this.#omitted.get(compensated) ?? compensated.outcome;
-    if (outcome.isResultOmitted !== true) return { call: (context) => call(restoreValue(outcome), context), policy };
+    // Nobody reads the result. Storing it could fail, or keep a secret.
+    if (outcome.isResultOmitted !== true)
+      return { call: async (context) => void (await call(restoreValue(outcome), context)), policy };
     return {
       call: () => Promise.reject(new RangeError(`${RESULT_LOST}, and retry the run to compensate the others`)),
       policy: { ...policy, retry: { ...policy.retry, maxAttempts: 1 } },

@@ -146,7 +146,8 @@ class Execution {
     };
     const undo = (_result: unknown, { idempotencyKey }: StepContext) => {
       world.used(`${run.id} ${id}`, idempotencyKey);
-      return world.called(`${run.id} undo ${id}`);
+      world.called(`${run.id} undo ${id}`);
+      world.undoneMs.set(`${run.id} ${id}`, Date.now());
     };
     return run.step(name, work, { retry: { maxAttempts: 2, initialMs: ms || 1 }, ...(hasUndo && { undo }) });
   }
@@ -171,6 +172,8 @@ class World {
   readonly calls = new Map<string, number[]>();
   /** The idempotency keys of each step and its compensation, without repeats in a row. */
   readonly keys = new Map<string, string[]>();
+  /** When each compensation was last called. Its result is not recorded. */
+  readonly undoneMs = new Map<string, number>();
   #count = 0;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
@@ -225,10 +228,10 @@ function expectAgreement(world: World, trial: Trial): void {
     expect(new Set(ended.map(({ kind, step }) => `${kind} ${step}`)).size).toBe(ended.length);
     const payloads = ended.flatMap(({ kind, value }) => (kind === 'signal' && value !== undefined ? [value] : []));
     expect(new Set(payloads).size).toBe(payloads.length);
-    for (const { kind, step, value, error } of ended) {
+    for (const { kind, step, value, error, startedMs } of ended) {
       // The recorded call of a step or a compensation is its last call.
-      if ((kind === 'step' || kind === 'undo') && error === undefined)
-        expect(world.calls.get(`${runId} ${kind} ${step}`)!.at(-1)).toBe(value);
+      if (kind === 'step' && error === undefined) expect(world.calls.get(`${runId} step ${step}`)!.at(-1)).toBe(value);
+      if (kind === 'undo' && error === undefined) expect(world.undoneMs.get(`${runId} ${step}`)).toBe(startedMs);
     }
   }
 }

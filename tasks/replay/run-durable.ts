@@ -407,8 +407,8 @@ class Execution {
       if (kind === 'undo') continue;
       if (started?.taskId !== undefined && !this.#cancelled.has(step))
         this.#writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
-      // A child compensates its own steps, and must have done so before this run's earlier steps are compensated.
-      if (started?.taskId !== undefined && (cause !== 'finished' || request.undo !== undefined)) continue;
+      // A child compensates its own steps, and must have done so before this run compensates its own or ends.
+      if (started?.taskId !== undefined) continue;
       this.#runnable.delete(operation);
       this.#waits.remove(operation);
       if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
@@ -499,7 +499,7 @@ class Execution {
     const { cause = 'finished', reason = '' } = this.#stopped ?? {};
     const { result: undo, hasFailed } = this.#compensations;
     if (cause !== 'finished') return this.#end({ type: cause, reason, ...(undo && { undo }) });
-    if (hasFailed || this.#compensations.isResumed)
+    if (hasFailed || undo?.state === 'UNDO_FAILED' || this.#compensations.isResumed)
       return this.#end({ type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) });
     const { end } = this.#function;
     assert(end !== undefined, 'a function that awaits nothing has ended');

@@ -39,7 +39,8 @@ export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status
   if (compensations.isResumed) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
   if ((end === undefined || compensations.owesUnwanted) && status.cancelReason !== undefined)
     return { cause: 'cancelled', reason: status.cancelReason };
-  if (compensations.hasFailed) return { cause: 'failed', reason: UNWANTED_EFFECT };
+  if (compensations.hasFailed || (compensations.hasUncompensatedChild && end?.type !== 'threw'))
+    return { cause: 'failed', reason: UNWANTED_EFFECT };
   const mistake = durable.mistake(status.open);
   if (mistake !== undefined) return { cause: 'failed', reason: mistake, isMistake: true };
   if (end === undefined)

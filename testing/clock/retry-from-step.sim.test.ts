@@ -13,8 +13,9 @@ test('a retry keeps results, values and keys, and repeats compensated steps unde
     'order',
     async ({ id }, run) => {
       const results = [await step(run, 'quote'), await step(run, 'charge')];
+      const uuid = run.uuid();
       await run.sleep('pack', { ms: DAY_MS });
-      seen.add([id, run.id, run.uuid(), run.patched('p')].join());
+      seen.add([id, run.id, uuid, run.patched('p')].join());
       return [...results, await undoable(run, 'reserve'), await step(run, 'ship')];
     },
     { schema: z.object({ id: z.number().default(Math.random) }) },

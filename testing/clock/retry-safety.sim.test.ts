@@ -167,6 +167,27 @@ describe('a child whose compensation has failed', () => {
   };
 
   test.each([
+    ['catches its failure', (pay: Promise<unknown>) => pay.catch(() => undefined)],
+    [
+      'no longer waits for it',
+      (pay: Promise<unknown>, run: DurableContext) => Promise.race([pay, run.sleep('deadline', { ms: 500 })]),
+    ],
+  ])('fails a parent that %s', async (how, awaited) => {
+    const { scheduler, calls, down, step, undoable } = await open();
+    const pay = scheduler.durable('pay', async (_input: null, run) => {
+      await undoable(run, 'charge');
+      await run.sleep('confirm', { ms: 9_000 }).then(() => fail('not confirmed'));
+    });
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await awaited(run.call('pay', pay, null), run);
+      if (how === 'catches its failure') await step(run, 'backup');
+    });
+    down.add('undo charge');
+    await expect((await order.submit(null)).result()).rejects.toThrow('the compensation of call "pay" failed');
+    expect(calls).toEqual(['charge 1', 'undo charge 1']);
+  });
+
+  test.each([
     [true, 1],
     [false, 1],
     [true, 2],
@@ -263,4 +284,36 @@ describe('a signal that is sent again with its key', () => {
     for (const cents of [5, 20, 0]) await pay(cents);
     expect(await third.result()).toBe(25);
   });
+});
+
+test('an unread signal that may be about a compensated step reaches the retry only if it is sent again', async () => {
+  const { scheduler, down, step, undoable, retry } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await undoable(run, 'invoice');
+    await run.sleep('pack', { ms: 9_000 }).then(() => step(run, 'reserve').catch(() => fail('no stock')));
+    return [await run.waitFor('paid'), await run.waitFor('paid', { timeoutMs: 1_000 })];
+  });
+  down.add('reserve');
+  const first = await order.submit(null);
+  await scheduler.advance('1s');
+  await first.signal('paid', 'old', { key: 'event' });
+  await expect(retry(first)).rejects.toThrow(/"paid" came after .* send it again/);
+  const second = await first.retry({ repeat: ['paid'] });
+  await second.signal('paid', 'new', { key: 'event' });
+  expect(await second.result()).toEqual(['new', undefined]);
+});
+
+test('a random id that only compensated work has used is drawn again', async () => {
+  const { scheduler, down, step, undoable, retry } = await open();
+  const [quoteIds, paymentIds] = [new Set<string>(), new Set<string>()];
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    quoteIds.add(run.uuid());
+    await step(run, 'quote');
+    paymentIds.add(run.uuid());
+    await undoable(run, 'charge');
+    await step(run, 'ship');
+  });
+  down.add('ship');
+  await (await retry(await order.submit(null))).result();
+  expect([quoteIds.size, paymentIds.size]).toEqual([1, 2]);
 });
