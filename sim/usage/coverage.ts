@@ -6,6 +6,10 @@ export interface RaceCoverage {
   readonly orders: { readonly tried: number; readonly total: number };
   /** The places at which a reset or a crash can end a connection. There are none without the fault `reset`. */
   readonly lostConnections: { readonly tried: number; readonly total: number };
+  /** The replies of sinks that can come after their caller's timeout. There are none without the fault `reset`. */
+  readonly lateReplies: { readonly tried: number; readonly total: number };
+  /** Without a database, the search tries only late replies. */
+  readonly hasDatabase: boolean;
   /** How many HTTP requests of the clients can overlap with another. */
   readonly requests: number;
   /** How many of the untried cases `faultMs` or `maxFaults` rules out. */
@@ -17,6 +21,7 @@ export interface RaceCoverage {
 /** What the search knew when it planned a seed. Trials are given by `trialName`. */
 export interface SearchFacts {
   readonly requests: readonly string[];
+  readonly hasDatabase: boolean;
   readonly hasStatements: boolean;
   readonly unreadSchemas: readonly string[];
   /** Only their `lastNames`. */
@@ -28,6 +33,7 @@ export interface SearchFacts {
 
 const LEFT_MAX = 100;
 const UNREAD = 'unread ';
+const NO_DATABASE = 'no database';
 
 /** Blocks of seeds give the same trial the same name, so that it counts once. */
 export function trialName(trial: { kind: string; description: string }, workload: number, number: number): string {
@@ -49,7 +55,8 @@ export function lastNames(names: readonly string[]): readonly string[] {
 }
 
 export function recordSearch(usage: Usage, facts: SearchFacts, wasInjected: boolean): void {
-  usage.addNames('search', [facts.hasStatements ? 'statements' : 'nothing']);
+  if (!facts.hasDatabase) usage.addNames('search', [NO_DATABASE]);
+  else usage.addNames('search', [facts.hasStatements ? 'statements' : 'nothing']);
   usage.addNames(
     'search',
     facts.unreadSchemas.map((node) => UNREAD + node),
@@ -79,6 +86,8 @@ export function coverageOf(usage: Usage): RaceCoverage | undefined {
   return {
     orders: count('order'),
     lostConnections: count('loss'),
+    lateReplies: count('late'),
+    hasDatabase: !usage.names('search').includes(NO_DATABASE),
     requests: usage.names('concurrent-request').length,
     ruledOut: impossible.length,
     left: [...describe(impossible), ...describe(open)],
@@ -95,17 +104,27 @@ export function describeUnreadSchema(node: string): string {
   return `Orrery could not read the schema of ${node} after the run, and assumed that all its statements conflict. Check for an open transaction that has locked or altered a table`;
 }
 
-export function describeCoverage({ orders, lostConnections, requests, ruledOut, left }: RaceCoverage): string[] {
-  const share = ({ tried, total }: typeof orders, noun: string): string =>
-    `tried ${tried} of ${total} ${noun}${total === 1 ? '' : 's'}`;
+function share({ tried, total }: RaceCoverage['orders'], one: string, many = `${one}s`): string {
+  return `tried ${tried} of ${total} ${total === 1 ? one : many}`;
+}
+
+function describeOrders({ orders, requests }: RaceCoverage): string[] {
   const between = requests === 0 ? '' : `, between ${requests} requests`;
   const lines: string[] = [];
   if (orders.total > 0) lines.push(`${share(orders, 'order')} with one interruption${between}`);
   else if (requests > 0) lines.push(`found no conflicting statements between ${requests} concurrent requests`);
   const consequence = orders.total > 0 ? 'these orders are between other work' : 'no race was tested';
   if (requests === 0) lines.push(`no two requests overlapped over HTTP/1, so ${consequence}`);
+  return lines;
+}
+
+export function describeCoverage(coverage: RaceCoverage): string[] {
+  const { orders, lostConnections, lateReplies, ruledOut, left } = coverage;
+  const lines = coverage.hasDatabase ? describeOrders(coverage) : [];
   if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
-  const open = orders.total - orders.tried + lostConnections.total - lostConnections.tried - ruledOut;
+  if (lateReplies.total > 0) lines.push(share(lateReplies, 'late reply', 'late replies'));
+  const untried = [orders, lostConnections, lateReplies].reduce((sum, { tried, total }) => sum + total - tried, 0);
+  const open = untried - ruledOut;
   if (ruledOut > 0) lines.push(`skipped ${ruledOut} that would need a larger faultMs or maxFaults, such as ${left[0]}`);
   if (open > 0) lines.push(`left ${open} untried (raise \`seeds\` or --seeds), such as ${left.at(-1)}`);
   return lines;

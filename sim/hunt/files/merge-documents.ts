@@ -53,7 +53,15 @@ const document = z.object({
   ruledOut: expectations.shape.ruledOut.optional(),
   warnings: names.optional(),
   races: z
-    .object({ orders: tried, lostConnections: tried, requests: wholeNumber, ruledOut: wholeNumber, left: names })
+    .object({
+      orders: tried,
+      lostConnections: tried,
+      lateReplies: tried.default({ tried: 0, total: 0 }),
+      hasDatabase: z.boolean().default(true),
+      requests: wholeNumber,
+      ruledOut: wholeNumber,
+      left: names,
+    })
     .optional(),
   usage: z.object({ expected: expectations, facts: names }).optional(),
   census: z.object({ runs: wholeNumber, sightings: wholeNumber, once: z.string(), more: z.string() }).optional(),

@@ -100,7 +100,7 @@ export class Block {
     this.found ??= load();
     const { trials, facts } = this.found;
     const { plan, name } = trials[this.seeds.indexOf(seed)] ?? {};
-    if (!this.hasDatabase) return plan === undefined ? {} : { plan };
+    if (!facts.hasDatabase && facts.trials.length === 0) return {};
     return plan === undefined ? { facts } : { plan, facts: { ...facts, trial: name } };
   }
 
@@ -137,6 +137,7 @@ export class Block {
       ),
       facts: {
         unreadSchemas,
+        hasDatabase: this.hasDatabase,
         hasStatements,
         requests,
         trials: lastNames(namesOf(trials)),

@@ -3,10 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { scenario, type ScenarioDefinition } from '../../define-scenario.js';
 import type { FaultPlan } from '../../faults/plan.js';
+import { explore } from '../../hunt/explore.js';
 import { fromEventLoop } from '../../process/microtasks.js';
 import { nodeProcess } from '../../process/node-process.js';
 import { writeProject } from '../../process/simulate.fixture.js';
 import type { Scenario } from '../../scenario.js';
+import { describeCoverage } from '../../usage/coverage.js';
 import { prepareHere } from '../../world/run-in-progress.js';
 import { causeOfFailure } from '../cause-of-failure.js';
 import { runPlan } from './search.fixture.js';
@@ -82,6 +84,15 @@ describe('the search for late replies', () => {
     ['the default faults', `await twice(() => post('/refunds', { timeout: 5000 }))`, {}],
   ])('leaves %s alone', async (_, refund, options) => {
     expect(await lateSeeds(scenarioOf(refund, options))).toEqual([]);
+  });
+
+  it('says how many it has tried', async () => {
+    const tested = scenarioOf(
+      `for (const path of ['/rates', '/refunds']) await post(path, { timeout: 2000 }).catch(() => {})`,
+    );
+    const { races, warnings } = await explore({ ...tested, properties: {} }, { seeds: { first: 2, last: 2 } });
+    expect(describeCoverage(races!)).toEqual(['tried 1 of 2 late replies', expect.stringMatching(/^left 1 untried/)]);
+    expect(warnings.join()).not.toMatch(/statement/);
   });
 
   it('names the late reply as the cause', async () => {
