@@ -74,8 +74,19 @@ describe('the search for late replies', () => {
     expect((await verdictsOf(scenarioOf(refund))).sort()).toEqual(['failed', 'passed', 'passed']);
   });
 
-  it('holds a reply for a caller that gives up without a retry', async () => {
-    const [late] = await lateSeeds(scenarioOf(`await within(7000, post('/refunds')).catch(() => {})`));
+  it.each([
+    ['a request', `await within(7000, post('/refunds')).catch(() => {})`],
+    [
+      'a job with other steps before the call',
+      `http.createServer((_, reply) => setTimeout(() => reply.end(), 10)).listen(81);
+      async function job() {
+        for (let count = 0; count < 8; count++) await new Promise((done) => http.get('http://api:81', (reply) => done(reply.resume())));
+        await post('/refunds');
+      }
+      setTimeout(() => within(7000, job()).catch(() => {}), 2000)`,
+    ],
+  ])('holds a reply until the deadline of %s, also without a retry', async (_, refund) => {
+    const [late] = await lateSeeds(scenarioOf(refund));
     expect(Math.round(late!.plan.faults[0]!.forMs! / 1000)).toBe(8);
   });
 

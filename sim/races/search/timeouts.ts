@@ -7,7 +7,7 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { giveUpUsOf, lateReplyFault, requestsLike, type UsualCall } from '../ordering/late-replies.js';
 import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
-import { groupBy, uniqueBy } from '../../../runtime/collections/lists.js';
+import { countUpTo, groupBy, itemAt, uniqueBy } from '../../../runtime/collections/lists.js';
 import { TIER } from './candidate.js';
 import type { ClientRequest, Routing, Timeline } from './timeline.js';
 import { REPEAT_PENALTY, type Trial } from './trials.js';
@@ -78,9 +78,20 @@ function callsOf(timeline: Timeline, { sinks, callers, settleMs }: SearchOptions
       reply: message,
       timeline,
       usualCount,
-      workStartUs: Math.min(waiting?.message.atUs ?? Infinity, calledUs - settleMs * 1000),
+      workStartUs: waiting?.message.atUs ?? busySinceUs(request, activities, settleMs * 1000),
       description: `${waiting?.route ?? 'background work'} getting a late reply from ${request.peer} (${routeOf(request)})`,
     });
   }
   return calls;
+}
+
+/** Background work has no visible start. It counts from the last time that its node's sockets were silent for `settleUs`. */
+function busySinceUs(request: Message, activities: readonly LoggedActivity[], settleUs: number): number {
+  let sinceUs = request.call?.atUs ?? request.atUs;
+  for (let index = countUpTo(activities, ({ atUs }) => atUs, sinceUs) - 1; index >= 0; index--) {
+    const { atUs, nodeIndex, connection } = itemAt(activities, index);
+    if (atUs < sinceUs - settleUs) break;
+    if (nodeIndex === request.nodeIndex && connection !== undefined) sinceUs = atUs;
+  }
+  return sinceUs - settleUs;
 }
