@@ -70,7 +70,7 @@ describe('the search for late replies', () => {
   });
 
   it('holds each reply on a connection that is kept alive', async () => {
-    const refund = `for (const path of ['/rates', '/rates', '/refunds']) await twice(() => post(path, { timeout: 2000 }))`;
+    const refund = `for (const path of ['/rates', '/rates', '/refunds']) await twice(() => post(path, { timeout: 30_000 }))`;
     expect((await verdictsOf(scenarioOf(refund))).sort()).toEqual(['failed', 'passed', 'passed']);
   });
 
