@@ -218,6 +218,9 @@ export class Network implements Device {
       return `${node} listens only on ${onPort.address}, which ${client} cannot reach; make it listen on 0.0.0.0`;
     const wrongPort = this.wrongPort();
     if (wrongPort !== undefined) return wrongPort;
+    const missing = [...this.localhostAttempts.keys()];
+    if (missing.length > 0)
+      return `${node} was not listening on port ${port}, and its start-up could not connect to localhost:${missing.join(' or localhost:')}; add that server to the test, and use its name as the host`;
     if (this.backlogUs + BACKLOG.pollUs >= BACKLOG.untilUs)
       return `${node} was not listening on port ${port} after ${BACKLOG.untilUs / 1e6} s, the longest that a connection waits; check what its start-up waits for`;
     return `${node} was still starting, and not listening on port ${port} when ${client} connected; retry the first request, or shorten the start-up`;
