@@ -53,7 +53,7 @@ export async function testOperations(
   await search.run().catch((error: unknown) => {
     if (error !== timeout) throw error;
   });
-  const hasFailures = search.unchecked.size > 0 || search.findings.some(({ isFailure }) => isFailure);
+  const hasFailures = search.gaps.size > 0 || search.findings.length > 0;
   const problem =
     timeout?.message ??
     (hasFailures || (search.tested.size > 0 && search.coverage.size > 0) ? undefined : 'No operation tested anything.');

@@ -11,11 +11,12 @@ import { IdleWork } from './idle-work.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
 import { Comparison } from './outcome/comparison.js';
+import { entriesFor } from './outcome/differences.js';
+import { Effects } from './outcome/effects.js';
 import { Noise } from './outcome/noise.js';
-import { entriesFor } from './outcome/problems.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
-import { isSerial, type Trial, type TrialRun } from './trials/trial.js';
+import { isSerial, statusesOf, type Trial, type TrialRun } from './trials/trial.js';
 
 /** The runs of one serial order. Data is named as in the `accept` option. */
 export interface Repetition {
@@ -30,7 +31,10 @@ export class Baseline {
   /** The test's `accept` entries, and those that `idle` adds. */
   readonly accepted: AcceptList;
   readonly comparison: Comparison;
+  readonly effects: Effects;
   readonly idle: IdleWork;
+  /** What Orrery cannot compare, and who first wrote it. */
+  readonly uncompared = new Map<string, string>();
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
   /** Why the connections of each refused operation may have failed. */
@@ -38,6 +42,8 @@ export class Baseline {
   private readonly aloneByOperation = new Map<string, Repetition>();
   /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
+  /** The operations whose refusal `effects` has seen. */
+  private readonly refused = new Set<string>();
   /** The cache of `withJobsLast`. */
   private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
 
@@ -48,14 +54,15 @@ export class Baseline {
   ) {
     this.accepted = new AcceptList(accept);
     this.comparison = new Comparison(new Noise(), this.accepted);
+    this.effects = new Effects(this.comparison);
     this.idle = new IdleWork(lab, this.comparison, this.accepted);
   }
 
   /** Every trial of the search goes through this method, so that each adds to what is known. */
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     if (kind !== 'fresh' || !isSerial(trial)) return this.runAndLearn(trial, kind);
-    const { operations, isAcross = false, isVaried = false, isOnTime } = trial;
-    const key = JSON.stringify([operations, isAcross, isVaried, isOnTime]);
+    const { operations, isAcross = false, isVaried = false, isOnTime, isBrief } = trial;
+    const key = JSON.stringify([operations, isAcross, isVaried, isOnTime, isBrief]);
     const run = this.freshRuns.get(key) ?? (await this.runAndLearn(trial, kind));
     this.freshRuns.set(key, run);
     return run;
@@ -80,7 +87,17 @@ export class Baseline {
     const repeated = await this.repeat(first, 'used');
     const repetition = repeated.needsFreshBoots ? await this.retryOnUsedBoot(name, repeated) : repeated;
     this.aloneByOperation.set(name, repetition);
+    await this.idle.noteSharedWrites(name, repetition.runs, (recorded) => this.run(recorded, 'recorded'));
     return repetition;
+  }
+
+  /** The operations that use a Redis key when they run alone. */
+  get keyUsers(): readonly string[] {
+    const usesKey = ({ accesses }: TrialRun): boolean =>
+      accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
+    return [...this.aloneByOperation].flatMap(([name, { runs }]) =>
+      !runs.some(({ failure }) => failure) && usesKey(runs[0]) ? name : [],
+    );
   }
 
   /** Asserts that `watchAlone` has run for the operation. */
@@ -108,6 +125,19 @@ export class Baseline {
     return true;
   }
 
+  /** Learns what a refused request writes, from the serial orders in which the first operation makes the second one fail. */
+  async learnRefusals(serial: readonly TrialRun[], kind: BootKind): Promise<void> {
+    const isRefusal = ({ results: [first, second] }: TrialRun): boolean =>
+      first?.isRefused === false && second?.isRefused === true;
+    for (const { trial } of serial.filter(isRefusal)) {
+      const name = lastOf(trial.operations);
+      if (this.refused.has(name) || trial.isBrief) continue;
+      this.refused.add(name);
+      const run = await this.run({ ...trial, waitsFully: true }, kind);
+      if (isRefusal(run)) this.effects.learnRefusal(run.rows, this.aloneOf(firstOf(trial.operations)).runs[0].rows);
+    }
+  }
+
   /** For each serial run with a periodic job between its operations, the order in which that job follows both. */
   async withJobsLast(serial: readonly TrialRun[]): Promise<readonly TrialRun[]> {
     const record = (trial: Trial): Promise<TrialRun> => this.run(trial, 'recorded');
@@ -122,7 +152,13 @@ export class Baseline {
     const run = await this.lab.run(trial, kind);
     this.comparison.noise.notice(run.rows);
     for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
-    if (isSerial(trial) && trial.timing === undefined) this.noteLag(run);
+    for (const entry of run.uncompared)
+      if (!this.uncompared.has(entry))
+        this.uncompared.set(entry, [...new Set(trial.operations)].join(' + ') || 'an idle server');
+    if (isSerial(trial) && trial.timing === undefined) {
+      this.idle.noteOwnWrites(run);
+      this.noteLag(run);
+    }
     return run;
   }
 
@@ -191,8 +227,4 @@ export class Baseline {
 
 function variedTrial(trial: Trial): Trial {
   return { ...trial, isVaried: true, waitsFully: true };
-}
-
-function statusesOf({ results }: TrialRun): string {
-  return results.map(({ status, isRefused }) => status ?? isRefused).join();
 }

@@ -1,29 +1,39 @@
-// The kinds of check that a test with `operations` makes: each pair of operations runs concurrently (`pay + refund`), and an
-// operation is interrupted (`pay interrupted`) or sent twice (`pay repeated`). `isAcross` sends the second one to another replica.
+// The kinds of check that a test with `operations` makes. Each pair of operations runs concurrently (`pay + refund`). An operation
+// is interrupted (`pay interrupted`), gets late replies (`pay delayed`), or is sent twice (`pay repeated`).
+// `isAcross` sends the second operation to another replica.
+import { changesData } from '../access/conflicts.js';
 import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
-import { lossesOf, holdsOf, stepsOf, type Rival } from './trials/interruptions.js';
+import { ConflictIndex } from './trials/conflict-index.js';
+import { holdsOf, lateRepliesOf, lossesOf, stepsOf, type Rival } from './trials/interruptions.js';
 import type { Lab } from './trials/lab.js';
-import type { Trial, TrialRun } from './trials/trial.js';
+import { hasWritten } from './trials/periodic-jobs.js';
+import type { Interruption, Trial, TrialRun } from './trials/trial.js';
 
 /** A group of trials, and the serial orders with which they are compared. */
 export interface Check {
   /** Also the name of its findings. */
   readonly name: string;
   readonly operations: readonly string[];
-  /** Whether a half-finished write fails the test. */
-  readonly isAtomic: boolean;
+  /** A `brief` check repeats a `pair` check, for the keys that expire before an ordinary trial ends. */
+  readonly kind: 'pair' | 'brief' | EffectKind;
   orders(isAcross: boolean): readonly Trial[];
   /** @param serial The runs of `orders`. */
   trials(serial: readonly TrialRun[], isAcross: boolean): readonly Trial[];
   problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
 }
 
+export const EFFECT_KINDS = ['interrupted', 'delayed', 'repeated'] as const;
+type EffectKind = (typeof EFFECT_KINDS)[number];
+
+const PROBLEM_KINDS = { interrupted: 'half-finished', delayed: 'late-reply', repeated: 'repeated' } as const;
+const SERIALIZATION_FAILURE = '40001';
+
 /** Holds each of two operations at its conflicts with the other, while the other runs. */
 export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): Check {
-  const { idle, comparison } = baseline;
+  const { idle } = baseline;
   const orders = [[a, b]];
   if (a !== b) orders.push([b, a]);
   const rivalOf = (name: string, asFirst: TrialRun, asSecond: TrialRun): Rival => {
@@ -39,7 +49,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
   return {
     name: `${a} + ${b}`,
     operations: [a, b],
-    isAtomic: false,
+    kind: 'pair',
     orders: (isAcross) => orders.map((operations) => ({ operations, isAcross })),
     trials(serial, isAcross) {
       // In each order, the first operation is held. The other one is its *rival*, which runs during the hold.
@@ -55,44 +65,83 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
       // This one also reaches races on the servers' memory, which no statement shows.
       return [...held, { operations: [a, b], isAcross, startsTogether: true }];
     },
+    problemOf: (run, serial) =>
+      raceProblem(baseline, {
+        outcome: run,
+        serial: serial.map(referenceOf),
+        alone: run.trial.operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0])),
+        observers: [...(observes(a, b, baseline) ? [a] : []), ...(observes(b, a, baseline) ? [b] : [])],
+        wasAborted: run.accesses.some(({ reply }) => reply?.errorCode === SERIALIZATION_FAILURE),
+      }),
+  };
+}
+
+/** Whether an operation has no effect, and reads what the other one writes after its response. */
+function observes(reader: string, writer: string, baseline: Baseline): boolean {
+  const [read] = baseline.aloneOf(reader).runs;
+  const [{ accesses, spans }] = baseline.aloneOf(writer).runs;
+  if (!baseline.effects.onlyReads(read.rows)) return false;
+  const lateWrites = accesses.filter((access) => access.sent.atUs > firstOf(spans).endMs * 1000 && hasWritten(access));
+  const index = new ConflictIndex(lateWrites);
+  return read.accesses.some(
+    ({ database, touches, sent }) =>
+      sent.atUs <= firstOf(read.spans).endMs * 1000 &&
+      index.conflictsWith({ database, touches: touches.filter((touch) => !changesData(touch)) }),
+  );
+}
+
+/** Repeats a pair with trials that end early. Undefined unless it sets a key that an ordinary trial outlasts, such as a rate limit. */
+export function briefCheck(pair: Check, baseline: Baseline, lab: Lab): Check | undefined {
+  const shortLifetimesMs = ({ accesses }: TrialRun): number[] =>
+    accesses.flatMap(({ expiry }) => expiry?.afterMs ?? []).filter((afterMs) => afterMs <= lab.period.lengthMs);
+  if (!pair.operations.some((name) => shortLifetimesMs(baseline.aloneOf(name).runs[0]).length > 0)) return undefined;
+  // A key that may expire within a serial order would make it differ from the concurrent runs.
+  const outlastsRun = (run: TrialRun): boolean =>
+    shortLifetimesMs(run).every((afterMs) => afterMs > 2 * (run.endMs - run.startMs));
+  const leavesKey = ({ rows }: TrialRun): boolean => rows.some(({ ttlMs = Infinity }) => ttlMs <= lab.period.lengthMs);
+  const brief = (trials: readonly Trial[]): Trial[] => trials.map((trial) => ({ ...trial, isBrief: true }));
+  return {
+    ...pair,
+    kind: 'brief',
+    orders: (isAcross) => brief(pair.orders(isAcross)),
+    trials: (serial, isAcross) =>
+      serial.some(leavesKey) && serial.every(outlastsRun) ? brief(pair.trials(serial, isAcross)) : [],
     problemOf(run, serial) {
-      const alone = run.trial.operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0]));
-      return raceProblem(comparison, run, serial.map(referenceOf), alone);
+      // Other data may differ only because background work was cut short.
+      const problem = pair.problemOf(run, serial);
+      return problem?.cacheMatches?.length ? problem : undefined;
     },
   };
 }
 
-/** Interrupts an operation at each write. In a `repeated` check, the client then sends it again. */
-export function effectCheck(
-  operation: Operation,
-  kind: 'interrupted' | 'repeated',
-  { idle, comparison }: Baseline,
-  hasReplicas: boolean,
-): Check {
+/** Interrupts an operation at each write, or delays each reply to it. In a `repeated` check, the client then sends it again. */
+export function effectCheck(operation: Operation, kind: EffectKind, baseline: Baseline, hasReplicas: boolean): Check {
   const isRepeated = kind === 'repeated';
   const { name, atomic = false } = operation;
+  const isStrict = atomic || isRepeated;
   const operations = isRepeated ? [name, name] : [name];
+  const interruptionsOf = (alone: TrialRun): readonly Interruption[] => {
+    const steps = stepsOf(alone, 0, baseline.idle.polls);
+    return kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
+  };
   return {
     name: `${name} ${kind}`,
     operations: [name],
-    isAtomic: atomic,
+    kind,
     orders: () => [{ operations: [name] }],
     trials(serial, isAcross) {
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
-      // The losses are tried only once: across replicas if there are any.
-      const triesLosses = isAcross === hasReplicas;
-      const losses = triesLosses ? lossesOf(stepsOf(firstOf(serial), 0, idle.polls), atomic || isRepeated) : [];
-      return [...(isRepeated ? [trial] : []), ...losses.map((interruption) => ({ ...trial, interruption }))];
+      // The interruptions are tried only once: across replicas if there are any.
+      const interruptions = isAcross === hasReplicas ? interruptionsOf(firstOf(serial)) : [];
+      return [...(isRepeated ? [trial] : []), ...interruptions.map((interruption) => ({ ...trial, interruption }))];
     },
-    problemOf: (run, serial) => effectProblem(comparison, run, serial.map(referenceOf)),
+    problemOf(run, serial) {
+      const match = effectProblem(baseline, run, serial.map(referenceOf), isStrict);
+      return match && { kind: PROBLEM_KINDS[kind], ...match };
+    },
   };
 }
 
-function referenceOf({ rows, results, uncompared, trial: { operations } }: TrialRun): Reference {
-  return {
-    rows,
-    results,
-    uncompared,
-    label: operations.length === 1 ? `${operations[0]} alone` : operations.join(', then '),
-  };
+function referenceOf({ rows, results, trial: { operations } }: TrialRun): Reference {
+  return { rows, results, label: operations.length === 1 ? `${operations[0]} alone` : operations.join(', then ') };
 }

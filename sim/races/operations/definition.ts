@@ -7,23 +7,23 @@ import { isRecord } from '../../database/init-steps.js';
 export interface OperationsDefinition<State = unknown> extends Pick<ServersDefinition, 'servers'> {
   /** Creates the data from which every trial starts. Each operation gets its result. */
   readonly setup?: () => State | PromiseLike<State>;
-  /** Requests by name. Each pair runs concurrently, and must leave the data that one of its serial orders leaves. */
+  /** Requests by name. Each pair runs concurrently, and must have the outcome of one of its serial orders. */
   readonly operations: Readonly<
     Record<
       string,
       | ((state: State) => unknown)
       | {
           readonly run: (state: State) => unknown;
-          /** When it is interrupted, it must have all of its effect or none. Default false. */
+          /** It is interrupted even without `faults`, and must then make all of its writes or none. Default false. */
           readonly atomic?: boolean;
           /** When it is repeated, it must have its effect once. Default false. */
           readonly idempotent?: boolean;
         }
     >
   >;
-  /** Findings, tables, columns and keys to ignore, such as `pay + refund`, `users.seen_at` or `rate:*`. Default: none. */
+  /** Findings, tables, columns and keys to ignore, such as `pay + refund: responses`, `users.seen_at` or `rate:*`. Default: none. */
   readonly accept?: readonly string[];
-  /** With `{}`, each operation is also interrupted at each of its writes. Default `'none'`. */
+  /** With `{}`, each operation is also interrupted at each of its writes, and gets late replies from other servers. Default `'none'`. */
   readonly faults?: 'none' | Readonly<Record<string, never>>;
   /** How long background work may go on after a response, in simulated ms. Default 10,000. */
   readonly healMs?: number;

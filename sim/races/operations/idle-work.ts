@@ -2,14 +2,18 @@
 //
 // Suppose they poll a queue every second, write `stats.updated_at` every 10 s, and clean up once, after 15 s. Then the poll's
 // shape goes into `polls`, `stats.updated_at` is no longer compared, and the trials start after the clean-up.
+// Data that an operation writes too must not be exempt in silence. It is compared again, or else listed in `hiddenWrites`.
+import type { Access } from '../access/access.js';
+import { changesData } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
-import type { AcceptList } from './outcome/accept-list.js';
+import { AcceptList } from './outcome/accept-list.js';
 import type { Comparison, Difference } from './outcome/comparison.js';
-import { byName, entriesFor } from './outcome/problems.js';
+import { byName, changesOf, patternOf, type Change } from './outcome/differences.js';
 import { EPOCH_MS } from './scenario.js';
 import type { Lab } from './trials/lab.js';
+import { hasWritten } from './trials/periodic-jobs.js';
 import { quietPeriod, type IdleEvent } from './trials/quiet-period.js';
 import type { Trial, TrialRun } from './trials/trial.js';
 
@@ -22,7 +26,9 @@ export class IdleWork {
   /** The shapes of the statements that idle servers send. */
   readonly polls = new Set<string>();
   /** The entries that this class has added to `accepted`, because idle servers change that data. */
-  readonly exempted = new Map<string, { readonly table: string; readonly isRarelyChanged: boolean }>();
+  readonly exempted = new Map<string, Change & { readonly isRarelyChanged: boolean }>();
+  /** The exempt entries that an operation writes too, with that operation. */
+  readonly hiddenWrites = new Map<string, string>();
 
   constructor(
     private readonly lab: Lab,
@@ -58,6 +64,51 @@ export class IdleWork {
       if (isRarelyChanged && ownRows.some(({ name }) => name === table)) this.compareAgain(entry);
   }
 
+  /** Notes the exempt data that a serial trial writes with statements that idle servers never send. */
+  noteOwnWrites({ trial, accesses }: TrialRun): void {
+    if (trial.operations.length === 0) return;
+    const own = accesses.filter(({ shape }) => !this.polls.has(shape));
+    for (const [entry, change] of this.exempted) {
+      if (!own.some((access) => writes(access, change))) continue;
+      if (change.isRarelyChanged) this.compareAgain(entry);
+      else this.noteHidden(change, [...new Set(trial.operations)].join(' + '));
+    }
+  }
+
+  /** Notes the exempt data that an operation writes just as idle servers do. `runs` are its runs alone. */
+  async noteSharedWrites(
+    name: string,
+    runs: readonly TrialRun[],
+    record: (trial: Trial) => Promise<TrialRun>,
+  ): Promise<void> {
+    if (runs.some(({ failure }) => failure !== undefined)) return;
+    const isInTime = ({ spans }: TrialRun, atMs: number): boolean => atMs <= firstOf(spans).endMs;
+    let recorded: TrialRun | undefined;
+    for (const change of this.exempted.values()) {
+      if (this.hiddenWrites.has(change.entry) || change.isTimestamp) continue;
+      // The jobs of a queue and the requests to a sink show only as rows.
+      const hasRow = (run: TrialRun): boolean =>
+        run.rows.some(
+          (row) =>
+            row.kind !== 'table' && isIn(row.name, change) && isInTime(run, (row.writtenMs ?? Infinity) - EPOCH_MS),
+        );
+      const hasStatement = (run: TrialRun): boolean =>
+        run.accesses.some((access) => isInTime(run, access.sent.atUs / 1000) && writes(access, change));
+      if (runs.every(hasRow)) this.noteHidden(change, name);
+      else if (runs.every(hasStatement)) {
+        // A frequent job may have sent it by chance. Only a recorded boot knows the senders.
+        recorded ??= await record({ operations: [name], timing: { delayMs: 0, pauseMs: 0 } });
+        const startUs = recorded.startMs * 1000;
+        const own = recorded.accesses.filter(({ work }) => work.kind === 'request' && work.started.atUs >= startUs);
+        if (own.some((access) => writes(access, change))) this.noteHidden(change, name);
+      }
+    }
+  }
+
+  private noteHidden({ entry, isTimestamp }: Change, name: string): void {
+    if (!isTimestamp && !this.hiddenWrites.has(entry)) this.hiddenWrites.set(entry, name);
+  }
+
   /** Trials begin at `startMs`, so what the servers did only before then does not count. */
   private learn(runs: readonly TrialRun[], startMs: number): void {
     const { exempted, comparison } = this;
@@ -71,17 +122,35 @@ export class IdleWork {
     const changedTables = runs.slice(1).flatMap(({ rows }) => [...byName(comparison.differences(rows, []))]);
     for (const [table, changes] of changedTables) {
       if (!needsExemption(table, changes, startMs)) continue;
-      for (const entry of entriesFor(changes)) {
-        exempted.set(entry, { table, isRarelyChanged: !oftenChanged.has(table) });
-        this.accepted.add(entry);
+      for (const change of changesOf(changes)) {
+        exempted.set(change.entry, { ...change, isRarelyChanged: !oftenChanged.has(table) });
+        this.accepted.add(change.entry);
       }
     }
   }
 
   private compareAgain(entry: string): void {
     this.exempted.delete(entry);
+    this.hiddenWrites.delete(entry);
     this.accepted.delete(entry);
   }
+}
+
+function writes(access: Access, change: Change): boolean {
+  const { column } = change;
+  return (
+    hasWritten(access) &&
+    access.touches.some(
+      (touch) =>
+        changesData(touch) &&
+        isIn(touch.name, change) &&
+        (column === undefined || touch.kind === 'key' || touch.columns?.includes(column) === true),
+    )
+  );
+}
+
+function isIn(name: string, { table }: Change): boolean {
+  return name === table || (table.includes('<') && new AcceptList([patternOf(table)]).applyToName(name));
 }
 
 /** Exempting data hides its races. So it takes a row that was added after the trials start: a sweeper's deletions do not count. */

@@ -24,7 +24,8 @@ async function search(
   const folder = writeProject({
     'shop.mjs': readFileSync('sim/races/operations/shop.fixture.js', 'utf8'),
     'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
-    'shop.test.mjs': `import { simulateServers } from 'orrery/vitest'; import http from 'node:http';
+    'shop.test.mjs': `import { simulateServers } from 'orrery/vitest'; import http from 'node:http'; import { expect } from 'vitest';
+      const checked = async (url) => expect((await fetch(url)).status).toBe(200);
       const agent = (url) => new Promise((resolve) => http.get(url, (response) => resolve(response.resume())));
       simulateServers('shop', {
         setup: () => fetch('http://api/${setup}').then(() => 'http://api:${port}/'),
@@ -57,6 +58,7 @@ async function search(
 }
 
 const env = { REDIS: 1 };
+const one = { replicas: 1 };
 const queue = { env: { QUEUE: 1 } };
 
 const once = (ONCE: string, AT_MS: number) => ({ env: { ONCE, AT_MS }, replicas: 1 });
@@ -68,6 +70,11 @@ const every = (JOB: string, EVERY_MS: number, replicas = 1, more = {}) => ({
 const MARK_PAID = 'UPDATE items SET paid = true WHERE NOT paid AND EXISTS (SELECT FROM lines)';
 const BILL = `WITH billed AS (DELETE FROM lines RETURNING count)
   INSERT INTO tags (uses) SELECT sum(count) FROM billed HAVING count(*) > 0`;
+
+/** The entries of a report's `accept` lines. */
+function acceptedBy(report: string): string[] {
+  return [...report.matchAll(/accept: \['(.*)'\]$/gm)].flatMap(([, list]) => list.split("', '"));
+}
 
 async function fails(_name: string, paths: string, options: object, expected: RegExp) {
   const { hasPassed, report } = await search(paths, options);
@@ -96,19 +103,42 @@ describe.skipIf(!hasDatabases)('operations', () => {
       { marks: { atomic: true }, accept: ['* + *'], replicas: 1 },
       /^Half-finished write[^]*- lines/m,
     ],
+    [
+      'a last item that is sold twice',
+      'takeAll',
+      one,
+      /^Both requests succeeded.*at SELECT items .* and UPDATE items/m,
+    ],
+    [
+      'a stale cache entry beside a harmless one',
+      'versionedStock raiseThenRestock',
+      { env, ...one },
+      /^1 failure[^]*\+ stock:v1 \(value: 3[^]*a later versionedStock reads it/,
+    ],
+    [
+      'a retry after a late reply',
+      'charge',
+      { faults: {}, ...one },
+      /^1 failure[^]*charge delayed: a reply came late[^]*\+ POST bank\/charges/,
+    ],
   ])('finds %s', fails);
 
   test.each([
     ['row locks', 'lockedOrder/1 lockedOrder/2', { marks: { atomic: true } }],
     ['version columns', 'versionedOrder/1 versionedOrder/2'],
     ['a Redis lock', 'redisLockedOrder/2', { env }],
+    ['a versioned cache', 'versionedStock restockThenRaise', { env, ...one }],
   ])('passes %s', passes);
 
   test('reports the operations and accepted entries that do nothing', async () => {
-    const { hasPassed, report } = await search('health missing', { replicas: 1, accept: ['health + missing', 'gone'] });
+    const { hasPassed, report } = await search('health missing restock', {
+      replicas: 1,
+      accept: ['health + missing', 'gone'],
+    });
     expect(hasPassed).toBe(false);
     expect(report).toMatch(/health tested nothing.*never reached[^]*missing tested nothing.*always failed: 500/);
     expect(report.match(/matches no finding/g)).toHaveLength(2);
+    expect(acceptedBy(report)).toEqual(['health: reaches nothing', 'missing: always fails']);
   });
 });
 
@@ -157,18 +187,58 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
 
   test.each([
     ['upserts', 'upsert/a upsert/b'],
-    ['a unique index', 'uniqueTag/a upsert/a', {}, /this run.*500/],
+    ['a unique index', 'uniqueTag/a upsert/a', {}, /uniqueTag\/a was refused with status 500/],
     ['SERIALIZABLE', 'serializableOrder/1 serializableOrder/2', {}, /^0 failures/],
     ['SERIALIZABLE with retries', 'retriedOrder/1 retriedOrder/2'],
-    ['a cache with expiry', 'cachedStock/EX/60 restock', { env }, /expires within/],
     ['an audit log', 'auditedOrder/1 auditedOrder/2'],
     ['a background queue', 'enqueue/lockedOrder/1 enqueue/lockedOrder/2', queue],
     ['an idempotency key', 'payWithKey', { marks: { idempotent: true } }],
     ['a periodic job', 'lockedOrder/1', { env: { STATISTICS: 1 } }, /1 boot[^]*change them: audit/],
     ['a forgotten return', 'restock', { get: 'void fetch', replicas: 1 }, /Return the response/],
     ['an accepted column', 'order/1', { accept: ['items.stock'] }],
-    ['half-finished writes', 'redisLockedOrder/1', { env, faults: {} }, /Warning: Half-finished/],
+    ['an interrupted transaction between middleware', 'tracked/lockedOrder/2', { faults: {}, ...one }],
+    ['a retry with the same key', 'charge/key', { faults: {}, ...one }],
+    ['a reader that sees a job in progress', 'enqueue/addLine/1 progress', queue],
   ])('passes %s', passes);
+
+  test.each([
+    ['a lost update of a key that expires', 'guess/60', { env }, /Race on guesses/],
+    ['a lost update of a key that expires during a trial', 'guess/2', { env }, /Race on guesses/],
+    ['a stale cache with expiry', 'cachedStock/EX/60 restock', { env }, /a later cachedStock\/EX\/60 reads it/],
+    ['a second voucher that nothing reads', 'voucher', { env }, /Race on voucher:/],
+    ['a failed assertion', 'move total', { get: 'checked' }, /an assertion of total failed: expected 404 to be 200/],
+    ['a reader that is refused in between', 'move total', {}, /move \+ total: no serial order gives these responses/],
+    ['a server error where both should succeed', 'getOrAddTag', {}, /this run.*500/],
+    ['an operation that only a periodic job stops', 'lineIfStocked cancel', every(MARK_PAID, 3_000), /Race on items/],
+    ['half-finished writes', 'redisLockedOrder/1', { env, faults: {} }, /^Half-finished write in lines, orders/m],
+    [
+      'a half-finished write after a harmless one',
+      'tracked/move',
+      { faults: {} },
+      /: items.version without [^]*: items.stock, items.version without audit, lines'/,
+    ],
+    [
+      'a column that idle servers change too',
+      'setVersion',
+      { env: { HEARTBEAT: 1 } },
+      /setVersion wrote to items.version/,
+    ],
+    ['the very statement of idle servers', 'beat', { env: { HEARTBEAT: 1 } }, /beat wrote to items.version/],
+  ])('fails for %s, until its accept lines are added', async (_name, paths, options, expected) => {
+    const { hasPassed, report } = await search(paths, { ...one, ...options });
+    expect(report).toMatch(expected);
+    expect(hasPassed).toBe(false);
+    await passes(
+      '',
+      paths,
+      { ...one, ...options, accept: acceptedBy(report) },
+      /^0 failures(?![^]*matches no finding)/,
+    );
+  });
+
+  test('says why the data could not be restored', async () => {
+    expect((await search('createTable', one)).report).toMatch(/could not be restored.* db: [^]*createTable \d+b/);
+  });
 
   test.each([
     ['changes the rows of the operations', 'ticket', once(NEGATE, 15_000)],

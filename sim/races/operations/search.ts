@@ -1,8 +1,8 @@
 // Runs a `simulateServers` test that has `operations` and no assertions. See decision 0100.
 //
-// The rule: two concurrent operations must leave what one of their serial orders leaves. For `pay` and `refund`, the search
-// runs both serial orders, and then one *trial* for each place at which one can be interrupted by the other. A trial with any
-// other outcome is a *suspect*. It becomes a *finding* if it repeats on a fresh boot of the servers.
+// For `pay` and `refund`, the search runs both serial orders, and then one *trial* for each place at which one can be
+// interrupted by the other. A trial whose outcome breaks the rule of `outcome/problems.ts` is a *suspect*. It becomes a *finding*,
+// and fails the test, if it repeats on a fresh boot of the servers.
 //
 // A *check* is one group of trials, such as `pay + refund`, with its serial orders. `complete` takes it through two steps:
 // `examine` collects the suspects, and `confirm` repeats them. `Baseline` runs the trials, on a boot of some `BootKind`.
@@ -10,16 +10,22 @@ import type { Cause } from '../access/cause.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
-import { firstOf } from '../../../runtime/collections/lists.js';
 import { assert } from '../../../runtime/assert.js';
 import { Baseline, type Repetition } from './baseline.js';
-import { effectCheck, pairCheck, type Check } from './checks.js';
+import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
-import { describeFinding, isFailure, summaryOf, type Finding, type Suspect } from './report/finding.js';
+import { uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
 import { allRows } from './outcome/collector.js';
-import type { Problem } from './outcome/problems.js';
+import { describeFinding, summaryOf, type Finding } from './report/finding.js';
 import type { Coverage, SearchResult } from './report/report.js';
-import { stepsOf } from './trials/interruptions.js';
+import {
+  assertionSuspects,
+  errorSuspect,
+  serverErrorWarnings,
+  suspectOf,
+  withLaterReads,
+  type Suspect,
+} from './suspects.js';
 import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
 import type { Trial, TrialRun } from './trials/trial.js';
 
@@ -37,14 +43,13 @@ type Repetitions = Omit<Repetition, 'runs'> & { readonly runs: readonly TrialRun
 /** How long a trial waits for background work at most, unless the test sets `healMs`. */
 const HEAL_MS = 10_000;
 const USED_BOOTS_MAX = 2;
-const ERROR: Problem = { kind: 'error', differences: [] };
 
 /** Runs all checks of a test. Its fields hold what is known so far. */
 export class OperationSearch implements SearchResult {
   readonly operations: readonly Operation[];
   readonly findings: Finding[] = [];
-  readonly warnings: string[] = [];
-  readonly unchecked = new Map<string, string>();
+  readonly gaps = new Map<string, Gap>();
+  readonly warnings = new Set<string>();
   readonly coverage = new Map<string, Coverage>();
   /** The checks whose findings the test's `accept` list suppressed. */
   readonly acceptedFindings = new Set<string>();
@@ -53,6 +58,7 @@ export class OperationSearch implements SearchResult {
   readonly tested = new Set<string>();
   private readonly baseline: Baseline;
   private readonly completed = new Set<string>();
+  private failedRestores = 0;
   private shareDone = 0;
   private status = 'running setup';
 
@@ -63,7 +69,7 @@ export class OperationSearch implements SearchResult {
   ) {
     this.operations = readOperations(definition);
     this.hasReplicas = drawSetup(scenario, 1, {}).nodes.some(({ hostName }) => hostName !== undefined);
-    this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS);
+    this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS, (error) => this.noteFailedRestore(error));
     this.baseline = new Baseline(this.lab, definition.accept ?? [], () =>
       host.onProgress(`${this.status}, trial ${this.lab.trials + 1}`, this.shareDone),
     );
@@ -89,14 +95,15 @@ export class OperationSearch implements SearchResult {
     const usable = await this.usableOperations();
     const checks = this.checksOf(usable);
     for (const [index, check] of checks.entries()) {
-      if (this.completed.has(check.name)) continue;
+      const id = `${check.kind} ${check.name}`;
+      if (this.completed.has(id)) continue;
       this.status = `${check.name} (${index + 1} of ${checks.length})`;
       this.shareDone = index / checks.length;
       await this.complete(check);
-      this.completed.add(check.name);
+      this.completed.add(id);
       this.baseline.forgetFreshRuns();
     }
-    this.addWarnings(usable);
+    this.addGaps(usable);
   }
 
   private async usableOperations(): Promise<readonly Operation[]> {
@@ -119,12 +126,18 @@ export class OperationSearch implements SearchResult {
   private checksOf(operations: readonly Operation[]): readonly Check[] {
     const { baseline, lab, hasReplicas } = this;
     const hasFaults = typeof this.definition.faults === 'object';
+    const pairs = operations.flatMap((a, index) =>
+      operations.slice(index).map((b) => pairCheck(a.name, b.name, baseline, lab)),
+    );
     return [
-      ...operations.flatMap((a, index) => operations.slice(index).map((b) => pairCheck(a.name, b.name, baseline, lab))),
+      ...pairs,
+      ...pairs.flatMap((pair) => briefCheck(pair, baseline, lab) ?? []),
       ...operations.flatMap((operation) => [
         ...(hasFaults || operation.atomic ? [effectCheck(operation, 'interrupted', baseline, hasReplicas)] : []),
         ...(operation.idempotent ? [effectCheck(operation, 'repeated', baseline, hasReplicas)] : []),
       ]),
+      // These come last, because they can make all later trials on fresh boots longer.
+      ...(hasFaults ? operations.map((operation) => effectCheck(operation, 'delayed', baseline, hasReplicas)) : []),
     ];
   }
 
@@ -153,35 +166,43 @@ export class OperationSearch implements SearchResult {
 
   /** Runs the trials of a check. It gives up on a used boot if a serial order has another outcome there than on a fresh one. */
   private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
-    const { baseline, hasReplicas } = this;
-    const { name, isAtomic } = check;
+    const { baseline, hasReplicas, failedRestores } = this;
+    const { name } = check;
     const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
-    this.coverage.set(name, coverage);
+    if (check.kind !== 'brief') this.coverage.set(name, coverage);
     const serial = await this.runAll(check.orders(hasReplicas), kind);
     const failed = serial.find(hasFailed);
-    if (failed !== undefined) return [{ name, isAtomic, run: failed, ...ERROR }];
+    if (failed !== undefined) return [errorSuspect(name, failed)];
+    await baseline.learnRefusals(serial, kind);
     const allowed = new Set(serial);
     const suspects: Suspect[] = [];
-    const newProblemOf = (run: TrialRun): Suspect | undefined => {
-      const suspect = suspectOf(check, run, [...allowed]);
-      return suspect && !suspects.some((other) => covers(other, suspect)) ? suspect : undefined;
+    const isNew = (suspect: Suspect | undefined): suspect is Suspect =>
+      suspect !== undefined && addsTo([...this.findings, ...suspects], suspect);
+    const add = (found: readonly (Suspect | undefined)[]): void => {
+      for (const suspect of found) if (isNew(suspect)) suspects.push(suspect);
     };
+    add(serial.flatMap((run) => assertionSuspects(check, run)));
     // `isAcross` sends the second operation to another replica.
     for (const isAcross of hasReplicas ? [true, false] : [false]) {
       let hasRepeated = false;
       for (const trial of check.trials(serial, isAcross)) {
         let run = await baseline.run(trial, kind);
         coverage.trials++;
+        coverage.usedFreshBoots ||= this.failedRestores > failedRestores;
         if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
-        if (newProblemOf(run) === undefined) continue;
+        add(assertionSuspects(check, run));
+        const first = suspectOf(check, run, [...allowed]);
+        if (first === undefined) this.warn(name, serverErrorWarnings(check, run, serial));
+        if (!isNew(first)) continue;
         // The trial differs from all serial runs. That may be noise that only this pair has, or unfinished background
         // work. So at the first such trial, repeat the serial orders, and allow those outcomes too.
         if (!hasRepeated) {
           const { runs, needsFreshBoots, unstable } = await this.repeatOrders(check, isAcross, kind);
           const broken = runs.find(hasFailed);
-          if (broken !== undefined) return [...suspects, { name, isAtomic, run: broken, ...ERROR }];
+          if (broken !== undefined) return [...suspects, errorSuspect(name, broken)];
           if (unstable.length > 0) {
-            this.reportUnstable(name, unstable);
+            // A brief trial cuts background work short. The pair's own check has compared that data.
+            if (check.kind !== 'brief') this.reportUnstable(name, unstable);
             return suspects;
           }
           if (needsFreshBoots) return 'needs-fresh-boots';
@@ -190,12 +211,11 @@ export class OperationSearch implements SearchResult {
         }
         // The trial's own background work may have been cut short too. Trials on fresh boots always wait fully.
         if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
-        const suspect = newProblemOf(run);
-        if (suspect !== undefined) suspects.push(suspect);
+        const suspect = suspectOf(check, run, [...allowed]);
+        if (isNew(suspect)) add([await withLaterReads(suspect, check, [...allowed], baseline, kind)]);
       }
     }
-    // Warnings are reported only if the check has no failure.
-    return suspects.filter((suspect) => isFailure(suspect) || !suspects.some(isFailure));
+    return suspects;
   }
 
   /** Repeats the serial orders with the longest wait, and returns all their runs. If one goes wrong, returns only that one. */
@@ -212,43 +232,50 @@ export class OperationSearch implements SearchResult {
     return { runs, unstable: [] };
   }
 
-  /**
-   * Repeats each suspect on a fresh boot, and reports it if it is still wrong. Returns false if one did not repeat,
-   * because the used boot then misled the check. A suspect whose only problem was a response may vanish without that.
-   */
+  /** Repeats each suspect on a fresh boot, and reports it if it is still wrong. Returns false if one did not repeat. */
   private async confirm(check: Check, suspects: readonly Suspect[]): Promise<boolean> {
     let isConfirmed = true;
     for (const suspect of suspects) {
-      if (suspect.kind !== 'error' && this.applyAccept(check.name)) continue;
-      const { trial } = suspect.run;
-      const run = await this.baseline.run(trial, 'recorded');
+      if (this.unaccepted(suspect) === undefined) continue;
+      const run = await this.baseline.run(suspect.run.trial, 'recorded');
       const result = await this.endRecording({ ...suspect, run });
       // The serial orders come last, so that the next check can use their boot.
-      const confirmed = suspectOf(check, run, await this.allowedRuns(check, trial.isAcross ?? false));
-      if (confirmed !== undefined) await this.report(confirmed, result);
-      isConfirmed &&= confirmed?.kind === suspect.kind || suspect.kind === 'response';
+      const confirmed = await this.judgeAgain(check, suspect, run);
+      const unaccepted = confirmed && this.unaccepted(confirmed);
+      if (unaccepted !== undefined) await this.report(unaccepted, result);
+      isConfirmed &&= confirmed?.kind === suspect.kind;
     }
     return isConfirmed;
   }
 
+  /** @param run The suspect's trial on a fresh boot. */
+  private async judgeAgain(check: Check, known: Suspect, run: TrialRun): Promise<Suspect | undefined> {
+    if (known.kind === 'assertion')
+      return assertionSuspects(check, run).find(({ operation }) => operation === known.operation);
+    const allowed = await this.allowedRuns(check, run.trial.isAcross ?? false);
+    const suspect = suspectOf(check, run, allowed);
+    if (suspect === undefined) return undefined;
+    if (known.reader !== undefined) return { ...suspect, reader: known.reader };
+    return withLaterReads(suspect, check, allowed, this.baseline, 'fresh');
+  }
+
   /**
    * The runs whose outcomes are allowed: the serial orders on fresh boots. If a periodic job ran between the two
-   * operations, the order with that job after both is allowed too, with a warning if it leaves other data.
+   * operations without changing what they do, the order with that job after both is allowed too.
    */
   private async allowedRuns(check: Check, isAcross: boolean): Promise<readonly TrialRun[]> {
-    const { baseline, warnings } = this;
     const serial = await this.runAll(check.orders(isAcross), 'fresh');
-    const runs = (await baseline.withJobsLast(serial)).filter((run) => check.problemOf(run, serial)?.kind === 'data');
-    if (runs.length === 0) return serial;
-    const warning = `${check.name}: the data depends on whether a periodic job runs between the two or after both. Both outcomes were allowed.`;
-    const isAccepted = this.applyAccept(check.name);
-    if (!isAccepted && !warnings.includes(warning)) warnings.push(warning);
-    return [...serial, ...runs];
+    const jobsLast = check.kind === 'pair' ? await this.baseline.withJobsLast(serial) : [];
+    if (jobsLast.some((run) => check.problemOf(run, serial)?.kind === 'data'))
+      this.warn(check.name, [
+        'the data depends on whether a periodic job runs between the two or after both. Both outcomes were allowed.',
+      ]);
+    return [...serial, ...jobsLast];
   }
 
   private async reportError(name: string, { trial, failure }: TrialRun): Promise<void> {
     const run = await this.baseline.run(trial, 'recorded');
-    const suspect = { name, isAtomic: false, run: { ...run, failure: run.failure ?? failure }, ...ERROR };
+    const suspect = errorSuspect(name, { ...run, failure: run.failure ?? failure });
     await this.report(suspect, await this.endRecording(suspect));
   }
 
@@ -263,12 +290,16 @@ export class OperationSearch implements SearchResult {
   }
 
   private async report(suspect: Suspect, result: RunResult): Promise<void> {
-    if (this.findings.some(({ summary }) => summary === summaryOf(suspect))) return;
+    const { findings } = this;
+    if (!addsTo(findings, suspect)) return;
+    // Each finding of a check needs an artifact of its own.
+    const earlier = findings.filter(({ name }) => name === suspect.name).length;
+    const artifact = earlier === 0 ? suspect.name : `${suspect.name} ${earlier + 1}`;
     const finding = await describeFinding(suspect, result.accessLog, this.baseline.idle.polls, (cause) =>
-      this.host.keep(suspect.name, result, cause),
+      this.host.keep(artifact, result, cause),
     );
-    this.findings.push(finding);
-    this.host.announce(`${finding.isFailure ? 'found' : 'warning:'} ${finding.summary}`);
+    findings.push(finding);
+    this.host.announce(`found ${finding.summary}`);
   }
 
   private async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {
@@ -279,40 +310,50 @@ export class OperationSearch implements SearchResult {
 
   /** Returns whether the test accepts the findings of a check, and notes for the report that it had one. */
   private applyAccept(name: string): boolean {
-    if (this.baseline.accepted.applyToFinding(name)) this.acceptedFindings.add(name);
-    return this.acceptedFindings.has(name);
+    const isAccepted = this.baseline.accepted.applyToFinding(name);
+    if (isAccepted) this.acceptedFindings.add(name);
+    return isAccepted;
+  }
+
+  /** Returns the suspect without its accepted parts, or undefined if none is left. An error cannot be accepted. */
+  private unaccepted(suspect: Suspect): Suspect | undefined {
+    if (suspect.kind === 'error') return suspect;
+    const entries = suspect.entries.filter((entry) => !this.baseline.accepted.applyToPart(entry));
+    if (this.applyAccept(suspect.name)) return undefined;
+    if (entries.length === 0) this.acceptedFindings.add(suspect.name);
+    return entries.length === 0 ? undefined : { ...suspect, entries };
+  }
+
+  /** Accepting a check silences its warnings too. */
+  private warn(name: string, texts: readonly string[]): void {
+    for (const text of texts) if (!this.applyAccept(name)) this.warnings.add(`${name}: ${text}`);
+  }
+
+  private noteFailedRestore(error: string): void {
+    if (this.failedRestores++ > 0) return;
+    const warning = `The data could not be restored after a trial, so the next one needs a boot, which is slow. ${error}`;
+    this.warnings.add(warning);
+    this.host.announce(warning);
   }
 
   private reportUnstable(name: string, entries: readonly string[]): void {
-    if (this.applyAccept(name)) return;
-    const reason = `it leaves different data in ${entries.join(', ')} even without concurrency.`;
-    this.unchecked.set(name, `${reason} Make that data repeatable, or add it to accept.`);
+    if (!this.applyAccept(name)) this.addGap(unstableGap(name, entries));
   }
 
-  private addWarnings(usable: readonly Operation[]): void {
-    const { warnings } = this;
-    const { succeeded, idle, accepted, advice } = this.baseline;
+  private addGaps(usable: readonly Operation[]): void {
+    const { baseline } = this;
     for (const { name } of usable) {
-      const run = this.baseline.aloneOf(name).runs[0];
-      const { status, reason } = firstOf(run.results);
-      if (!succeeded.has(name))
-        warnings.push(`${name} tested nothing, because it always failed: ${[status, reason].join(' ').trim()}`);
-      else if (stepsOf(run, 0, idle.polls).length === 0)
-        warnings.push(`${name} tested nothing, because it never reached a database or another server.`);
-      else this.tested.add(name);
-      const { startMs, endMs, messages } = firstOf(run.spans);
-      const returnedImmediately = endMs - startMs <= 1;
-      if (returnedImmediately && messages.length > 0 && this.tested.has(name))
-        warnings.push(
-          `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,
-        );
+      const gap = untestedGap(name, baseline);
+      if (gap === undefined) this.tested.add(name);
+      else if (!gap.entries.every((entry) => baseline.accepted.applyToPart(entry))) this.addGap(gap);
     }
-    warnings.push(...new Set([...advice].flatMap(([name, lines]) => (succeeded.has(name) ? [] : lines))));
-    if (idle.exempted.size > 0)
-      warnings.push(`Not compared, because idle servers change them: ${[...idle.exempted.keys()].join(', ')}.`);
-    for (const entry of accepted.unused)
-      if (!idle.exempted.has(entry))
-        warnings.push(`accept: '${entry}' matches no finding and no changed data. Correct or remove it.`);
+    for (const gap of uncomparedGaps(baseline)) this.addGap(gap);
+    for (const warning of warningsOf(this.tested, baseline)) this.warnings.add(warning);
+  }
+
+  /** A search that resumes finds a gap again, so gaps are kept by their text. */
+  private addGap(gap: Gap): void {
+    this.gaps.set(gap.text, gap);
   }
 }
 
@@ -320,13 +361,8 @@ function hasFailed({ failure }: TrialRun): boolean {
   return failure !== undefined;
 }
 
-function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun[]): Suspect | undefined {
-  const problem = hasFailed(run) ? ERROR : check.problemOf(run, serial);
-  return problem && { name: check.name, isAtomic: check.isAtomic, run, ...problem };
-}
-
-/** Two races of one pair count as the same if they leave wrong rows in a common table. */
-function covers(known: Suspect, { kind, differences }: Suspect): boolean {
-  const names = new Set(known.differences.map(({ name }) => name));
-  return known.kind === kind && (kind !== 'data' || differences.some(({ name }) => names.has(name)));
+/** Whether a suspect shows something that the known ones do not: other wrong data, or its check's first error. */
+function addsTo(known: readonly Pick<Suspect, 'name' | 'kind' | 'entries'>[], suspect: Suspect): boolean {
+  if (suspect.kind === 'error') return !known.some(({ name, kind }) => kind === 'error' && name === suspect.name);
+  return suspect.entries.some((entry) => !known.some(({ entries }) => entries.includes(entry)));
 }

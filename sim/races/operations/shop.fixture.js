@@ -147,6 +147,59 @@ const routes = {
     await sql('CREATE TABLE IF NOT EXISTS notes (count int)');
     await sql('INSERT INTO notes VALUES ($1)', (await sql('SELECT FROM notes')).length);
   },
+  async takeAll() {
+    if ((await sql('SELECT stock FROM items'))[0].stock === 0) return 409;
+    return sql('UPDATE items SET stock = 0');
+  },
+  async guess(seconds) {
+    await redis.set('guesses', Number(await redis.get('guesses')) + 1, 'EX', seconds);
+  },
+  async versionedStock() {
+    const key = `stock:v${Number(await redis.get('version'))}`;
+    if (!(await redis.get(key))) await redis.set(key, (await sql('SELECT stock FROM items'))[0].stock, 'EX', 3600);
+  },
+  restockThenRaise: () => restock().then(() => redis.incr('version').then(() => 200)),
+  raiseThenRestock: () => redis.incr('version').then(restock),
+  async voucher() {
+    if ((await sql('SELECT paid FROM items'))[0].paid) return;
+    await redis.set(`voucher:${randomUUID()}`, 1, 'EX', 86_400);
+    await sql('UPDATE items SET paid = true');
+  },
+  async tracked(route, ...values) {
+    await sql('UPDATE items SET changed = now()');
+    await sql('UPDATE items SET version = version + 1');
+    const status = await routes[route](...values);
+    await sql('INSERT INTO audit DEFAULT VALUES');
+    return status;
+  },
+  async move() {
+    await sql('UPDATE items SET stock = stock - 1');
+    await routes.addLine();
+  },
+  async total() {
+    const [{ total }] = await sql('SELECT stock + (SELECT count(*) FROM lines) AS total FROM items');
+    return Number(total) === 3 ? 200 : 404;
+  },
+  async getOrAddTag() {
+    if ((await sql('SELECT FROM tags')).length === 0) await sql("INSERT INTO tags (name) VALUES ('a')");
+  },
+  async progress() {
+    const [{ jobs, lines }] = await sql('SELECT (SELECT count(*) FROM jobs) jobs, (SELECT count(*) FROM lines) lines');
+    return 200 + Number(jobs) + Number(lines);
+  },
+  lineIfStocked: () => sql('INSERT INTO lines (count) SELECT 1 FROM items WHERE stock > 0'),
+  async cancel() {
+    await sql('UPDATE items SET stock = 0 WHERE NOT paid');
+  },
+  async charge(key) {
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const headers = { 'idempotency-key': key ?? randomUUID() };
+      const request = fetch('http://bank/charges', { method: 'POST', headers, signal: AbortSignal.timeout(5000) });
+      if (await request.catch((error) => (error.name === 'TimeoutError' ? undefined : Promise.reject(error)))) return;
+    }
+  },
+  beat: () => sql('UPDATE items SET version = version + 1'),
+  setVersion: () => sql('UPDATE items SET version = 7 WHERE id = 1'),
   unhandled: (name) => void routes.uniqueTag(name),
   hang: () => new Promise(() => {}),
   health() {},

@@ -1,7 +1,7 @@
 import type { Row } from '../../changes/change-log.js';
 
 /**
- * The entries of the `accept` option, which name findings and data to ignore: `pay + refund`, `users.seen_at` or `rate:*`. It
+ * The entries of the `accept` option, which name findings and data to ignore: `pay + refund: orders`, `users.seen_at` or `rate:*`. It
  * remembers which of them have matched something, so that a misspelt one can be reported.
  */
 export class AcceptList {
@@ -29,17 +29,28 @@ export class AcceptList {
     this.patterns.delete(entry);
   }
 
-  /** Returns whether the finding is accepted. Its name has the form `a + b`, `a interrupted` or `a repeated`. */
+  /** Returns whether all findings of a check are accepted. Its name has a form such as `a + b` or `a interrupted`. */
   applyToFinding(name: string): boolean {
-    const names = [name, name.split(' + ').reverse().join(' + ')];
     // `order*` is meant for tables, and must not hide the findings of an operation called `order`.
-    return this.useEntries(names, (entry) => / \+ | (interrupted|repeated)$/.test(entry));
+    return this.useEntries(bothOrders(name), (entry) => / \+ | (interrupted|delayed|repeated)$/.test(entry));
+  }
+
+  /** Returns whether one part of a finding is accepted, such as `a + b: items.stock` or `a: assertions`. */
+  applyToPart(given: string): boolean {
+    const [name = '', part] = given.split(/: (.*)/s);
+    const names = bothOrders(name).map((each) => `${each}: ${part}`);
+    return this.useEntries(names, (entry) => entry.includes(': '));
+  }
+
+  /** Returns whether a whole table, key or other target of a write is accepted. */
+  applyToName(name: string): boolean {
+    return this.useEntries([name]);
   }
 
   /** Returns the row without its accepted columns, or undefined if all of it is accepted. */
   applyToRow(row: Row): Row | undefined {
     if (this.patterns.size === 0 || row.kind === 'result') return row;
-    if (this.useEntries([row.name])) return undefined;
+    if (this.applyToName(row.name)) return undefined;
     const columns = Object.entries(row.value as object);
     const isAccepted = (column: string): boolean =>
       this.useEntries([`${row.name}.${column}`], (entry) => entry.includes('.'));
@@ -53,4 +64,8 @@ export class AcceptList {
     for (const [entry] of found) this.used.add(entry);
     return found.length > 0;
   }
+}
+
+function bothOrders(name: string): readonly string[] {
+  return [name, name.split(' + ').reverse().join(' + ')];
 }

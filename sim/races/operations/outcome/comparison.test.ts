@@ -5,7 +5,6 @@ import { readOperations } from '../definition.js';
 import { AcceptList } from './accept-list.js';
 import { Comparison } from './comparison.js';
 import { Noise } from './noise.js';
-import { raceProblem } from './problems.js';
 
 const row = (name: string, value: object, kind = 'table') => ({ kind, name, value, count: 1 });
 
@@ -45,28 +44,13 @@ test.each([true, false])('a number that varies is noise only between fresh boots
   expect(comparison.differences(first, second)).toHaveLength(isSameBoot ? 2 : 0);
 });
 
-test.each([
-  [2, [200, 200], undefined],
-  [1, [200, 409], undefined],
-  [1, [500, 200], 'response'],
-  [2, [200, 409], 'response'],
-  [1, [200, 200], 'data'],
-  [3, [200, 409], 'data'],
-])('a count of %i after the statuses %j is the problem %s', (count, statuses, kind) => {
-  const outcome = (total: number, codes: number[]) => ({
-    rows: [row('likes', { total })],
-    results: codes.map((status) => ({ operation: 'like', status, isRefused: status >= 400 })),
-  });
-  const comparison = new Comparison(new Noise(), new AcceptList([]));
-  const alone = outcome(1, [200]);
-  expect(raceProblem(comparison, outcome(count, statuses), [outcome(2, [200, 200])], [alone, alone])?.kind).toBe(kind);
-});
-
 test('an accepted entry matches only its own kind', () => {
   const list = new AcceptList(['order*', 'b + a', 'users.seen', 'gone']);
   expect(['a + b', 'order + order'].map((name) => list.applyToFinding(name))).toEqual([true, false]);
   expect(list.applyToRow(row('orders', {}))).toBeUndefined();
   expect(list.applyToRow(row('users', { id: 1, seen: 2 })).value).toEqual({ id: 1 });
+  const parts = new AcceptList(['b + a: items.*', 'a*']);
+  expect(['a + b: items.stock', 'a + b: responses'].map((part) => parts.applyToPart(part))).toEqual([true, false]);
   expect(list.unused).toEqual(['gone']);
 });
 

@@ -1,139 +1,184 @@
 // Decides whether the outcome of a trial is allowed.
 //
-// The rule: a trial must leave the data and give the responses of one serial order. So if two concurrent withdrawals both
-// succeed, and either serial order refuses the second, that is a problem. An operation that is refused may also have no
-// effect at all, as when it loses a race and responds with 409.
+// The rule: a trial must leave the data, make the outside calls and give the responses of one serial order. An operation that
+// lost a conflict or was interrupted may be left out of that order, if it was refused and had no effect (see `Effects`).
+// An entry of a cache counts only if a later operation reads it, which takes another trial (see `Problem.cacheMatches`).
 //
-// `raceProblem` applies this rule to two concurrent operations. `effectProblem` checks one operation that was
-// interrupted or repeated. A `Difference` is a row that the trial has and the reference lacks (`count > 0`), or the
-// reverse. A `slot` is an operation's index in the trial, so `1 - slot` is the other operation.
-import { firstOf, groupBy } from '../../../../runtime/collections/lists.js';
+// `raceProblem` applies the rule to two concurrent operations, and `effectProblem` to one that was interrupted or repeated.
+// A `Difference` is a row that the trial has and the reference lacks (`count > 0`), or the reverse. A `slot` is an
+// operation's index in the trial, so `1 - slot` is the other operation.
+import { firstOf, itemAt, lastOf } from '../../../../runtime/collections/lists.js';
+import type { Result } from '../programs/protocol.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
+import { entriesFor } from './differences.js';
+import type { Effects, Mismatch } from './effects.js';
 
 /** An outcome that is allowed. */
-export interface Reference extends Outcome {
+export interface Reference extends Pick<Outcome, 'rows' | 'results'> {
   /** For example `pay, then refund`. */
   readonly label: string;
 }
 
-export interface Problem {
-  /** `expiring` is a difference that Redis will soon forget. An `error` is a failed process or a hang. */
-  readonly kind: 'data' | 'expiring' | 'response' | 'half-finished' | 'repeated' | 'error';
-  readonly nearest?: Reference;
-  readonly differences: readonly Difference[];
+/** An allowed outcome, and how a trial differs from it. */
+export interface Match extends Mismatch {
+  readonly nearest: Reference;
 }
 
-/** An allowed outcome, and how a trial differs from it. */
-type Match = Required<Omit<Problem, 'kind'>>;
+/** Its `entries` name the wrong data, or are `responses` or `assertions`. */
+export interface Problem extends Mismatch {
+  /** An `error` is a failed process or a hang. */
+  readonly kind: 'data' | 'response' | 'assertion' | 'half-finished' | 'late-reply' | 'repeated' | 'error';
+  readonly nearest?: Reference;
+  /** The operation whose assertion failed. */
+  readonly operation?: string;
+  /** The serial orders that differ only in keys that expire. There is no problem if nothing reads the keys of one of them. */
+  readonly cacheMatches?: readonly Match[];
+}
 
-export const EXPIRING_MS_MAX = 300_000;
-const NOTHING: Reference = { label: 'no request', rows: [], results: [], uncompared: [] };
+/** What has been learnt about the service. */
+export interface Knowledge {
+  readonly comparison: Comparison;
+  readonly effects: Effects;
+}
 
-/** @param alone The outcome of each operation by itself, in the order of the trial's results. */
-export function raceProblem(
-  comparison: Comparison,
-  outcome: Outcome,
-  serial: readonly Reference[],
-  alone: readonly Reference[],
-): Problem | undefined {
-  const { results } = outcome;
-  const hasResults = (actual: Outcome['results'], expected: Outcome['results']): boolean =>
-    comparison.differences(resultRows(actual), resultRows(expected)).length === 0;
-  const matches = serial.map((reference) => match(comparison, outcome, reference));
-  const equal = matches.filter(({ differences }) => differences.length === 0);
-  if (equal.some(({ nearest }) => hasResults(results, nearest.results))) return undefined;
+/** Two concurrent operations. The lists of operations are by slot. */
+export interface Race {
+  readonly outcome: Outcome;
+  readonly serial: readonly Reference[];
+  readonly alone: readonly Reference[];
+  /** The operations that only read what the other one's background work writes. They may see any stage of that work. */
+  readonly observers: readonly string[];
+  /** Whether PostgreSQL reported a serialization failure, which asks for a retry. */
+  readonly wasAborted: boolean;
+}
 
-  // For each operation, whether its result occurs in no serial order.
-  const isUnseen = results.map(
-    (result) => !serial.some((other) => other.results.some((one) => hasResults([result], [one]))),
-  );
-  // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
-  const mayBeRefused = results.map(({ isRefused, value }, slot) => isRefused || (isUnseen[slot] && isRefusal(value)));
-  // If one operation was refused, the other's outcome alone is allowed.
-  const withRefusals = alone.filter((_, slot) => mayBeRefused[1 - slot]);
-  if (mayBeRefused.every(Boolean)) withRefusals.push(NOTHING);
-  const partial = withRefusals.map((reference) => match(comparison, outcome, reference));
-  const response = { kind: 'response', nearest: (equal[0] ?? firstOf(matches)).nearest, differences: [] } as const;
-  // A refusal explains the data. That is fine, unless the refusal is a 5xx status that no serial order gives.
-  if (partial.some(({ differences }) => differences.length === 0)) {
-    const hasNewServerError = results.some(({ status = 0 }, slot) => isUnseen[slot] && status >= 500);
-    return hasNewServerError ? response : undefined;
-  }
-  return equal.length > 0 ? response : dataProblem(outcome, matches, partial);
+/** A key that expires within this time is never a lasting record. */
+export const SHORT_LIVED_MS_MAX = 300_000;
+/** Conflict, Locked, Too Many Requests and Service Unavailable. */
+const RETRY_STATUSES = new Set([409, 423, 429, 503]);
+const RESPONSES = 'responses';
+const NOTHING: Reference = { label: 'no request', rows: [], results: [] };
+
+export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefined {
+  const { comparison } = knowledge;
+  const { outcome, serial } = race;
+  const orders = serial.map((nearest) => ({
+    nearest,
+    ...mismatchOf(comparison.differences(outcome.rows, nearest.rows)),
+  }));
+  const alike = orders.filter(({ nearest }) => areAlike(comparison, race, outcome.results, nearest.results));
+  if (alike.some(isEqual)) return undefined;
+  const { partial, isExplained } = withoutRefused(knowledge, race);
+  if (isExplained && partial.some(isEqual)) return undefined;
+
+  const all = [...orders, ...partial];
+  const equal = all.find(isEqual);
+  const cacheMatches = alike.filter(({ differences }) => differences.every(({ row }) => row.ttlMs !== undefined));
+  if (equal !== undefined && cacheMatches.length === 0)
+    return {
+      kind: 'response',
+      nearest: (orders.find(isEqual) ?? firstOf(orders)).nearest,
+      differences: [],
+      entries: [RESPONSES],
+    };
+  const nearest = nearestOf(cacheMatches.length > 0 ? cacheMatches : all);
+  const entries = alike.length > 0 || isExplained ? nearest.entries : [...nearest.entries, RESPONSES];
+  return { kind: 'data', ...nearest, entries, cacheMatches };
+}
+
+/** The orders that leave out the refused operations, and whether a lost conflict explains the responses. */
+function withoutRefused(
+  { comparison, effects }: Knowledge,
+  race: Race,
+): { readonly partial: readonly Match[]; readonly isExplained: boolean } {
+  const { outcome, serial, alone } = race;
+  const serialResults = serial.flatMap(({ results }) => results);
+  const slots = outcome.results.map((result, slot) => {
+    const { rows, results } = itemAt(alone, slot);
+    const isSeen = serialResults.some((other) => areAlike(comparison, race, [result], [other]));
+    // A login that is refused even when it runs alone must still count its attempt.
+    const isUsual = firstOf(results).isRefused && firstOf(results).status === result.status;
+    // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
+    const isRefused = result.isRefused ? !isUsual : !isSeen && isRefusal(result.value);
+    const hasLost = isRefused && mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted);
+    return { rows, isRefused, isExplained: isSeen || hasLost };
+  });
+  const match = (nearest: Reference, refused: typeof slots): Match => {
+    const own = refused.flatMap(({ rows }) => rows);
+    return { nearest, ...effects.withoutTraces(comparison.differences(outcome.rows, nearest.rows), own) };
+  };
+  const partial = slots.flatMap((one, slot) => (one.isRefused ? match(itemAt(alone, 1 - slot), [one]) : []));
+  if (partial.length === slots.length) partial.push(match(NOTHING, slots.slice(0, 1)));
+  return { partial, isExplained: partial.length > 0 && slots.every(({ isExplained }) => isExplained) };
+}
+
+/** A server error is no deliberate refusal, and a reader has no conflict to lose. A failed assertion is a finding of its own. */
+function mayLoseConflict({ status = 0, isAssertion }: Result, onlyReads: boolean, wasAborted: boolean): boolean {
+  return isAssertion === true || wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
+}
+
+/** Compares responses. All refusals of an operation are alike. */
+function areAlike(comparison: Comparison, { observers }: Race, a: readonly Result[], b: readonly Result[]): boolean {
+  const rowsOf = (results: readonly Result[]): Outcome['rows'] =>
+    resultRows(
+      results.map((result) => {
+        const { type, operation, slot, isRefused } = result;
+        if (observers.includes(operation)) return { type, operation, slot, isRefused: false };
+        return isRefused ? { type, operation, slot, isRefused } : result;
+      }),
+    );
+  return comparison.differences(rowsOf(a), rowsOf(b)).length === 0;
 }
 
 /**
- * Classifies data that matches neither a `serial` order nor a `partial` outcome, in which an operation was refused. If
- * only Redis keys differ that expire soon, it is `expiring`, or no problem if they are merely missing, as after an
- * eviction from a cache. If a refused request has only left a timestamp behind, it is `half-finished`.
+ * An operation must have its effect once. If it was refused and not repeated, it may have none.
+ * @param isStrict Whether its traces count too, except for short-lived keys.
  */
-function dataProblem(outcome: Outcome, serial: readonly Match[], partial: readonly Match[]): Problem | undefined {
-  const nearestFirst = [...serial, ...partial].sort((a, b) => a.differences.length - b.differences.length);
-  const expiring = nearestFirst.find(({ differences }) => lasting(differences).length === 0);
-  const isEvicted = ({ row, count }: Difference): boolean =>
-    count < 0 && !outcome.rows.some((other) => other.name === row.name && other.count > 0);
-  if (expiring) return expiring.differences.every(isEvicted) ? undefined : { kind: 'expiring', ...expiring };
-  const onlyTimes = partial.find(({ differences }) => areOnlyTimes(lasting(differences)));
-  return onlyTimes ? { kind: 'half-finished', ...onlyTimes } : { kind: 'data', ...firstOf(nearestFirst) };
-}
-
-/** An operation must have its effect once. If it was refused and not repeated, it may have none. */
-export function effectProblem(comparison: Comparison, outcome: Outcome, whole: Reference[]): Problem | undefined {
-  const { results } = outcome;
+export function effectProblem(
+  { comparison, effects }: Knowledge,
+  { rows, results }: Outcome,
+  whole: readonly Reference[],
+  isStrict: boolean,
+): Match | undefined {
   const { isRefused, value } = firstOf(results);
   const hasFailed = isRefused || (isRefusal(value) && value !== firstOf(whole).results[0]?.value);
   const allowed = results.length === 1 && hasFailed ? [...whole, NOTHING] : whole;
-  const matches = allowed.map((reference) => match(comparison, outcome, reference));
-  if (matches.some(({ differences }) => lasting(differences).length === 0)) return undefined;
-  return { kind: results.length > 1 ? 'repeated' : 'half-finished', ...firstOf(matches) };
-}
-
-/** The columns that differ, if the differences are other values in the same number of rows. */
-export function changedColumns(differences: readonly Difference[]): readonly string[] | undefined {
-  if (differences.reduce((sum, { count }) => sum + count, 0) !== 0) return undefined;
-  const cells = differences.flatMap(({ columns, count }) => columns.map(([label, text]) => ({ label, text, count })));
-  // A value that one outcome has as often as the other cancels out.
-  const unbalanced = [...groupBy(cells, ({ label, text }) => `${label}\0${text}`).values()].filter(
-    (alike) => alike.reduce((sum, { count }) => sum + count, 0) !== 0,
-  );
-  return [...new Set(unbalanced.map(([{ label }]) => label))];
-}
-
-/** Names the columns that differ, or else the tables, as `accept` does. */
-export function entriesFor(differences: readonly Difference[]): readonly string[] {
-  const entries = [...byName(differences)].flatMap(([name, rows]) => {
-    const columns = changedColumns(rows) ?? [];
-    // The label `data.items[0]` is in the column `data`.
-    return columns.length === 0 ? name : columns.map((label) => `${name}.${label.replace(/[.[].*/s, '')}`);
+  const matches = allowed.map((nearest) => {
+    const differences = comparison.differences(rows, nearest.rows);
+    if (!isStrict) return { nearest, ...effects.withoutTraces(differences, firstOf(whole).rows) };
+    return { nearest, ...mismatchOf(differences.filter(({ row }) => (row.ttlMs ?? Infinity) > SHORT_LIVED_MS_MAX)) };
   });
-  // A masked part of a name, as in `cart:<new>`, becomes `*`.
-  return [...new Set(entries.map((entry) => entry.replace(/<[\w +]+>/g, '*')))];
+  if (matches.some(isEqual)) return undefined;
+  // The entry names the whole state, as in `items.stock without orders`. Otherwise a harmless interruption at the first write,
+  // after which everything is missing, would stand for all later ones.
+  const sides = allowed.includes(NOTHING) ? [lastOf(matches), firstOf(matches)] : [firstOf(matches)];
+  return {
+    ...nearestOf(matches),
+    entries: [sides.map(({ entries }) => entries.toSorted().join(', ')).join(' without ')],
+  };
 }
 
-export function byName(differences: readonly Difference[]): ReadonlyMap<string, readonly Difference[]> {
-  return groupBy(differences, ({ name }) => name);
+/** One problem for each operation in which an assertion failed. */
+export function assertionProblems({ results }: Outcome): readonly Problem[] {
+  return results
+    .filter(({ isAssertion }) => isAssertion)
+    .map(({ operation }) => ({ kind: 'assertion', operation, differences: [], entries: ['assertions'] }));
 }
 
-function match(comparison: Comparison, { rows }: Outcome, nearest: Reference): Match {
-  return { nearest, differences: comparison.differences(rows, nearest.rows) };
+function mismatchOf(differences: readonly Difference[]): Mismatch {
+  return { differences, entries: entriesFor(differences) };
+}
+
+function isEqual({ differences }: Mismatch): boolean {
+  return differences.length === 0;
+}
+
+function nearestOf(matches: readonly Match[]): Match {
+  return firstOf(matches.toSorted((a, b) => a.differences.length - b.differences.length));
 }
 
 /** Whether a returned value looks like `false`, `409` or `{ "error": … }`. */
 function isRefusal(json: string | undefined): boolean {
   return /^(false|null|0|[45]\d\d)$|"errors?":(?!null|false|0|""|\[])|"(ok|success)":false/.test(json ?? '');
-}
-
-/** Leaves out the Redis keys that expire soon. */
-function lasting(differences: readonly Difference[]): readonly Difference[] {
-  return differences.filter(({ row: { ttlMs } }) => ttlMs === undefined || ttlMs > EXPIRING_MS_MAX);
-}
-
-/** Middleware often sets a column such as `last_used_at` before a request is refused. */
-function areOnlyTimes(differences: readonly Difference[]): boolean {
-  return [...byName(differences).values()].every((rows) => {
-    const labels = changedColumns(rows) ?? [];
-    const texts = rows.flatMap(({ columns }) => columns.filter(([label]) => labels.includes(label)));
-    return texts.length > 0 && texts.every(([, text]) => text.startsWith('<time') || text === 'null');
-  });
 }

@@ -12,6 +12,8 @@ type Ending = Omit<Result, 'type' | 'operation' | 'slot'>;
 const REASON_LENGTH_MAX = 200;
 
 async function endingOf(returned: unknown): Promise<Ending> {
+  // `() => expect(…).toBe(…)` returns the assertion, which throws when an unknown property is read.
+  if ('__flags' in Object(returned)) return endingOf(undefined);
   const status = statusOf(returned);
   if (status === undefined) return { isRefused: false, value: jsonOf(returned) };
   // An unread body would keep its connection busy.
@@ -20,14 +22,26 @@ async function endingOf(returned: unknown): Promise<Ending> {
 }
 
 function refusalOf(error: unknown): Ending {
-  const { response, cause } = Object(error) as Record<string, unknown>;
+  const { response, cause, name, matcherResult } = Object(error) as Record<string, unknown>;
   const status = statusOf(response) ?? statusOf(error);
   const reason =
     (error instanceof Error ? error.message : inspect(error)) + (cause instanceof Error ? ` (${cause.message})` : '');
   // An operation that reads a field of an undefined state throws a TypeError. Unlike that of `fetch`, it has no cause.
   const mayLackState = error instanceof TypeError && cause === undefined && state === undefined;
   const hint = mayLackState ? ' (setup returned nothing)' : '';
-  return { isRefused: true, reason: reason.slice(0, REASON_LENGTH_MAX) + hint, ...(status && { status }) };
+  // The errors of `node:assert` and of vitest's own matchers have this name. Jest's have a `matcherResult`.
+  const isAssertion = name === 'AssertionError' || matcherResult !== undefined || isFromCustomMatcher(error);
+  return {
+    isRefused: true,
+    reason: reason.slice(0, REASON_LENGTH_MAX) + hint,
+    ...(status && { status }),
+    ...(isAssertion && { isAssertion }),
+  };
+}
+
+/** The matchers of `expect.extend` throw an error of a class that vitest does not export. */
+function isFromCustomMatcher(error: unknown): boolean {
+  return error instanceof Error && error.constructor.name === 'JestExtendError';
 }
 
 /** Knows the responses of fetch, node:http and the usual client libraries. */

@@ -12,6 +12,8 @@ export type Result = {
   readonly slot: number;
   /** Whether it threw, or returned a response with a status of 400 or more. */
   readonly isRefused: boolean;
+  /** Set if it threw because an assertion failed. */
+  readonly isAssertion?: true;
   /** The HTTP status, if it returned or threw a response. */
   readonly status?: number;
   /** The JSON of any other returned value. */

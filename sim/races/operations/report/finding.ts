@@ -1,36 +1,28 @@
 // Turns a trial with a wrong outcome into the text of a finding: a summary, the wrong rows, and the statements behind them.
-import type { Access, AccessLog } from '../../access/access.js';
-import type { Cause } from '../../access/cause.js';
-import { Table } from '../../cause/table.js';
+import type { AccessLog } from '../../access/access.js';
+import type { Cause, StatementTable } from '../../access/cause.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import type { Outcome } from '../outcome/collector.js';
 import type { Difference } from '../outcome/comparison.js';
-import { byName, changedColumns, entriesFor, EXPIRING_MS_MAX, type Problem } from '../outcome/problems.js';
+import { byName, changedCells } from '../outcome/differences.js';
+import type { Problem } from '../outcome/problems.js';
 import { PROPERTY } from '../scenario.js';
-import type { Polls, TrialRun } from '../trials/trial.js';
-import { interruptedAccess, lineOf, sideBySide } from './statements.js';
-
-/** A trial whose outcome is not allowed. */
-export interface Suspect extends Problem {
-  /** Of its check, such as `pay + refund`. */
-  readonly name: string;
-  /** Whether the operation must have all of its effect or none. */
-  readonly isAtomic: boolean;
-  readonly run: TrialRun;
-}
+import type { Suspect } from '../suspects.js';
+import { isRace, type Polls } from '../trials/trial.js';
+import { placesOf } from './places.js';
+import { sideBySide } from './statements.js';
 
 /** A suspect that a fresh boot has confirmed. */
 export interface Finding {
   readonly name: string;
   readonly operations: readonly string[];
   readonly kind: Problem['kind'];
-  readonly isFailure: boolean;
   readonly summary: string;
   /** The heading of the findings that have the same kind and tables. */
   readonly cause: string;
-  /** The statement that was interrupted, if the heading should name it. */
-  readonly place: string | undefined;
-  /** The entries of `accept` that would hide the wrong rows. */
+  /** The statements to blame, for the heading. */
+  readonly places: readonly string[];
+  /** The entries of `accept` that accept this finding and no other. */
   readonly entries: readonly string[];
   /** The lines under the summary. */
   readonly details: readonly string[];
@@ -39,19 +31,20 @@ export interface Finding {
 const ROWS_MAX = 8;
 const LINE_LENGTH_MAX = 160;
 const VALUE_LENGTH_MAX = 40;
+const PLACES_MAX = 4;
+/** Such a word is an id or a hash if it has several digits. */
+const LONG_WORD = /[\w-]{24,}/g;
+const SHORT_ID_LENGTH = 8;
 
-/** Whether it fails the test. Otherwise it is a warning. */
-export function isFailure({ kind, isAtomic }: Suspect): boolean {
-  return kind === 'half-finished' ? isAtomic : kind !== 'response' && kind !== 'expiring';
-}
-
-export function summaryOf({ name, kind, run, differences }: Suspect): string {
+export function summaryOf({ name, kind, run, differences, operation }: Suspect): string {
   const tables = tablesOf(differences);
+  const failed = run.results.find((result) => result.isAssertion && result.operation === operation);
   const texts = {
     data: `no serial order leaves this in ${tables}`,
-    expiring: `no serial order leaves this in ${tables}, but it expires within ${EXPIRING_MS_MAX / 60_000} minutes`,
-    response: 'a serial order leaves the same data, but gives other responses',
+    response: 'no serial order gives these responses with this data',
+    assertion: `an assertion of ${operation} failed: ${failed?.reason}`,
     'half-finished': `it had neither its whole effect nor none, in ${tables}`,
+    'late-reply': `a reply came late, and no serial order leaves this in ${tables}`,
     repeated: `it did not have its effect exactly once, in ${tables}`,
     error: run.failure,
   };
@@ -65,47 +58,44 @@ export async function describeFinding(
   polls: Polls,
   keep: (cause: Cause | undefined) => Promise<readonly string[]>,
 ): Promise<Finding> {
-  const { name, kind, run, differences } = suspect;
+  const { name, kind, run, differences, entries } = suspect;
   // If no operation started, the log has only the statements of `setup`.
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
-  const place = placeOf(run, accesses);
   const tables = new Set(differences.map(({ row }) => row.name));
-  const { shown, lines } = sideBySide({ run, tables, polls }, accesses);
+  const { shown, lines, stored } = sideBySide({ run, tables, polls }, accesses);
+  const places = placesOf(run, tables, shown);
   const notes = notesOf(suspect);
-  const hasCause = kind !== 'error' && shown.length > 0;
-  const cause = hasCause ? causeOf(suspect, notes, { works: [], sessions: [], ...log, accesses }, shown) : undefined;
+  const heading = headingOf(suspect);
+  const cause =
+    kind === 'error' ? undefined : causeOf(suspect, headline(heading, places), [...notes, ...stored.notes], stored);
   return {
     name,
     operations: [...new Set(run.trial.operations)],
     kind,
-    isFailure: isFailure(suspect),
     summary: summaryOf(suspect),
-    cause: headingOf(suspect, place),
-    // The heading of a half-finished write has the place already. Findings about responses share a heading without one.
-    place: kind === 'half-finished' || kind === 'response' ? undefined : place,
+    cause: heading,
+    places,
     details: [...notes, ...lines, ...(await keep(cause))],
-    entries: entriesFor(differences),
+    entries,
   };
 }
 
-/** The interrupted statement and its line, such as `UPDATE carts (src/cart.js:12)`. */
-function placeOf(run: TrialRun, accesses: readonly Access[]): string | undefined {
-  if (!run.interrupted) return undefined;
-  // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
-  const statement = run.trial.interruption?.place.subject.replace(/^\S+ \((.*)\)$/, '$1');
-  const line = lineOf(interruptedAccess(run, accesses));
-  return `${statement?.replace(/^WITH /, 'a statement on ')}${line === undefined ? '' : ` (${line})`}`;
+/** A heading with the statements to blame, unless they are too many. */
+export function headline(heading: string, places: readonly string[]): string {
+  if (places.length === 0 || places.length > PLACES_MAX) return heading;
+  return `${heading}, at ${withShortIds(new Intl.ListFormat('en-GB').format(places))}`;
 }
 
-function headingOf({ kind, run, nearest, differences }: Suspect, place: string | undefined): string {
+function headingOf({ kind, run, nearest, differences }: Suspect): string {
   const lacksRefusal = nearest !== undefined && hasRefusal(nearest) && !hasRefusal(run);
   const headings = {
     data: `Race on ${tablesOf(differences)}`,
-    expiring: 'Race on expiring keys',
     response: lacksRefusal
       ? 'Both requests succeeded, where the serial order refuses one'
       : 'Responses that no serial order gives',
-    'half-finished': place === undefined ? 'Half-finished write' : `Half-finished write at ${place}`,
+    assertion: 'An assertion failed',
+    'half-finished': `Half-finished write in ${tablesOf(differences)}`,
+    'late-reply': 'Wrong effect after a late reply',
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
   };
@@ -113,30 +103,31 @@ function headingOf({ kind, run, nearest, differences }: Suspect, place: string |
 }
 
 /** How the results and the rows differ from those of the nearest allowed outcome. */
-function notesOf({ run, nearest, differences }: Suspect): readonly string[] {
+function notesOf({ run, nearest, differences, reader }: Suspect): readonly string[] {
   const results = nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : [];
-  return [...results, ...rowLines(differences)].map(printable);
+  const later = reader === undefined ? [] : [`This data expires, but a later ${reader} reads it.`];
+  return [...results, ...rowLines(differences), ...later].map(printable);
 }
 
-/** The explanation that the artifact stores. The first of the `shown` statements is the key statement. */
-function causeOf(suspect: Suspect, notes: readonly string[], log: AccessLog, shown: readonly Access[]): Cause {
-  const table = new Table(log);
-  table.mark(...shown.slice(0, 1));
-  table.add(...shown);
-  const { interruption } = suspect.run.trial;
-  const kind = interruption === undefined || interruption.kind === 'hold' ? 'race' : 'fault';
-  return { property: PROPERTY, summary: printable(summaryOf(suspect)), notes, ...table.finish(), kind };
+/** The explanation that the artifact stores. It repeats the report, so that the debugger agrees with the terminal. */
+function causeOf({ run: { trial } }: Suspect, summary: string, notes: readonly string[], table: StatementTable): Cause {
+  const kind = trial.interruption === undefined || isRace(trial) ? 'race' : 'fault';
+  return { ...table, property: PROPERTY, kind, summary: printable(summary), notes };
 }
 
-function hasRefusal({ results }: Outcome): boolean {
+function hasRefusal({ results }: Pick<Outcome, 'results'>): boolean {
   return results.some(({ isRefused }) => isRefused);
 }
 
 function tablesOf(differences: readonly Difference[]): string {
-  return cut([...byName(differences).keys()].sort().join(', '), LINE_LENGTH_MAX / 2);
+  return cut(withShortIds([...byName(differences).keys()].sort().join(', ')), LINE_LENGTH_MAX / 2);
 }
 
-function resultsOf({ results }: Outcome): string {
+function withShortIds(text: string): string {
+  return text.replace(LONG_WORD, (word) => (/\d\D+\d|\d{8}/.test(word) ? cut(word, SHORT_ID_LENGTH) : word));
+}
+
+function resultsOf({ results }: Pick<Outcome, 'results'>): string {
   const texts = results.map(({ operation, status, value, reason }) => {
     // An operation has a status if it got a response, a value if it returned anything else, and otherwise it threw.
     const result = status ?? (value === 'null' ? 'done' : value) ?? `threw ${reason}`;
@@ -148,7 +139,7 @@ function resultsOf({ results }: Outcome): string {
 /** One line for each wrong row. A long row is cut, so the columns that differ come first, and masked or null ones last. */
 function rowLines(differences: readonly Difference[]): readonly string[] {
   const lines = [...byName(differences)].flatMap(([name, rows]) => {
-    const changed = new Set(changedColumns(rows));
+    const changed = new Set(changedCells(rows).map(({ label }) => label));
     const rankOf = ([label, text]: readonly [string, string]): number => {
       if (changed.has(label)) return 0;
       const isMaskedOrNull = /^(<.*>|null)$/.test(text);

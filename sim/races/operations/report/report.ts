@@ -1,6 +1,8 @@
-// Formats the result of a test with `operations`: the findings by cause, the warnings, and a table of what was tried.
+// Formats the result of a test with `operations`: the gaps, the findings by cause, the warnings, and a table of what was tried.
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
-import { printable, type Finding } from './finding.js';
+import { EFFECT_KINDS } from '../checks.js';
+import type { Gap } from '../gaps.js';
+import { headline, printable, type Finding } from './finding.js';
 
 /** What was tried for one check. */
 export interface Coverage {
@@ -13,9 +15,9 @@ export interface Coverage {
 export interface SearchResult {
   readonly operations: readonly { readonly name: string }[];
   readonly findings: readonly Finding[];
-  readonly warnings: readonly string[];
-  /** Why some operations or pairs could not be checked. Each fails the test. */
-  readonly unchecked: ReadonlyMap<string, string>;
+  /** Each gap and each finding fails the test. */
+  readonly gaps: ReadonlyMap<string, Gap>;
+  readonly warnings: ReadonlySet<string>;
   /** By the name of the check. */
   readonly coverage: ReadonlyMap<string, Coverage>;
   readonly acceptedFindings: ReadonlySet<string>;
@@ -27,64 +29,60 @@ export interface SearchResult {
 
 const MARKS = {
   '!': 'failed',
-  '?': 'warning',
   a: 'accepted',
-  b: "a boot for each trial, because the servers' memory changes the outcome",
+  b: "a boot for each trial, because the servers' memory changes the outcome or the data cannot be restored",
   '/': 'not all reached the planned statement',
 };
 
 export function reportLines(result: SearchResult): readonly string[] {
-  const { findings, warnings, unchecked, operations, lab } = result;
-  const failures = findings.filter(({ isFailure }) => isFailure);
-  const failuresFirst = [...failures, ...findings.filter(({ isFailure }) => !isFailure)];
-  const groups = groupBy(failuresFirst, ({ isFailure, cause }) => (isFailure ? cause : `Warning: ${cause}`));
-  const warningCount = findings.length - failures.length + warnings.length;
-  const example = failures.find(({ kind }) => kind !== 'error');
-  const found = `${counted(failures.length + unchecked.size, 'failure')} and ${counted(warningCount, 'warning')}`;
+  const { findings, gaps, warnings, operations, lab } = result;
+  const found = `${counted(findings.length + gaps.size, 'failure')} and ${counted(warnings.size, 'warning')}`;
   const effort = `${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')}`;
   const lines = [`${found} in ${counted(operations.length, 'operation')} (${effort})`];
-  if (findings.some(({ entries }) => entries.length > 0))
+  if (findings.some(({ kind }) => !['response', 'assertion', 'error'].includes(kind)))
     lines.push('A + row is only in this run. A - row is missing from it, compared with the nearest serial order.');
-  for (const [name, reason] of unchecked) lines.push('', `${name} cannot be checked, because ${reason}`);
-  for (const [heading, group] of groups) lines.push(...groupLines(heading, group));
-  if (warnings.length > 0) lines.push('', ...warnings.map((warning) => `Warning: ${warning}`));
+  for (const { text, entries } of gaps.values()) lines.push('', text, `  ${acceptLine(entries)}`);
+  for (const [heading, group] of groupBy(findings, ({ cause }) => cause)) lines.push(...groupLines(heading, group));
+  if (warnings.size > 0) lines.push('', ...[...warnings].map((warning) => `Warning: ${warning}`));
   if (result.coverage.size > 0) lines.push('', ...tableLines(result));
-  if (example) lines.push(...adviceLines(example, operations.length));
+  const example = findings.find(({ kind }) => kind !== 'error');
+  if (example && operations.length > example.operations.length) lines.push('', rerunLine(example));
   return lines.map(printable);
 }
 
-function adviceLines({ name, entries, operations }: Finding, operationCount: number): readonly string[] {
-  const accept = `If a finding is harmless, add its name or its data to accept, as in '${name}' or '${entries[0]}'.`;
-  const rerun = `To rerun one pair, for example ${name}, comment out all operations except ${operations.join(' and ')}, and run the test again.`;
-  return operationCount > operations.length ? ['', accept, rerun] : ['', accept];
+function rerunLine({ name, operations }: Finding): string {
+  return `To rerun one pair, for example ${name}, comment out all operations except ${operations.join(' and ')}, and run the test again.`;
+}
+
+/** The entries are JavaScript strings, so that the line can be copied into the test. */
+function acceptLine(entries: readonly string[]): string {
+  const strings = entries.map((entry) => `'${JSON.stringify(entry).slice(1, -1).replaceAll("'", "\\'")}'`);
+  return `If this is harmless, add accept: [${strings.join(', ')}]`;
 }
 
 function groupLines(heading: string, findings: readonly Finding[]): readonly string[] {
-  const places = [...new Set(findings.flatMap(({ place }) => place ?? []))];
-  return [
-    '',
-    places.length > 0 && places.length <= 2 ? `${heading}, at ${places.join(' and ')}` : heading,
-    ...findings.flatMap(({ summary, details }) => [`  ${summary}`, ...details.map((line) => `    ${line}`)]),
-  ];
+  const lines = findings.flatMap(({ summary, details, entries }) => {
+    const indented = [...details, ...(entries.length > 0 ? [acceptLine(entries)] : [])];
+    return [`  ${summary}`, ...indented.map((line) => `    ${line}`)];
+  });
+  return ['', headline(heading, [...new Set(findings.flatMap(({ places }) => places))]), ...lines];
 }
 
 /** A cell such as `3/4b!`: three of four trials reached their statement, and `MARKS` explains the rest. */
-function cellOf(check: string, { coverage, findings, acceptedFindings, unchecked }: SearchResult): string {
-  if (unchecked.has(check)) return '!';
+function cellOf(check: string, { coverage, findings, acceptedFindings, gaps }: SearchResult): string {
+  if ([...gaps.values()].some(({ name }) => name === check)) return '!';
   const tried = coverage.get(check);
   if (tried === undefined) return '-';
   const { trials, missed, usedFreshBoots } = tried;
   const text = `${missed > 0 ? `${trials - missed}/` : ''}${trials}${usedFreshBoots ? 'b' : ''}`;
-  const own = findings.filter(({ name }) => name === check);
-  if (own.some(({ isFailure }) => isFailure)) return `${text}!`;
-  if (own.length > 0) return `${text}?`;
+  if (findings.some(({ name }) => name === check)) return `${text}!`;
   return acceptedFindings.has(check) ? `${text}a` : text;
 }
 
 function tableLines(result: SearchResult): readonly string[] {
   const { operations, coverage, hasReplicas, tested } = result;
   const names = operations.map(({ name }) => name);
-  const extras = ['interrupted', 'repeated'].filter((extra) => names.some((name) => coverage.has(`${name} ${extra}`)));
+  const extras = EFFECT_KINDS.filter((extra) => names.some((name) => coverage.has(`${name} ${extra}`)));
   const cells = names.map((name, row) => [
     ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`, result))),
     ...extras.map((extra) => cellOf(`${name} ${extra}`, result)),

@@ -41,6 +41,7 @@ export class Boot {
   constructor(
     scenario: Scenario,
     readonly isRecorded: boolean,
+    private readonly onFailedRestore: (error: string) => void,
   ) {
     const setup = drawSetup(scenario, SEED, {});
     this.setup = setup;
@@ -99,7 +100,10 @@ export class Boot {
 
   /** Returns false if only a new boot can restore the data, for example because the schema has changed. */
   restore(): boolean {
-    return this.ask({ changes: 'undo' }) === undefined && !this.run.hasStopped;
+    const error = this.ask({ changes: 'undo' });
+    if (this.run.hasStopped) return false;
+    if (error !== undefined) this.onFailedRestore(error);
+    return error === undefined;
   }
 
   failure(): string | undefined {

@@ -3,6 +3,7 @@
 import type { Access } from '../../access/access.js';
 import { isWrite, leavesTransactionOpen, readsWriteOf, type DataUse } from '../../access/conflicts.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
+import { LATE_REPLY_MAX_MS } from '../../ordering/late-replies.js';
 import { timelineOf } from '../../search/timeline.js';
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
@@ -98,6 +99,16 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
     const isFromServer = last?.work.node !== CLIENT;
     return crashes && isFromServer ? [lost, replyLost, { kind: 'crash', place }] : [lost, replyLost];
   });
+}
+
+/** Holds the reply to each request to another server, so that the caller's timeout fires although the request had its effect. */
+export function lateRepliesOf(steps: readonly Step[]): readonly Interruption[] {
+  return withoutMiddleRounds(steps.filter(({ accesses }) => accesses.length === 0)).map(({ place }) => ({
+    kind: 'hold',
+    place: { ...place, isReply: true },
+    limitMs: LATE_REPLY_MAX_MS,
+    settleMs: 0,
+  }));
 }
 
 function footprintOf({ peer, accesses }: Step): DataUse {

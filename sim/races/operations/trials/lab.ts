@@ -37,6 +37,8 @@ export class Lab {
   /** Changes before this time count as part of `setup`. */
   private setupUntilMs = 0;
   private boot: Boot | undefined;
+  /** On the current boot. */
+  private hasRunOperation = false;
   /** Undefined if the current boot must not run another trial. */
   private usableUntilMs: number | undefined;
   /** By operation: the longest time from its return to its last write, which is how long its background work takes. */
@@ -46,6 +48,7 @@ export class Lab {
   constructor(
     private readonly scenario: Scenario,
     private readonly healMs: number,
+    private readonly onFailedRestore: (error: string) => void,
   ) {
     this.period = { startMs: 0, lengthMs: 2 * healMs + OPERATIONS_MS };
   }
@@ -69,6 +72,7 @@ export class Lab {
       }
       this.trials++;
       this.trialsOfBoot++;
+      this.hasRunOperation ||= trial.operations.length > 0;
       const run = new TrialRunner(this.currentBoot, trial, this.waitsFor(trial, kind)).run();
       if (run.failure !== undefined) this.retire();
       return run;
@@ -76,13 +80,14 @@ export class Lab {
   }
 
   private waitsFor(trial: Trial, kind: BootKind): Waits {
-    const waitsFully = trial.waitsFully || kind !== 'used';
+    const waitsFully = !trial.isBrief && (trial.waitsFully || kind !== 'used');
     return {
       // Keep the pause of a serial order short. An application may reject a double click only for a few seconds. After a
       // long pause both calls would succeed, and that outcome would then excuse a race in the guard.
       betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
       afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
-      leastMs: trial.leastMs ?? (kind === 'used' ? 0 : this.period.lengthMs),
+      laterMs: this.healMs,
+      leastMs: trial.leastMs ?? (kind === 'used' || trial.isBrief ? 0 : this.period.lengthMs),
     };
   }
 
@@ -141,7 +146,11 @@ export class Lab {
     this.close();
     this.boots++;
     this.trialsOfBoot = 0;
-    this.boot = new Boot(this.scenario, kind === 'recorded');
+    this.hasRunOperation = false;
+    this.boot = new Boot(this.scenario, kind === 'recorded', (error) => {
+      // What idle servers did at their start costs only one more boot.
+      if (this.hasRunOperation) this.onFailedRestore(error);
+    });
     const failure = this.boot.prepare(this.healMs, this.setupUntilMs, isVaried);
     // If what the idle servers did cannot be undone, boot again and count it as part of `setup`.
     if (failure === undefined && this.boot.idleUntil(this.period.startMs) === 'cannot-undo') {

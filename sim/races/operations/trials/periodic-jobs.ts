@@ -2,13 +2,13 @@
 // job that sums up new orders every second runs twice. After two concurrent operations it runs once. That difference is no race.
 //
 // The run with the job last must not excuse a real bug, so it is rejected in two cases. The job may have overlapped
-// with conflicting work (`mayHaveRaced`). Or an operation that is sent twice may take effect twice unless the job runs
-// in between (`jobStopsRepeat`).
+// with conflicting work (`mayHaveRaced`). Or only the job may stop the second operation, as when an order can be cancelled until
+// the job has marked it as paid (`jobStopsSecond`).
 import { isBefore, startOf, type Access, type Moment } from '../../access/access.js';
 import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { firstOf, groupBy, lastOf, type NonEmpty } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
-import type { Polls, Trial, TrialRun } from './trial.js';
+import { statusesOf, type Polls, type Trial, type TrialRun } from './trial.js';
 
 /** The statements of a request, of a job, or of one round of background work. */
 interface Round {
@@ -42,7 +42,7 @@ export async function runWithJobLast(serial: TrialRun, polls: Polls, record: Rec
     const endMs = ownEndMs(rounds);
     const early = rounds.find(({ isPeriodic, startMs }) => isPeriodic && startMs < endMs);
     if (early === undefined || attempt === ATTEMPTS_MAX)
-      return mayHaveRaced(rounds) || jobStopsRepeat(serial, run, rounds, polls) ? undefined : run;
+      return mayHaveRaced(rounds) || jobStopsSecond(serial, run, rounds, polls) ? undefined : run;
     // The job still ran before the operations had ended. Retry just after that round, far from the next one.
     delayMs = early.endMs - run.startMs;
   }
@@ -55,9 +55,12 @@ function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: Po
   return paused.some(({ shape }) => polls.has(shape)) && paused.some(hasWritten);
 }
 
-/** Whether an operation that runs twice repeats a write or a request, unless the job runs between the two calls. */
-function jobStopsRepeat(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: Round[], polls: Polls): boolean {
-  if (new Set(jobLast.trial.operations).size > 1) return false;
+/**
+ * Whether the job changes what the operations themselves do. An operation that is sent twice may make other writes without
+ * the job, such as an update in place of an insert, but must not repeat a write or a request.
+ */
+function jobStopsSecond(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: Round[], polls: Polls): boolean {
+  if (statusesOf(jobBetween) !== statusesOf(jobLast)) return true;
   const own = jobLastRounds.flatMap(({ isPeriodic, accesses }) => (isPeriodic ? [] : accesses));
   const shapes = new Set(own.map(({ shape }) => shape).filter((shape) => !polls.has(shape)));
   const effectsOf = ({ accesses, spans }: TrialRun): ReadonlyMap<string, readonly string[]> => {
@@ -65,11 +68,15 @@ function jobStopsRepeat(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: 
     const calls = spans.flatMap(({ messages }) => messages).flatMap(({ call, place }) => (call ? place.subject : []));
     return groupBy([...writes, ...calls], (effect) => effect);
   };
-  const withJobLast = effectsOf(jobLast);
-  return [...effectsOf(jobBetween)].some(([effect, { length }]) => length < (withJobLast.get(effect)?.length ?? 0));
+  const withJobBetween = effectsOf(jobBetween);
+  const isSentTwice = new Set(jobLast.trial.operations).size === 1;
+  return [...effectsOf(jobLast)].some(([effect, { length }]) => {
+    const expected = withJobBetween.get(effect)?.length;
+    return expected === undefined ? !isSentTwice : length > expected;
+  });
 }
 
-function hasWritten(access: Access): boolean {
+export function hasWritten(access: Access): boolean {
   return isWrite(access) && access.reply?.isEmpty !== true && !endsTransaction(access);
 }
 

@@ -121,7 +121,7 @@ export class SteeredRun {
   /** Says how to correct the addresses and logins that have failed. */
   advice(): readonly string[] {
     const { group, prepared } = this;
-    // One operation may use a wrong port while the others reach the same server, so that counts as unserved too.
+    // A wrong port needs advice even if other operations reach that server.
     const problems = group
       .usedNames()
       .connectionProblems.map((one) => ({ ...one, unserved: one.unserved ?? one.wrongPort }));

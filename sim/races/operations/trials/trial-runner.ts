@@ -1,19 +1,23 @@
+import { lateReplyFault } from '../../ordering/late-replies.js';
 import { crashFault, holdFault, resetFault, type Message } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
 import { itemAt } from '../../../../runtime/collections/lists.js';
 import { required } from '../../../../runtime/assert.js';
 import type { Access } from '../../access/access.js';
 import type { Boot } from './boot.js';
-import { isSerial, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
+import { isRace, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
 const RESPONSE_MS_MAX = 120_000;
 /** A varied trial starts later, so that times in whole seconds differ, and each of its messages takes longer. */
 const VARIED = { laterMs: 1_100, extraMs: 3 };
 /** Long enough for a held message to reach its receiver. */
 const ARRIVAL_MS = 3;
+const TIMEOUT_MS_MIN = 100;
 
-/** How long to wait for background work after the first operation and after the last, and how long the trial lasts at least. */
-export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'leastMs', number>>;
+type Hold = Interruption & { readonly kind: 'hold' };
+
+/** How long to wait for background work after the first operation, the last one and the `later` one, and how long the trial lasts at least. */
+export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'laterMs' | 'leastMs', number>>;
 
 /** Starts a trial's operations, counts the servers' messages until the planned one comes, and injects the fault there. */
 export class TrialRunner {
@@ -55,7 +59,30 @@ export class TrialRunner {
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
     const accesses = failure === undefined ? this.takeAccesses(startUs) : [];
     const spans = this.spans.map((span) => ({ ...span, endMs: required(span.endMs, 'the end of an operation') }));
-    return { ...collector.outcome, trial, startMs, endMs, spans, accesses, interrupted: this.interrupted[0], failure };
+    const ended = {
+      ...collector.outcome,
+      trial,
+      startMs,
+      endMs,
+      spans,
+      accesses,
+      interrupted: this.interrupted[0],
+      failure,
+    };
+    return trial.later === undefined || failure !== undefined
+      ? ended
+      : { ...ended, laterAccesses: this.runLater(trial.later) };
+  }
+
+  private runLater(operation: string): readonly Access[] {
+    const { boot } = this;
+    const slot = this.trial.operations.length;
+    const startUs = boot.run.nowMs * 1000;
+    boot.command({ operation, slot, replica: 1 });
+    boot.run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
+    // Its background work must not reach into the next trial.
+    boot.run.runFor(this.waits.laterMs);
+    return boot.run.hasStopped ? [] : this.takeAccesses(startUs);
   }
 
   private vary(): void {
@@ -69,16 +96,15 @@ export class TrialRunner {
     const { boot, trial } = this;
     // A recorded run keeps its accesses for its report, unless it only serves to time a periodic job.
     if (boot.isRecorded && trial.timing === undefined) return [];
-    // Only a serial trial's accesses are used, but the others must be taken too, to free them.
-    const accesses = boot.run.takeAccesses();
-    return isSerial(trial) ? accesses.filter(({ sent }) => sent.atUs >= fromUs) : [];
+    return boot.run.takeAccesses().filter(({ sent }) => sent.atUs >= fromUs);
   }
 
   private runOperations(): void {
     const { operations, interruption } = this.trial;
     const { run } = this.boot;
     if (interruption !== undefined) this.awaited = { kind: interruption.kind, place: interruption.place };
-    if (interruption?.kind === 'hold') this.interleave(interruption);
+    if (interruption?.kind === 'hold' && operations.length === 1) this.holdReply(interruption);
+    else if (interruption?.kind === 'hold') this.interleave(interruption);
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
       for (const slot of operations.keys()) {
@@ -93,8 +119,7 @@ export class TrialRunner {
     for (const slot of operations.keys()) this.finish(slot);
   }
 
-  /** Runs the first operation up to its hold, then the second one, and then releases the first. */
-  private interleave({ limitMs, settleMs, meeting }: Interruption & { readonly kind: 'hold' }): void {
+  private runUntilHeld(): void {
     const { interrupted } = this;
     const { run } = this.boot;
     this.start(0);
@@ -102,6 +127,26 @@ export class TrialRunner {
     // The statement may belong to background work, and come after the operation has returned.
     run.runUntil(() => interrupted.length > 0, this.waits.betweenMs);
     this.awaited = undefined;
+  }
+
+  /** Holds a reply until its caller gives up: it sends the request again, or the operation returns without the reply. */
+  private holdReply({ place, limitMs }: Hold): void {
+    const { run } = this.boot;
+    this.runUntilHeld();
+    if (this.interrupted.length === 0) return;
+    // What happens before any timeout, such as a concurrent request of the same kind, is no sign of giving up.
+    run.runFor(TIMEOUT_MS_MIN);
+    const sent = this.counts.get(place.subject);
+    const isAwaited = !this.hasEnded(0);
+    run.runUntil(() => this.counts.get(place.subject) !== sent || (isAwaited && this.hasEnded(0)), limitMs);
+    run.endFaults();
+  }
+
+  /** Runs the first operation up to its hold, then the second one, and then releases the first. */
+  private interleave({ limitMs, settleMs, meeting }: Hold): void {
+    const { interrupted } = this;
+    const { run } = this.boot;
+    this.runUntilHeld();
     if (meeting !== undefined && interrupted.length > 0) this.awaited = { kind: 'hold', place: meeting };
     this.start(1);
     const untilMs = run.nowMs + limitMs;
@@ -150,11 +195,14 @@ export class TrialRunner {
   private interrupt(kind: Interruption['kind'], message: Message): void {
     this.awaited = undefined;
     this.interrupted.push(message);
-    this.boot.run.inject(faultFor(kind, message), message);
+    this.boot.run.inject(faultFor(kind, message, this.trial), message);
   }
 }
 
-function faultFor(kind: Interruption['kind'], message: Message): PlannedFault {
-  if (kind === 'hold') return holdFault(kind, message);
-  return kind === 'reset' ? resetFault(kind, message) : crashFault(message, message.at.node);
+function faultFor(kind: Interruption['kind'], message: Message, trial: Trial): PlannedFault {
+  if (kind !== 'hold') return kind === 'reset' ? resetFault(kind, message) : crashFault(message, message.at.node);
+  if (isRace(trial)) return holdFault(kind, message);
+  // `holdReply` decides when it ends.
+  const { forMs: _, ...open } = lateReplyFault(message);
+  return open;
 }

@@ -19,7 +19,10 @@ export interface Place {
 /** What happens to the first operation of a trial. */
 export type Interruption =
   | { readonly kind: 'reset' | 'crash'; readonly place: Place }
-  /** It waits until the second one has reached `meeting`, has ended `settleMs` ago, or has taken `limitMs`. */
+  /**
+   * It waits until the second one has reached `meeting`, has ended `settleMs` ago, or has taken `limitMs`. Without a second
+   * operation, the place is a reply, which waits until the caller gives up or `limitMs` has passed.
+   */
   | {
       readonly kind: 'hold';
       readonly place: Place;
@@ -43,6 +46,10 @@ export interface Trial {
   readonly isOnTime?: boolean;
   /** Waits for `healMs`, however long the operations' background work has taken before. */
   readonly waitsFully?: boolean;
+  /** Ends as soon as the background work usually has, even on a fresh boot, so that short-lived keys still exist. */
+  readonly isBrief?: boolean;
+  /** An operation that runs once the outcome has been taken, to show what it reads. */
+  readonly later?: string;
   /** The trial lasts at least this long. */
   readonly leastMs?: number;
 }
@@ -61,8 +68,10 @@ export interface TrialRun extends Outcome {
   readonly startMs: number;
   readonly endMs: number;
   readonly spans: readonly Span[];
-  /** Only for a serial trial. */
+  /** Empty on a recorded boot, which keeps them for its report. */
   readonly accesses: readonly Access[];
+  /** Those of the trial's `later` operation. */
+  readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
   readonly interrupted: Write | undefined;
   /** Set if a process failed, or an operation never returned. */
@@ -71,4 +80,13 @@ export interface TrialRun extends Outcome {
 
 export function isSerial({ interruption, startsTogether }: Trial): boolean {
   return interruption === undefined && startsTogether !== true;
+}
+
+export function statusesOf({ results }: Outcome): string {
+  return results.map(({ status, isRefused }) => status ?? isRefused).join();
+}
+
+/** Whether two operations run concurrently. */
+export function isRace({ operations, interruption, startsTogether }: Trial): boolean {
+  return operations.length > 1 && (interruption?.kind === 'hold' || startsTogether === true);
 }

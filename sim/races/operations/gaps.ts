@@ -1,0 +1,71 @@
+// Lists what a search could not check. Each gap fails the test until it is accepted, because a pass must mean that the code
+// was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
+import { firstOf } from '../../../runtime/collections/lists.js';
+import type { Baseline } from './baseline.js';
+import { stepsOf } from './trials/interruptions.js';
+
+export interface Gap {
+  /** The operation or check. */
+  readonly name: string;
+  readonly text: string;
+  /** The entries of `accept` that accept it. */
+  readonly entries: readonly string[];
+}
+
+export function unstableGap(name: string, entries: readonly string[]): Gap {
+  const reason = `it leaves different data in ${entries.join(', ')} even without concurrency`;
+  return { name, text: `${name} cannot be checked, because ${reason}. Make that data repeatable.`, entries };
+}
+
+/** Undefined if the operation has succeeded in some trial, and reaches a database or another server. */
+export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
+  const [run] = baseline.aloneOf(name).runs;
+  const { status, reason } = firstOf(run.results);
+  const gap = (part: string, why: string): Gap => ({
+    name,
+    text: `${name} tested nothing, because ${why}`,
+    entries: [`${name}: ${part}`],
+  });
+  if (!baseline.succeeded.has(name)) {
+    const advice = baseline.advice.get(name) ?? [];
+    return gap('always fails', [`it always failed: ${[status, reason].join(' ').trim()}`, ...advice].join('; '));
+  }
+  if (stepsOf(run, 0, baseline.idle.polls).length > 0) return undefined;
+  return gap('reaches nothing', 'it never reached a database or another server.');
+}
+
+/** The writes that no comparison has seen. */
+export function uncomparedGaps({ uncompared, idle, accepted }: Baseline): readonly Gap[] {
+  const unsupported = [...uncompared].filter(([entry]) => !accepted.applyToName(entry));
+  const gap = ([entry, name]: readonly [string, string], why: string): Gap => ({
+    name,
+    text: `${name} wrote to ${entry}, ${why}`,
+    entries: [entry],
+  });
+  return [
+    ...unsupported.map((write) => gap(write, 'which Orrery cannot compare. Check it in a test with assertions.')),
+    ...[...idle.hiddenWrites].map((write) =>
+      gap(write, 'which is not compared, because idle servers change it too. Turn their job off for this test.'),
+    ),
+  ];
+}
+
+/** @param tested The operations without a gap. */
+export function warningsOf(tested: ReadonlySet<string>, baseline: Baseline): readonly string[] {
+  const { idle, accepted } = baseline;
+  const warnings: string[] = [];
+  for (const name of tested) {
+    const { startMs, endMs, messages } = firstOf(baseline.aloneOf(name).runs[0].spans);
+    if (endMs - startMs <= 1 && messages.length > 0)
+      warnings.push(
+        `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,
+      );
+  }
+  const exempted = [...idle.exempted.keys()].filter((entry) => !idle.hiddenWrites.has(entry));
+  if (exempted.length > 0)
+    warnings.push(`Not compared, because only idle servers change them: ${exempted.join(', ')}.`);
+  for (const entry of accepted.unused)
+    if (!idle.exempted.has(entry))
+      warnings.push(`accept: '${entry}' matches no finding and no changed data. Correct or remove it.`);
+  return warnings;
+}

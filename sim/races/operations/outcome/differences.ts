@@ -1,0 +1,74 @@
+// Names what differs between two outcomes, as the `accept` option does: a column if rows were updated, and otherwise the table.
+import { groupBy } from '../../../../runtime/collections/lists.js';
+import type { Difference } from './comparison.js';
+
+/** A column, table, key or kind of request that differs. */
+export interface Change {
+  /** For example `items.stock`, `orders` or `cart:*`. */
+  readonly entry: string;
+  /** The `name` of its differences. */
+  readonly table: string;
+  /** Unset if whole rows differ. */
+  readonly column?: string;
+  /** How many values or rows differ. */
+  readonly size: number;
+  readonly isTimestamp: boolean;
+}
+
+interface Cell {
+  readonly label: string;
+  readonly text: string;
+  readonly count: number;
+}
+
+export function changesOf(differences: readonly Difference[]): readonly Change[] {
+  return [...byName(differences)].flatMap(([table, rows]): Change | Change[] => {
+    const cells = changedCells(rows);
+    if (cells.length === 0)
+      return { entry: patternOf(table), table, size: sizeOf(rows), isTimestamp: areTimes(cellsOf(rows)) };
+    // The label `data.items[0]` is in the column `data`.
+    return [...groupBy(cells, ({ label }) => label.replace(/[.[].*/s, ''))].map(([column, own]) => {
+      const entry = patternOf(`${table}.${column}`);
+      return { entry, table, column, size: sizeOf(own), isTimestamp: areTimes(own) };
+    });
+  });
+}
+
+export function entriesFor(differences: readonly Difference[]): readonly string[] {
+  return [...new Set(changesOf(differences).map(({ entry }) => entry))];
+}
+
+/** The values that differ in the rows of one table. Empty if the number of rows differs. */
+export function changedCells(rows: readonly Difference[]): readonly Cell[] {
+  if (totalOf(rows) !== 0) return [];
+  // A value that one outcome has as often as the other cancels out.
+  return [...groupBy(cellsOf(rows), ({ label, text }) => `${label}\0${text}`).values()]
+    .map((alike) => ({ ...alike[0], count: totalOf(alike) }))
+    .filter(({ count }) => count !== 0);
+}
+
+export function byName(differences: readonly Difference[]): ReadonlyMap<string, readonly Difference[]> {
+  return groupBy(differences, ({ name }) => name);
+}
+
+/** A masked part of a name, as in `cart:<new>`, becomes `*`. */
+export function patternOf(name: string): string {
+  return name.replace(/<[\w +]+>/g, '*');
+}
+
+function cellsOf(rows: readonly Difference[]): readonly Cell[] {
+  return rows.flatMap(({ columns, count }) => columns.map(([label, text]) => ({ label, text, count })));
+}
+
+function areTimes(cells: readonly Cell[]): boolean {
+  const values = cells.filter(({ text }) => text !== 'null');
+  return values.length > 0 && values.every(({ text }) => text.startsWith('<time'));
+}
+
+function totalOf(items: readonly { readonly count: number }[]): number {
+  return items.reduce((sum, { count }) => sum + count, 0);
+}
+
+function sizeOf(items: readonly { readonly count: number }[]): number {
+  return items.reduce((sum, { count }) => sum + Math.abs(count), 0);
+}

@@ -1,0 +1,42 @@
+// Names the statements that a finding's heading blames. For a race, these are two that conflict: in a lost update, the SELECT
+// and the other request's UPDATE that followed it. The statement that was held only made room for them.
+import { isBefore, startOf, type Access } from '../../access/access.js';
+import { endsTransaction, readsWriteOf, sharedNames } from '../../access/conflicts.js';
+import { isRace, type TrialRun } from '../trials/trial.js';
+import { interruptedAccess, lineOf } from './statements.js';
+
+/**
+ * @param tables Those with wrong rows.
+ * @param shown The statements that the finding shows.
+ */
+export function placesOf(run: TrialRun, tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
+  if (isRace(run.trial)) return conflictOf(tables, shown);
+  const subject = run.interrupted && run.trial.interruption?.place.subject;
+  // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
+  return subject === undefined ? [] : [placeOf(subject.replace(/^\S+ \((.*)\)$/, '$1'), interruptedAccess(run, shown))];
+}
+
+function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
+  const statements = shown.filter((access) => !endsTransaction(access));
+  const pairs = statements.flatMap((first) =>
+    statements
+      .filter((second) => second.work.id !== first.work.id && isBefore(startOf(first), startOf(second)))
+      .flatMap((second) => sharedNames(first, second).map((name) => ({ first, second, name }))),
+  );
+  // A read that a write overtook is the usual cause. Among those, prefer one on the wrong data, and then the earliest.
+  const scoreOf = ({ first, second, name }: (typeof pairs)[number]): number =>
+    2 * Number(readsWriteOf(first, second)) + Number(tables.has(name));
+  const [best] = pairs.sort((a, b) => scoreOf(b) - scoreOf(a) || startOf(a.first).order - startOf(b.first).order);
+  if (best === undefined) return [];
+  const places = [best.first, best.second].map((access) => {
+    const [verb = ''] = /^\w+/.exec(access.text) ?? [];
+    return placeOf(`${verb.toUpperCase()} ${best.name}`.trim(), access);
+  });
+  return [...new Set(places)];
+}
+
+/** For example `UPDATE carts (src/cart.js:12)`. */
+function placeOf(statement: string, access: Access | undefined): string {
+  const line = lineOf(access);
+  return `${statement.replace(/^WITH /, 'a statement on ')}${line === undefined ? '' : ` (${line})`}`;
+}
