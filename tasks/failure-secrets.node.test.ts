@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
 import { formatFailure } from '../service/executors/executor.js';
 import { BACKENDS, testScheduler } from './open-schedulers.fixture.js';
@@ -10,7 +11,8 @@ const THROWN = [
   new Error(`Invalid URL: postgres://shop:${SECRET}/?x@db.example.org`),
   new Error(`Command failed: curl -H 'Authorization: Bearer ${SECRET}'`),
   new Error(`cannot connect to host=db password=${SECRET} user=shop`),
-  { status: 401, headers: { authorization: SECRET, 'x-api-key': SECRET } },
+  { status: 401, headers: { authorization: SECRET, 'x-api-key': SECRET, 'set-cookie': [SECRET] } },
+  { status: 401, config: { method: 'get', headers: { 'x-shop': SECRET }, params: { key: SECRET } } },
   `redis://:${SECRET}@cache.example.org`,
 ];
 
@@ -32,4 +34,40 @@ it("removes credentials from a command's output, and keeps what only resembles t
   const harmless =
     'Basic authentication failed at http://[::1]:80/@a, http://npm.example.org:81/@b/c and file:///a.js?v:1:2';
   expect(formatFailure(harmless, '')).toBe(harmless);
+});
+
+const request = { method: 'post', url: `https://crm.example.org/a?key=${SECRET}`, headers: { 'x-shop': SECRET } };
+const sent = { method: 'post', url: 'https://crm.example.org/a' };
+/** Shaped like an error of axios, and like a response of superagent. */
+const clientError = Object.assign(new Error('status 500'), { config: request, status: 500 });
+const response = Object.assign(new EventEmitter(), { status: 200, toJSON: () => ({ req: request, status: 200 }) });
+
+it('a returned error or response is stored without the credentials of its request', async () => {
+  const { scheduler } = testScheduler();
+  const results = () => ({ clientError, response, own: { request, status: 200 } });
+  const plain = scheduler.handle('plain', results);
+  const durable = scheduler.durable('durable', (_input: null, run) => run.step('call', results));
+  await scheduler.start();
+  for (const task of [plain, durable])
+    expect(await (await task.submit(null)).result()).toEqual({
+      clientError: { name: 'Error', message: 'status 500', config: sent, status: 500 },
+      response: { req: sent, status: 200 },
+      own: { request, status: 200 },
+    });
+});
+
+it("a run's log has no credentials of a logged error or response", async () => {
+  const { scheduler } = testScheduler();
+  const logs = scheduler.handle('logs', (_input: null, { log }) => {
+    log.error('failed', clientError, { error: clientError }, new Error('wrapped', { cause: clientError }));
+    log.info({ status: 200, config: request }, THROWN[0], new AggregateError([clientError]));
+    log.info('%s', 'https://example.org/?page=2', new Map([['a', 1]]));
+  });
+  await scheduler.start();
+  const run = await logs.submit(null);
+  await run.result();
+  const text = (await Array.fromAsync(run.logs())).map((line) => line.text).join('\n');
+  expect(text).not.toContain('hunter2');
+  for (const kept of ['failed Error: status 500', '[cause]', sent.url, "?page=2 Map(1) { 'a' => 1 }"])
+    expect(text).toContain(kept);
 });

@@ -1,5 +1,6 @@
 import { format } from 'node:util';
 import type { LogLevel, LogStream } from '../run-logs/lines.js';
+import { printable } from '../process/error-secrets.js';
 
 /** Receives the output of one attempt. `text` may hold any number of lines, and may end in the middle of one. */
 export interface AttemptOutput {
@@ -8,7 +9,7 @@ export interface AttemptOutput {
 
 /**
  * Writes lines to the log of a run, which `Run.logs` and `orrery task logs` read. Each method formats its arguments as
- * `console.log` does. An attempt keeps the first 250,000 and the last 750,000 characters.
+ * `console.log` does, but without the credentials of errors. An attempt keeps the first 250,000 and the last 750,000 characters.
  */
 export interface RunLogger {
   debug(this: void, ...values: unknown[]): void;
@@ -42,6 +43,6 @@ export class AttemptLogger implements RunLogger {
   }
 
   #method(level: LogLevel): RunLogger[LogLevel] {
-    return (...values) => this.#output?.write(level, `${format(...values)}\n`);
+    return (...values) => this.#output?.write(level, `${format(...values.map((value) => printable(value)))}\n`);
   }
 }

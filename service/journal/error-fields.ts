@@ -1,10 +1,10 @@
 import { isInstance } from '../../runtime/schema/lost-contents.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { RecordedValue } from './records.js';
-import { withoutUrlSecrets } from '../process/error-secrets.js';
+import { isOutcome, isRequest, withoutRequestSecrets, withoutUrlSecrets } from '../process/error-secrets.js';
 import { isError } from '../process/user-code.js';
 import { encodeValue } from '../values/encode.js';
-import { kindOf } from '../values/kinds.js';
+import { isHandle, kindOf } from '../values/kinds.js';
 
 /** In characters of JSON. */
 const FIELDS_LENGTH = 4_000;
@@ -12,9 +12,6 @@ const FIELDS_DEPTH = 8;
 /** An error can refer to a whole client, so the search for its data is bounded. */
 const VISITS_PER_FIELD = 2_000;
 
-/** HTTP clients attach the request under these names. Any of its headers, its URL or its body can hold a credential. */
-const REQUEST_NAME = /^_?(config|options|req|request|requestOptions)$/;
-const HTTP_METHOD = /^(get|head|post|put|patch|delete|options)$/i;
 const CREDENTIAL_NAME =
   /^((proxy-)?authorization|(set-)?cookie|x-[\w-]*(key|token|secret)|api-key|rawHeaders|_header)$/i;
 /** These are credentials only in headers and clients. Elsewhere they are data, such as the fields of a form. */
@@ -67,7 +64,7 @@ function dataAt(owner: Fields, name: string, search: Search, hasSecrets = false)
     if (!isObject(value)) return typeof value === 'function' || typeof value === 'symbol' ? undefined : value;
     if (search.visitsLeft < 0 || search.ancestors.includes(value) || search.ancestors.length >= FIELDS_DEPTH)
       return undefined;
-    if (isRequest(name, value)) return requestOf(value);
+    if (isRequest(name, value)) return withoutRequestSecrets(value);
     const isSensitive = hasSecrets || /headers$/i.test(name) || mayBeClient(value);
     if (['Map', 'Set'].includes(kindOf(value))) return collectionOf(value as never, search, isSensitive);
     const json: unknown =
@@ -109,27 +106,8 @@ function collectionOf(all: Map<unknown, unknown> | Set<unknown>, search: Search,
   return isMap ? new Map(kept) : new Set(kept.map(([, data]) => data));
 }
 
-function isRequest(name: string, value: Fields): boolean {
-  const hasMethod = typeof value.method === 'string' && HTTP_METHOD.test(value.method);
-  if (REQUEST_NAME.test(name)) return hasMethod || 'headers' in value;
-  return hasMethod && 'headers' in value && !isOutcome(value);
-}
-
 function mayBeClient(value: Fields): boolean {
   return kindOf(value) === 'Object' && isInstance(value) && !isOutcome(value);
-}
-
-/** An error or a response. */
-function isOutcome(value: Fields): boolean {
-  return typeof (value.status ?? value.statusCode) === 'number' || isError(value);
-}
-
-/** The method, and the URL without its user, password and query. */
-function requestOf({ method, url }: Fields): Fields {
-  return {
-    ...(typeof method === 'string' && { method }),
-    ...(typeof url === 'string' && { url: url.split(/[?#]/, 1)[0]!.replace(/\/\/[^/]*@/, '//') }),
-  };
 }
 
 /** Keeps the shortest fields that fit, so that a long body does not displace a status. */
@@ -158,11 +136,6 @@ function storedLength(name: string, field: unknown): number {
   } catch {
     return Number.MAX_SAFE_INTEGER;
   }
-}
-
-/** A socket, a stream, a connection or a response. */
-function isHandle(value: Fields): boolean {
-  return typeof value.on === 'function' || kindOf(value) === 'Response';
 }
 
 function isObject(value: unknown): value is Fields {

@@ -1,4 +1,4 @@
-/* The text of an error is logged and stored, and libraries often repeat a credential in it. */
+/* Errors are logged and stored, and libraries often repeat a credential in an error's text or attach it in a request. */
 
 /** What follows the scheme of a URL. The `file:` URLs of a stack trace end in a line number, which must stay. */
 const AFTER_SCHEME = /(?<!file):\/\/[^\s"<>]+/g;
@@ -10,7 +10,7 @@ const AUTHORIZATION = /\b(Bearer|Basic) (?=[\w.~+/-]{12})(?![A-Z]?[a-z-]+(?![\w+
 const ASSIGNED_PASSWORD = /(password=)(?:'[^']*'|"[^"]*"|[^\s;&'"]+)/gi;
 /** A credential among the fields that `util.inspect` prints. */
 const INSPECTED_SECRET =
-  /((?:authorization|cookie|pass(?:word|phrase)?|secret|token|auth|(?:api|access|private)[-_]?key)'?:\s+)(['"`])(?:\\.|(?!\2)[^\\])*\2/gi;
+  /((?:authorization|cookie|pass(?:word|phrase)?|secret|token|auth|(?:api|access|private)[-_]?key)'?:\s+(?:\[\s*)?)(['"`])(?:\\.|(?!\2)[^\\])*\2/gi;
 
 /** Removes the user and password of each URL in a string, and by default its query and fragment. */
 export function withoutUrlSecrets(text: string, keepsQuery = false): string {
@@ -28,4 +28,64 @@ export function withoutSecrets(text: string): string {
 /** Masks the credentials in the output of `util.inspect`. A thrown object can be a whole request. */
 export function withoutSecretFields(inspected: string): string {
   return inspected.replace(INSPECTED_SECRET, "$1'***'");
+}
+
+/** The method and the bare URL of an HTTP request. Its headers, its query and its body can hold credentials. */
+export function withoutRequestSecrets({ method, url }: { readonly method?: unknown; readonly url?: unknown }): object {
+  return {
+    ...(typeof method === 'string' && { method }),
+    ...(typeof url === 'string' && { url: url.replace(/[?#].*/s, '').replace(/\/\/[^/]*@/, '//') }),
+  };
+}
+
+/** HTTP clients attach the request to their errors and responses under these names. */
+const REQUEST_NAME = /^_?(config|options|req|request|requestOptions)$/;
+const HTTP_METHOD = /^(get|head|post|put|patch|delete|options)$/i;
+
+/** Whether the field `name` holds an HTTP request. */
+export function isRequest(name: string, value: object): boolean {
+  const hasMethod = 'method' in value && typeof value.method === 'string' && HTTP_METHOD.test(value.method);
+  if (REQUEST_NAME.test(name)) return hasMethod || 'headers' in value;
+  return hasMethod && 'headers' in value && !isOutcome(value);
+}
+
+/** Whether the value is an error or an HTTP response. */
+export function isOutcome(value: object): boolean {
+  const { status, statusCode } = value as Readonly<Record<string, unknown>>;
+  return typeof (status ?? statusCode) === 'number' || isError(value);
+}
+
+/** `console.log` prints the fields of objects down to this level. */
+const PRINTED_LEVELS = 3;
+
+/**
+ * Removes the credentials from the errors and HTTP responses in a value that is about to be printed. It copies only the
+ * objects that change, so everything else prints as usual.
+ */
+export function printable(value: unknown, levelsLeft = PRINTED_LEVELS): unknown {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || levelsLeft === 0) return value;
+  const fields = Object.getOwnPropertyDescriptors(value) as Record<string, PropertyDescriptor>;
+  // The getter of a stack works only on the original error.
+  if (isError(value)) fields.stack = { value: value.stack };
+  let isChanged = false;
+  for (const [name, field] of Object.entries(fields)) {
+    const safe = safeField(value, name, field.value, levelsLeft);
+    if (Object.is(safe, field.value)) continue;
+    field.value = safe;
+    isChanged = true;
+  }
+  if (!isChanged) return value;
+  // The copy lacks the private fields that the methods of the original's class may need.
+  return Object.defineProperties(Array.isArray(value) ? [] : isError(value) ? new Error() : {}, fields);
+}
+
+function safeField(owner: object, name: string, field: unknown, levelsLeft: number): unknown {
+  if (typeof field === 'string') return isError(owner) ? withoutSecrets(field) : field;
+  if (typeof field !== 'object' || field === null) return field;
+  return isRequest(name, field) && isOutcome(owner) ? withoutRequestSecrets(field) : printable(field, levelsLeft - 1);
+}
+
+/** Whether the value is an Error, even one from another realm, such as an error that Node throws inside a jest test. */
+export function isError(thrown: unknown): thrown is Error {
+  return thrown instanceof Error || Object.prototype.toString.call(thrown) === '[object Error]';
 }

@@ -1,6 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { inspect, types } from 'node:util';
-import { withoutSecretFields, withoutSecrets } from './error-secrets.js';
+import { inspect } from 'node:util';
+import { isError, printable, withoutSecretFields, withoutSecrets } from './error-secrets.js';
+
+export { isError };
 
 /** The owner of running user code: an attempt, or the loading of a module. Uncaught errors are attributed to it. */
 export interface CodeOwner {
@@ -30,11 +32,6 @@ export function ownerOfRunningCode(): CodeOwner | undefined {
 
 /** The limit on error causes shown. Causes can form a cycle, and an AggregateError can hold any number of errors. */
 const CAUSES_MAX = 8;
-
-/** Whether the value is an Error, even one from another realm, such as an error that Node throws inside a jest test. */
-export function isError(thrown: unknown): thrown is Error {
-  return types.isNativeError(thrown) || thrown instanceof Error;
-}
 
 /** The message of a thrown value and those of its causes, without credentials. Never throws, whatever the value is. */
 export function thrownText(thrown: unknown): string {
@@ -75,7 +72,7 @@ function causesOf(thrown: unknown): readonly unknown[] {
 function ownText(thrown: unknown): string {
   try {
     if (!isError(thrown))
-      return withoutSecrets(typeof thrown === 'string' ? thrown : withoutSecretFields(inspect(thrown)));
+      return withoutSecrets(typeof thrown === 'string' ? thrown : withoutSecretFields(inspect(printable(thrown))));
     return withoutSecrets(String(thrown.message) || String(thrown.name));
   } catch {
     return 'a value that cannot be displayed';

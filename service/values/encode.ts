@@ -8,8 +8,9 @@ import {
   type StoredValue,
   type ValueTypes,
 } from '../../scheduler/model/index.js';
+import { isRequest, withoutRequestSecrets } from '../process/error-secrets.js';
 import { hiddenStateOf } from './hidden-state.js';
-import { isDate, isInstance, kindOf } from './kinds.js';
+import { isDate, isHandle, isInstance, kindOf } from './kinds.js';
 import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 
 /** Thrown when a value cannot be stored. The message starts with the path to the offending part. */
@@ -148,8 +149,11 @@ class Encoder implements Measure {
     const leaf = isOrdinary ? undefined : this.#leaf(value);
     if (leaf !== undefined) return leaf;
     const { toJSON } = value as { readonly toJSON?: unknown };
-    if (usesToJson && typeof toJSON === 'function')
-      return this.encode(toJSON.call(value, String(this.#path.at(-1) ?? '')), false);
+    if (usesToJson && typeof toJSON === 'function') {
+      const json: unknown = toJSON.call(value, String(this.#path.at(-1) ?? ''));
+      const mayHaveRequest = kindOf(json) === 'Object' && (isInstance(value, Error) || isHandle(value));
+      return this.encode(mayHaveRequest ? withSafeRequests(json as object) : json, false);
+    }
     if (this.#ancestors.includes(value))
       throw this.refusal('is a circular reference; leave it out, or pass an id instead');
     if (this.#ancestors.push(value) > this.depthMax) {
@@ -188,7 +192,10 @@ class Encoder implements Measure {
     }
     // An error's name and message are not enumerable, so copy them explicitly.
     if (isInstance(value, Error))
-      return this.#fields(Object.assign({ name: value.name, message: value.message }, value), this.trimsInstances);
+      return this.#fields(
+        { name: value.name, message: value.message, ...withSafeRequests(value) },
+        this.trimsInstances,
+      );
     const kind = kindOf(value);
     // Reject objects whose contents would be lost: typed arrays, and built-ins without fields, such as a Promise.
     if (ArrayBuffer.isView(value) || (kind !== 'Object' && Object.keys(value).length === 0)) {
@@ -260,6 +267,17 @@ class Encoder implements Measure {
 
 const BOXED_KINDS: readonly string[] = ['Boolean', 'Number', 'String', 'BigInt', 'Symbol'];
 const TOO_LARGE = 'store large data elsewhere and pass a reference to it';
+
+/** The fields of an error or a response, without the credentials of its request. */
+function withSafeRequests(outcome: object): object {
+  const fields: [string, unknown][] = Object.entries(outcome);
+  return Object.fromEntries(
+    fields.map(([name, field]) => [
+      name,
+      typeof field === 'object' && field !== null && isRequest(name, field) ? withoutRequestSecrets(field) : field,
+    ]),
+  );
+}
 
 function messageOf(thrown: unknown): string {
   try {
