@@ -31,15 +31,6 @@ test('a failure compensates in reverse order, except for steps that deny an effe
   ]);
 });
 
-test('a compensation may return anything, because its result is not stored', async () => {
-  const { outcome } = await trialOf(async (run, effect) => {
-    await sagaOf(run, effect)('charge');
-    await run.step('reserve', () => null, { undo: () => new Response('released') });
-    fail('no courier');
-  });
-  expect(outcome).toMatchObject({ undo: 'UNDONE', effects: ['undo charge: charge'] });
-});
-
 test.each([
   ['nothing', 0, [], []],
   ['another error', 1, [], ['undo a: undefined']],

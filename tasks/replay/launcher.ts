@@ -212,9 +212,7 @@ export class Launcher {
     });
     this.#attempts.set(attempt, operation);
     const { aroundStep } = options;
-    // Nothing reads the result of a compensation, so one that cannot be stored must not fail it.
-    const work: Work['call'] = kind === 'undo' ? async (given) => void (await call(given)) : call;
-    const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => work(given)) : work;
+    const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
     operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));
   }
 
