@@ -133,11 +133,12 @@ describe('cases that could be mistaken for success', () => {
     expect((await orrery('check', 'by-key', '--model', 'cas-register', '--independent')).err).not.toContain('warning');
   });
 
-  it('accepts an empty history with a warning', async () => {
+  it('fails on an empty history, unless it is accepted', async () => {
     writeFileSync(join(folder, 'idle.jsonl'), '{"history":1,"model":"kv"}\n');
     const { code, err } = await orrery('check', 'idle.jsonl');
     expect(err).toContain('idle.jsonl: the history has no operations');
-    expect(code).toBe(0);
+    expect(code).toBe(4);
+    expect((await orrery('check', '--accept', 'idle.jsonl', 'idle.jsonl')).code).toBe(0);
   });
 });
 

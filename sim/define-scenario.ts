@@ -53,8 +53,17 @@ export const DELAY_FAULTS: readonly string[] = Object.freeze([
   'hold',
 ]);
 
-/** Marks a list of faults that is one of Orrery's defaults, and not the user's choice. */
+/** Marks a list of faults, fault options or properties as Orrery's default, and not the user's choice. */
 export const IS_DEFAULT = Symbol.for('orrery.defaultFaults');
+/** The key under which a `scripted` function of Orrery lists the kinds of faults that the user asked it for. */
+export const NAMED_KINDS = Symbol.for('orrery.namedKinds');
+/** Marks Orrery's own scenarios. A spread copies it. */
+export const IS_BUILT_IN = Symbol.for('orrery.builtInScenario');
+
+/** Defines one of Orrery's own scenarios. Its variants share checks and faults, and not every variant reaches each one. */
+export function builtInScenario(definition: Scenario): Scenario {
+  return Object.assign(scenario(definition), { [IS_BUILT_IN]: true });
+}
 
 export function defaultFaults(kinds: readonly string[]): readonly string[] {
   return Object.freeze(Object.defineProperty([...kinds], IS_DEFAULT, { value: true }));
@@ -65,6 +74,10 @@ const DELAYS: SwarmOptions = Object.freeze({
   faults: defaultFaults(DELAY_FAULTS),
   maxDown: 1,
 });
+
+const DEFAULT_PROPERTIES: Properties = Object.freeze(
+  Object.defineProperty({ eventually: Object.freeze({ clientsFinish }) }, IS_DEFAULT, { value: true }),
+);
 
 const DEFAULT_DURATIONS = Object.freeze({ faultMs: 3_000, healMs: 30_000 });
 type Duration = keyof typeof DEFAULT_DURATIONS;
@@ -90,7 +103,7 @@ export function scenario(definition: ScenarioDefinition): Scenario {
     faults = DELAYS,
     faultMs = DEFAULT_DURATIONS.faultMs,
     healMs = DEFAULT_DURATIONS.healMs,
-    properties = { eventually: { clientsFinish } },
+    properties = DEFAULT_PROPERTIES,
   } = definition;
   const setup: Scenario['setup'] = (random, params) => completeSetup(definition, definition.setup(random, params));
   // The definition can be an instance of a class, whose methods a spread would lose.

@@ -155,6 +155,11 @@ export interface Scenario {
    */
   readonly sometimesAfterSeeds?: number;
   /**
+   * The names of findings that neither fail a hunt nor cause a warning, such as a property that is expected to see nothing.
+   * A failure's message shows its name. A violation cannot be accepted. Default: none.
+   */
+  readonly accept?: readonly string[];
+  /**
    * Returns slightly smaller clusters for the minimiser to try. A correct system must still satisfy all properties in
    * each of them. `smallerMemberships` covers the common case. You do not need this function to remove `client` nodes,
    * because the minimiser does that itself. The minimiser also drops the workload items that are addressed to removed

@@ -115,30 +115,37 @@ describe('simulate', () => {
     expect(message).toMatch(/wrote \d, read 0[^]*no artifact: cannot write to/);
   });
 
-  it('fails if the budget rules out a named fault, and prints warnings', async () => {
-    const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
+  it('fails if the budget rules out a named fault or a property checked nothing, unless that is accepted', async () => {
     const idle = { ...forgets, faults: { faults: ['crash'] }, properties: { always: { idle: () => ({}) } } };
-    expect(await failureOf(idle, { seeds: 2 })).toContain('crash can never be injected');
-    expect(warn).toHaveBeenCalledWith('register: warning: property always.idle checked nothing in any run');
-    warn.mockRestore();
+    expect(await failureOf(idle, { seeds: 2 })).toMatch(
+      /crash can never be injected[^]*always.idle checked nothing[^]*accept: \['crash', 'idle'\]/,
+    );
+    const options = { seeds: 2, accept: ['crash'], failOnWarnings: true };
+    await simulateSeeds('idle', import.meta.filename, { ...idle, accept: ['idle'] }, options, undefined);
   });
 
-  it('fails on a warning only with failOnWarnings', async () => {
+  it('only warns about an idle property if ORRERY_SEEDS leaves out some of the seeds', async () => {
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
     const idle = { ...forgets, faults: 'none', properties: { always: { idle: () => ({}) } } };
-    expect(await failureOf(idle, { seeds: 2, failOnWarnings: true })).toContain('always.idle checked nothing');
-    const misspelled = { seeds: 1, failOnWarnings: true, shrinkRun: 0 };
-    expect(await failureOf({ ...forgets, faults: 'none' }, misspelled)).toContain('did you mean "shrinkRuns"');
-    await simulateSeeds('idle', import.meta.filename, idle, { seeds: 2 }, undefined);
     await simulateSeeds('idle', import.meta.filename, idle, { failOnWarnings: true }, '1..1');
+    expect(warn).toHaveBeenCalledWith('register: warning: property always.idle checked nothing in any run');
+    expect(await failureOf(idle, { seeds: 1 }, '1..2')).toContain('always.idle checked nothing');
     warn.mockRestore();
   });
 
-  it('warns about an unknown option, even if a seed fails', async () => {
+  it('fails on advice only with failOnWarnings', async () => {
     const warn = vi.spyOn(console, 'warn').mockImplementation(() => undefined);
-    await failureOf(forgets, { shrinkRuns: 0, failOnWarning: true });
-    expect(warn).toHaveBeenCalledWith(expect.stringMatching(/warning: failOnWarning: .*did you mean "failOnWarnings"/));
+    const endless = { ...forgets, faults: 'none', endsWhen: 'done' };
+    await simulateSeeds('endless', import.meta.filename, endless, { seeds: 1 }, undefined);
+    expect(await failureOf(endless, { seeds: 1, failOnWarnings: true })).toContain("accept: ['endsWhen']");
     warn.mockRestore();
+  });
+
+  it.each([
+    [{ failOnWarning: true }, /failOnWarning: .*did you mean "failOnWarnings"/],
+    [{ accept: 'idle' }, /accept: expected a list/],
+  ])('rejects the options %j', async (options, message) => {
+    await expect(simulateSeeds('odd', import.meta.filename, forgets, options, undefined)).rejects.toThrow(message);
   });
 
   it('reruns the failing seed when ORRERY_SEEDS is set', async () => {
@@ -160,7 +167,7 @@ describe('simulate', () => {
     const never = registerScenario(forgetful, { flew: () => ({ observe: () => false }) });
     const plan = { faults: [] };
     expect(await failureOf({ ...never, sometimesAfterSeeds: 10 }, { seeds: 10, plan })).toContain(
-      'never reached in 10 seeds: flew',
+      'sometimes flew: never reached in 10 seeds',
     );
     expect(await failureOf({ ...never, sometimesAfterSeeds: 10 }, { seeds: 9, plan })).toBe('');
   });

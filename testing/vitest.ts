@@ -5,15 +5,7 @@
 import { createRequire } from 'node:module';
 import { relative, resolve } from 'node:path';
 import { test } from 'vitest';
-import {
-  explore,
-  parseSeedRange,
-  PlacedRun,
-  scenarioOf,
-  type Exploration,
-  type ExploreOptions,
-  type GuardedResult,
-} from '../sim/hunt/index.js';
+import { explore, PlacedRun, scenarioOf, type ExploreOptions, type GuardedResult } from '../sim/hunt/index.js';
 import {
   InvalidPlan,
   InvalidRun,
@@ -26,14 +18,14 @@ import type { Cause } from '../sim/races/access/cause.js';
 import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { describeFaultsLeft, Minimiser, runSearch } from '../sim/minimise/index.js';
 import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
-import { SOMETIMES_AFTER_SEEDS } from '../sim/hunt/outcomes/ending.js';
+import { EXPLORE_OPTIONS, seedsOfTest } from '../sim/hunt/explore.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
 import type { OperationsDefinition } from '../sim/races/operations/definition.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
 import type { ServersDefinition, TestPlace } from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeCoverage } from '../sim/usage/coverage.js';
-import { describeRuledOut } from '../sim/usage/findings.js';
+import { describeFailures, describeWarnings, validateAccept } from '../sim/usage/findings.js';
 import { fromEventLoop } from '../sim/process/microtasks.js';
 import { validateOptionNames } from '../runtime/parsing/did-you-mean.js';
 import { quoted, withVariable } from '../terminal/orrery-command.js';
@@ -47,8 +39,6 @@ export interface SimulateOptions extends ExploreOptions {
   readonly timeoutMs?: number;
   /** The directory where a failing run's artifact is saved. Default: `orrery-out`. */
   readonly out?: string;
-  /** Fails the test if the hunt prints a warning. Default: false. */
-  readonly failOnWarnings?: boolean;
 }
 
 const OUT = 'orrery-out';
@@ -60,14 +50,14 @@ const SEEDS_VARIABLE = 'ORRERY_SEEDS';
 /**
  * Declares a vitest test that runs a scenario over many seeds. If a seed fails, the run is minimised: faults and
  * requests are removed as long as the same property still fails. The minimised run is saved as an artifact. The error
- * shows that run and the commands that open it.
+ * shows that run and the commands that open it. The test also fails if a check or a named fault did nothing in any seed.
  */
 export function simulate(name: string, scenario: Scenario | ScenarioReference, options: SimulateOptions = {}): void {
   declareTest(name, options, (place) => runTest(place, scenario, options, process.env[SEEDS_VARIABLE]));
 }
 
-const COMMON_OPTIONS = ['seeds', 'plan', 'shrinkRuns', 'timeoutMs', 'out', 'failOnWarnings'];
-const SIMULATE_OPTIONS = [...COMMON_OPTIONS, 'placement', 'isGuarded', 'runTimeoutMs'];
+const TEST_OPTIONS = ['shrinkRuns', 'timeoutMs', 'out'];
+const SIMULATE_OPTIONS = [...EXPLORE_OPTIONS, ...TEST_OPTIONS];
 const SERVERS_OPTIONS = [
   'servers',
   'client',
@@ -77,7 +67,11 @@ const SERVERS_OPTIONS = [
   'healMs',
   'latencyMs',
   'properties',
-  ...COMMON_OPTIONS,
+  'seeds',
+  'plan',
+  'accept',
+  'failOnWarnings',
+  ...TEST_OPTIONS,
 ];
 
 /**
@@ -112,7 +106,7 @@ export function simulateServers(
   if ((operations ?? setup) !== undefined)
     return declareTest(name, given, (place) => runOperations(place, given as OperationsDefinition, given));
   const definition = given as ServersDefinition & SimulateOptions;
-  const unknown = validateOptionNames(definition, SERVERS_OPTIONS);
+  const unknown = validateOptionNames(definition, SERVERS_OPTIONS) ?? validateAccept(definition.accept);
   if (unknown !== undefined) throw new TypeError(`simulateServers: ${unknown}`);
   declareTest(name, definition, (place) => {
     const test = new ServersTest(place, definition);
@@ -185,14 +179,14 @@ async function runTest(
   onlySeeds: string | undefined,
   servers?: ServersTest,
 ): Promise<void> {
-  // `simulate` only warns about an unknown option.
-  const unknown = servers === undefined ? validateOptionNames(options, SIMULATE_OPTIONS) : undefined;
-  const optionWarning = unknown === undefined ? undefined : `simulate: warning: ${unknown}`;
-  if (optionWarning !== undefined) console.warn(optionWarning);
-  const chosen = onlySeeds === undefined ? options : { ...options, seeds: parseSeedRange(onlySeeds) };
-  const exploration = await (servers?.explore(chosen) ?? explore(given, chosen));
+  const { shrinkRuns: _shrinkRuns, timeoutMs: _timeoutMs, out: _out, ...ofHunt } = options;
+  const invalid = servers
+    ? undefined
+    : (validateOptionNames(options, SIMULATE_OPTIONS) ?? validateAccept(options.accept));
+  if (invalid !== undefined) throw new TypeError(`simulate: ${invalid}`);
+  const chosen = { ...ofHunt, ...seedsOfTest(options, onlySeeds) };
+  const { failure, findings, races } = await (servers?.explore(chosen) ?? explore(given, chosen));
   const scenario = await scenarioOf(given);
-  const { failure, ruledOut = [], warnings = [], races } = exploration;
   if (failure !== undefined) {
     const reference = 'module' in given ? given : undefined;
     const onRun = (runs: number): void =>
@@ -208,22 +202,11 @@ async function runTest(
       : await fromEventLoop(() => describe(scenario, failure, shrunk));
     throw new SimulationFailure([...description, ...commands].join('\n'));
   }
-  if (races)
-    console.log(
-      describeCoverage(races)
-        .map((line) => `${scenario.name}: ${line}`)
-        .join('\n'),
-    );
-  const warningLines = warnings.map((warning) => `${scenario.name}: warning: ${warning}`);
-  if (warningLines.length > 0) console.warn(warningLines.join('\n'));
-  const missing = onlySeeds === undefined ? neverReached(scenario, exploration) : [];
-  const reasons = [
-    ...ruledOut.map((fault) => `${scenario.name}: ${describeRuledOut(fault)}`),
-    ...(missing.length > 0 ? [describeMissing(scenario.name, missing, exploration.seedsRun)] : []),
-    // A rerun of a few seeds is not expected to test everything.
-    ...(options.failOnWarnings === true && onlySeeds === undefined ? warningLines.concat(optionWarning ?? []) : []),
-  ];
-  if (reasons.length > 0) throw new SimulationFailure(reasons.join('\n'));
+  const withName = (lines: readonly string[]): string => lines.map((line) => `${scenario.name}: ${line}`).join('\n');
+  if (races) console.log(withName(describeCoverage(races)));
+  const [warnings, failures] = [describeWarnings(findings), describeFailures(findings)];
+  if (warnings.length > 0) console.warn(withName(warnings.map((warning) => `warning: ${warning}`)));
+  if (failures.length > 0) throw new SimulationFailure(withName(failures));
 }
 
 /**
@@ -250,8 +233,8 @@ async function describeArtifact(failed: FailedTest, folder: string): Promise<rea
 }
 
 /**
- * Thrown when a seed fails. Also thrown when a `sometimes` property is not satisfied by any seed. The message has all
- * the details.
+ * Thrown when a seed fails. Also thrown when a check or a named fault did nothing in any seed. The message has all the
+ * details.
  */
 export class SimulationFailure extends Error {
   constructor(message: string) {
@@ -260,11 +243,6 @@ export class SimulationFailure extends Error {
     // The real stack trace only points into this file. The message already names the failing step.
     this.stack = `${this.name}: ${message}`;
   }
-}
-
-function neverReached(scenario: Scenario, { reached, seedsRun }: Exploration): readonly string[] {
-  if (seedsRun < (scenario.sometimesAfterSeeds ?? SOMETIMES_AFTER_SEEDS)) return [];
-  return Object.keys(scenario.properties.sometimes ?? {}).filter((property) => (reached[property] ?? 0) === 0);
 }
 
 /**
@@ -386,8 +364,4 @@ function rerunOf({ test: name, file, failure: { result } }: FailedTest): string 
     `${result.seed}..${result.seed}`,
     `npx vitest run ${testFile} -t ${quoted(pattern)}`,
   );
-}
-
-function describeMissing(scenario: string, missing: readonly string[], seeds: number): string {
-  return `${scenario}: never reached in ${seeds} seeds: ${missing.join(', ')}. These \`sometimes\` properties describe cases that no run exercised. Run more seeds, or change the workload or the faults.`;
 }

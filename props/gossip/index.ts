@@ -1,4 +1,5 @@
-import type { Properties } from '../../sim/index.js';
+import { checksInSet, propertiesInSet } from '../../sim/properties/property-set.js';
+import type { Properties } from '../../sim/properties/property.js';
 import {
   accurateAfter,
   coreSeesCoreAlive,
@@ -18,25 +19,30 @@ import { registerTombstonesKept } from './register-tombstones.js';
 
 export { replicaUser } from './workloads/replica-user.js';
 
+const SET = 'gossip-properties';
+
 /** Safety properties of any gossip group, regardless of its workload. */
-export const gossipSafety: Properties['always'] = Object.freeze({
-  'incarnations-grow': incarnationsGrow,
-  'precedence-holds': precedenceHolds,
-  'no-resurrection': noResurrection,
-  'suspicions-end': suspicionsEnd,
-  'tombstones-kept': tombstonesKept,
-  'register-tombstones-kept': registerTombstonesKept,
-  'versions-grow': versionsGrow,
-  'versions-are-written-once': versionsAreWrittenOnce,
-  'tokens-grow-at-each-node': tokensGrow,
-});
+export const gossipSafety: Properties['always'] = checksInSet(
+  SET,
+  Object.freeze({
+    'incarnations-grow': incarnationsGrow,
+    'precedence-holds': precedenceHolds,
+    'no-resurrection': noResurrection,
+    'suspicions-end': suspicionsEnd,
+    'tombstones-kept': tombstonesKept,
+    'register-tombstones-kept': registerTombstonesKept,
+    'versions-grow': versionsGrow,
+    'versions-are-written-once': versionsAreWrittenOnce,
+    'tokens-grow-at-each-node': tokensGrow,
+  }),
+);
 
 /**
  * Properties of a gossip group with the `replicaUser` workload. Faults cause false suspicions. All of those must be
  * refuted or time out by `accurateFromMs`.
  */
 export function gossipProperties(accurateFromMs: number): Properties {
-  return {
+  return propertiesInSet(SET, {
     always: { ...gossipSafety, 'checked-writes-hold': checkedWritesHold },
     eventually: {
       'core-sees-core-alive': coreSeesCoreAlive,
@@ -50,5 +56,5 @@ export function gossipProperties(accurateFromMs: number): Properties {
       'leases-end': leasesEnd,
     },
     sometimes: gossipCoverage,
-  };
+  });
 }

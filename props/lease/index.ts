@@ -1,3 +1,4 @@
+import { checksInSet, propertiesInSet } from '../../sim/properties/property-set.js';
 import type { Properties } from '../../sim/properties/property.js';
 import {
   candidatesEndThemselves,
@@ -35,46 +36,54 @@ export { storePrograms, type StoreNodeParams } from './workloads/store-programs.
 export { pickOne as pick } from '../../sim/faults/draws.js';
 export { bearableDriftPpm, drawLeaseWorkload, drawReads, drawUse, marginOf } from './workloads/workload.js';
 
+const SET = 'lease-properties';
+
 /** Safety properties of any cluster that uses a lease store, regardless of its workload. */
-export const leaseSafety: Properties['always'] = Object.freeze({
-  'lease-exclusivity': leaseExclusivity,
-  'owner-at-the-store': ownerAtTheStore,
-  'tokens-grow': tokensGrow,
-  'candidates-end-themselves': candidatesEndThemselves,
-  'observers-see-leaders': observersSeeLeaders,
-  'lease-never-expires-early': neverExpiresEarly,
-  'lease-time-counts-on': leaseTimeCountsOn,
-  'kept-before-its-end': keptBeforeItsEnd,
-  'keys-end-with-lease': keysEndWithLease,
-  'revisions-monotone': revisionsMonotone,
-  'transactions-once': transactionsOnce,
-  'acknowledged-survives': acknowledgedSurvives,
-  'watch-guarantees': watchGuarantees,
-});
+export const leaseSafety: Properties['always'] = checksInSet(
+  SET,
+  Object.freeze({
+    'lease-exclusivity': leaseExclusivity,
+    'owner-at-the-store': ownerAtTheStore,
+    'tokens-grow': tokensGrow,
+    'candidates-end-themselves': candidatesEndThemselves,
+    'observers-see-leaders': observersSeeLeaders,
+    'lease-never-expires-early': neverExpiresEarly,
+    'lease-time-counts-on': leaseTimeCountsOn,
+    'kept-before-its-end': keptBeforeItsEnd,
+    'keys-end-with-lease': keysEndWithLease,
+    'revisions-monotone': revisionsMonotone,
+    'transactions-once': transactionsOnce,
+    'acknowledged-survives': acknowledgedSurvives,
+    'watch-guarantees': watchGuarantees,
+  }),
+);
 
 /** Properties of the `lease` scenario, with its lock workers, clients and watchers. */
-export const leaseProperties: Properties = Object.freeze({
-  always: {
-    ...leaseSafety,
-    'proclaims-under-own-key': proclaimsUnderOwnKey,
-    'leader-reads-true': leaderReadsTrue,
-    'older-tokens-refused': olderTokensRefused,
-    'reads-linearizable': readsLinearizable,
-    'registers-linearizable': registersLinearizable,
-    'watchers-go-forward': watchersGoForward,
-    'watches-begin-where-asked': watchesStartWhereRequested,
-    'ranges-watched': rangesWatched,
-    'past-read-truly': pastReadTruly,
-    'transactions-atomic': transactionsAtomic,
-  },
-  eventually: {
-    'dead-leases-end': deadLeasesEnd,
-    'lock-is-taken': lockIsTaken,
-    'transactions-succeed': transactionsSucceed,
-    'members-see-each-other': membersSeeEachOther,
-    'requests-end': requestsEnd,
-    'watches-catch-up': watchesCatchUp,
-    'observers-catch-up': observersCatchUp,
-  },
-  sometimes: leaseCoverage,
-});
+export const leaseProperties: Properties = propertiesInSet(
+  SET,
+  Object.freeze({
+    always: {
+      ...leaseSafety,
+      'proclaims-under-own-key': proclaimsUnderOwnKey,
+      'leader-reads-true': leaderReadsTrue,
+      'older-tokens-refused': olderTokensRefused,
+      'reads-linearizable': readsLinearizable,
+      'registers-linearizable': registersLinearizable,
+      'watchers-go-forward': watchersGoForward,
+      'watches-begin-where-asked': watchesStartWhereRequested,
+      'ranges-watched': rangesWatched,
+      'past-read-truly': pastReadTruly,
+      'transactions-atomic': transactionsAtomic,
+    },
+    eventually: {
+      'dead-leases-end': deadLeasesEnd,
+      'lock-is-taken': lockIsTaken,
+      'transactions-succeed': transactionsSucceed,
+      'members-see-each-other': membersSeeEachOther,
+      'requests-end': requestsEnd,
+      'watches-catch-up': watchesCatchUp,
+      'observers-catch-up': observersCatchUp,
+    },
+    sometimes: leaseCoverage,
+  }),
+);

@@ -7,6 +7,7 @@ import { SQL_GUARD_TABLES } from '../../tasks/guards/index.js';
 import { OUTBOX_TABLES } from '../../tasks/outbox/table.js';
 import { postgres } from '../../sim/database/databases.js';
 import { packageFile } from '../../service/packaging/package-files.js';
+import { IS_BUILT_IN } from '../../sim/define-scenario.js';
 import { seedOf } from '../../sim/draw-setup.js';
 import type { PlannedFault } from '../../sim/faults/plan.js';
 import { nodeProcess } from '../../sim/process/node-process.js';
@@ -170,6 +171,7 @@ function drawFaultsAtWork({ nodes }: Setup, random: Random): PlannedFault[] {
 }
 
 const common = {
+  [IS_BUILT_IN]: true,
   faultMs: FAULT_MS,
   // The user has its own deadlines, and ends the run.
   healMs: 2 * 3_600_000,

@@ -76,7 +76,7 @@ export function viewsGoForward(): Monitor {
 
 /** Checks that subscribers receive each change exactly once and in order. */
 export function subscribersNotifiedOnce(): Monitor {
-  return watching(['view-told-wrong'], ({ detail }, { node }) => `${node}: ${detail}`);
+  return { ...watching(['view-told-wrong'], ({ detail }, { node }) => `${node}: ${detail}`), isTripwire: true };
 }
 
 /**

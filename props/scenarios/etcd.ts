@@ -5,7 +5,8 @@ import { etcdCoordinator } from '../../protocols/etcd/index.js';
 import { LEASE_FAULT_POINTS } from '../../protocols/lease/index.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import { smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
 import { ETCD_NODE, etcdProperties, tallyClient } from '../etcd/index.js';
 import { drawLeaseWorkload } from '../lease/index.js';
 import { registerClient } from '../lease/workloads/register-client.js';
@@ -36,7 +37,7 @@ const programs: Readonly<Record<string, Program>> = Object.freeze({
  * Two or three members whose clients send non-idempotent transactions to etcd. etcd is simulated by a lease store that
  * receives each retry as a separate request. Like etcd, the store therefore cannot deduplicate retries.
  */
-export const etcdScenario: Scenario = scenario({
+export const etcdScenario: Scenario = builtInScenario({
   name: 'etcd',
   programs,
   setup,

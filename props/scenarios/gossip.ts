@@ -4,14 +4,8 @@ import type { Plain } from '../../runtime/schema/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { GOSSIP_FAULT_POINTS, gossipCoordinator } from '../../protocols/gossip/index.js';
-import {
-  scenario,
-  smallerMemberships,
-  type FaultPlan,
-  type Scenario,
-  type Setup,
-  type WorkItem,
-} from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import { smallerMemberships, type FaultPlan, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
 import { gossipProperties, replicaUser } from '../gossip/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
 
@@ -80,7 +74,7 @@ const programs: Readonly<Record<string, Program>> = Object.freeze({
 /**
  * 4 to 8 members write to a few shared registers, hold leases and campaign in one election, under every kind of fault.
  */
-export const gossipScenario: Scenario = scenario({
+export const gossipScenario: Scenario = builtInScenario({
   name: 'gossip',
   programs,
   setup,

@@ -6,7 +6,8 @@ import type { Plain } from '../../runtime/schema/data.js';
 import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, type Scenario, type Setup } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import type { Scenario, Setup } from '../../sim/index.js';
 import {
   LEASE_KEEPER,
   leaseKeeper,
@@ -67,7 +68,7 @@ const DEPOSING_FAULTS = Object.freeze([
  * store nodes have the server role, so only a minority of them fails at a time. Members are not part of any quorum, so
  * any number of them may crash, pause or be partitioned.
  */
-export const leaseReplicatedScenario: Scenario = scenario({
+export const leaseReplicatedScenario: Scenario = builtInScenario({
   name: 'lease-replicated',
   programs: withKeepers(),
   setup,

@@ -3,7 +3,8 @@ import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { LEASE_FAULT_POINTS, leaseCoordinator } from '../../protocols/lease/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, smallerMemberships, type Scenario, type Setup } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import { smallerMemberships, type Scenario, type Setup } from '../../sim/index.js';
 import {
   bearableDriftPpm,
   drawLeaseWorkload,
@@ -26,7 +27,7 @@ const SINK = 'sink';
  * election, and uses its fencing token to write to the store and to an external resource (the sink). A client updates
  * registers with compare-and-set. A watcher follows the changes. Occasionally an operator revokes a session.
  */
-export const leaseScenario: Scenario = scenario({
+export const leaseScenario: Scenario = builtInScenario({
   name: 'lease',
   programs: storePrograms(leaseCoordinator, [STORE]),
   setup,

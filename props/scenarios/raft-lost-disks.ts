@@ -1,6 +1,7 @@
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS } from '../../protocols/raft/index.js';
-import { scenario, type Scenario } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import type { Scenario } from '../../sim/index.js';
 import { lostDiskProperties } from '../raft/index.js';
 import { raftScenario } from './raft.js';
 
@@ -9,7 +10,7 @@ import { raftScenario } from './raft.js';
  * two of five) while others are down or partitioned. Such a member has lost its votes and its log, so it must not vote
  * or count towards a quorum.
  */
-export const raftLostDisksScenario: Scenario = scenario({
+export const raftLostDisksScenario: Scenario = builtInScenario({
   ...raftScenario,
   name: 'raft-lost-disks',
   faults: {

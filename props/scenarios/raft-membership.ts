@@ -3,7 +3,8 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS, type ConfigurationChange, type RaftParameters } from '../../protocols/raft/index.js';
-import { scenario, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import type { Scenario, Setup, WorkItem } from '../../sim/index.js';
 import {
   administrator,
   journalPrograms,
@@ -45,7 +46,7 @@ const programs: Readonly<Record<string, Program>> = Object.freeze({
  * adds, promotes, demotes, replaces and removes members, one or several at a time. Joint configurations end either
  * automatically or on request.
  */
-export const raftMembershipScenario: Scenario = scenario({
+export const raftMembershipScenario: Scenario = builtInScenario({
   name: 'raft-membership',
   programs,
   setup,

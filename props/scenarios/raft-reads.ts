@@ -3,7 +3,8 @@ import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS } from '../../protocols/raft/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import { smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
 import { journalPrograms, journalProperties, leaseReadProperties, PROBE } from '../raft/index.js';
 import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
 
@@ -34,7 +35,7 @@ const ISOLATING_FAULTS = Object.freeze([
  * A read-heavy workload on three members. The leader serves reads from its lease in most seeds, and through ReadIndex
  * in the rest.
  */
-export const raftReadsScenario: Scenario = scenario({
+export const raftReadsScenario: Scenario = builtInScenario({
   name: 'raft-reads',
   programs: journalPrograms,
   setup,

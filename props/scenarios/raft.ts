@@ -3,7 +3,8 @@ import type { Random } from '../../runtime/ports.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
 import { RAFT_FAULT_POINTS, raftParameters, type RaftParameters } from '../../protocols/raft/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import { smallerMemberships, type Scenario, type Setup, type WorkItem } from '../../sim/index.js';
 import { journalPrograms, journalProperties, leaderReturns, PROBE } from '../raft/index.js';
 import { drawProtections, isBare, whyUnprotectedClusterMayStall } from './raft-protections.js';
 
@@ -45,7 +46,7 @@ const DEPOSING_FAULTS = Object.freeze([
  * 3 or 5 members replicate a journal. Two clients append entries, read the count, retry failures, and send final
  * requests after the faults are healed.
  */
-export const raftScenario: Scenario = scenario({
+export const raftScenario: Scenario = builtInScenario({
   name: 'raft',
   programs: journalPrograms,
   setup,

@@ -10,7 +10,8 @@ import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/ind
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import { RAFT_FAULT_POINTS } from '../../protocols/raft/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
-import { scenario, type Scenario, type Setup } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import type { Scenario, Setup } from '../../sim/index.js';
 import { drawRecipesWorkload, recipesProperties, recipesUsers } from '../recipes/index.js';
 import { nodesWith } from './nodes.js';
 
@@ -34,7 +35,7 @@ interface World {
 function recipesScenario(coordinator: Coordinator, world: World): Scenario {
   const { name, stores, faultPoints, drawOptions } = world;
   const cluster = { members: MEMBERS, stores };
-  return scenario({
+  return builtInScenario({
     name,
     programs: {
       member(node, params): readonly ActorSpec[] {

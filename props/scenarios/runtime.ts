@@ -1,6 +1,7 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import { STORAGE_FAULT_POINTS } from '../../runtime/storage/index.js';
-import { scenario, type Scenario } from '../../sim/index.js';
+import { builtInScenario } from '../../sim/define-scenario.js';
+import type { Scenario } from '../../sim/index.js';
 import { keeper, listener, runtimeProperties } from '../runtime/index.js';
 import { pickOne } from '../../sim/faults/draws.js';
 
@@ -10,7 +11,7 @@ const PEERS = Object.freeze(['n1', 'n2', 'n3']);
  * Three nodes crash repeatedly while their actors use every runtime feature. Simulations are short and include many
  * recoveries.
  */
-export const runtimeScenario: Scenario = scenario({
+export const runtimeScenario: Scenario = builtInScenario({
   name: 'runtime',
   programs: {
     member: (_node, params) => [

@@ -1,5 +1,6 @@
 import type { Guarantees } from '../../protocols/coordinator/index.js';
 import { schedulerPromise } from '../../scheduler/index.js';
+import { propertiesInSet } from '../../sim/properties/property-set.js';
 import type { Properties } from '../../sim/properties/property.js';
 import { effectAtMostOnce, effectTokensRise, submissionIsOneRun } from './effects.js';
 import {
@@ -65,6 +66,8 @@ export { drawTaskBursts } from './workloads/bursts.js';
 export { drawWorkflows } from './workloads/workflows/workflows.js';
 export { ALL_OPERATIONS, drawOperations, drawOverlaps, drawRhythm, drawWorkload } from './workloads/workload.js';
 export { drawLimits, drawPriorities, drawUnenforceableLimits } from './workloads/tasks/queued-tasks.js';
+
+const SET = 'scheduler-properties';
 
 /**
  * Safety properties for every coordinator: side effects with a stale fencing token are rejected, and no stored record
@@ -151,7 +154,7 @@ const sometimes: Properties['sometimes'] = Object.freeze({
 /** Returns the scheduler properties that a coordinator with these guarantees must satisfy. */
 export function schedulerProperties({ consistency }: Guarantees): Properties {
   if (consistency === 'linearizable') {
-    return {
+    return propertiesInSet(SET, {
       always: { ...always, ...alwaysLinearizable },
       eventually: {
         ...eventually,
@@ -170,13 +173,13 @@ export function schedulerProperties({ consistency }: Guarantees): Properties {
         'workflow-succeeded': workflowSucceeded,
         'saga-undone': sagaUndone,
       },
-    };
+    });
   }
-  return {
+  return propertiesInSet(SET, {
     always: { ...always, 'limits-refused': limitsRefused },
     eventually: eventuallyOnceSpread,
     sometimes: { ...sometimes, 'planners-overlapped': reachability.plannersOverlapped },
-  };
+  });
 }
 
 /**
@@ -184,5 +187,6 @@ export function schedulerProperties({ consistency }: Guarantees): Properties {
  * simulation.
  */
 export function simulatedProperties(guarantees: Guarantees): Properties {
-  return withRealWorkProperties(schedulerProperties(guarantees), schedulerPromise(guarantees).completions === 'once');
+  const completesOnce = schedulerPromise(guarantees).completions === 'once';
+  return propertiesInSet(SET, withRealWorkProperties(schedulerProperties(guarantees), completesOnce));
 }

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 import type { FaultPlan } from '../faults/plan.js';
 import type { Placement } from '../run.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
@@ -6,17 +7,20 @@ import { loadScenario } from '../loading/load-scenario.js';
 import { InvalidRun } from '../world/inputs/invalid-run.js';
 import { expectationsOf } from '../usage/expectations.js';
 import { FaultTotals } from '../usage/fault-totals.js';
-import { findingsOf, NO_FINDINGS } from '../usage/findings.js';
+import { validateAccept } from '../usage/findings.js';
+import { findingsOf } from '../usage/hunt-findings.js';
 import { sampleSetups } from '../usage/sample-setups.js';
 import { Usage } from '../properties/usage.js';
 import { hunt, type ScenarioReport } from './hunt.js';
 import { PlacedRun, type GuardedResult } from '../placement/placed-run.js';
 import { validateScenario } from '../loading/validate-scenario.js';
+import { missingOf, sometimesOf } from './outcomes/ending.js';
+import type { FindingRules } from './outcomes/reduction.js';
 import type { SeedOutcome } from './outcomes/seed-outcome.js';
-import { countSeeds, type SeedRange } from './seed-range.js';
+import { countSeeds, parseSeedRange, type SeedRange } from './seed-range.js';
 import { hasPassed } from './spare-cores/shared-seeds.js';
 
-export interface ExploreOptions {
+export interface ExploreOptions extends FindingRules {
   /** A number of seeds, starting at 1, or a range. Default 100. */
   readonly seeds?: number | SeedRange;
   /** How each run's nodes are distributed over threads. `threads` requires the scenario to be a `ScenarioReference`. */
@@ -37,7 +41,7 @@ export interface ExploreOptions {
 }
 
 /** The result of `explore`. */
-export interface Exploration extends Pick<ScenarioReport, 'faults' | 'ruledOut' | 'warnings' | 'races'> {
+export interface Exploration extends Pick<ScenarioReport, 'faults' | 'findings' | 'ruledOut' | 'warnings' | 'races'> {
   readonly seedsRun: number;
   /** The first seed that did not pass, because of a violation or a nondeterministic call. */
   readonly failure: GuardedResult | undefined;
@@ -45,18 +49,33 @@ export interface Exploration extends Pick<ScenarioReport, 'faults' | 'ruledOut' 
   readonly reached: Readonly<Record<string, number>>;
 }
 
+export const EXPLORE_OPTIONS = Object.freeze([
+  'seeds',
+  'plan',
+  'accept',
+  'failOnWarnings',
+  'placement',
+  'isGuarded',
+  'runTimeoutMs',
+]);
+
 const SEEDS = 100;
 const RUN_TIMEOUT_MS = 60_000;
+const NO_FINDINGS = Object.freeze({ findings: [], ruledOut: [], warnings: [] });
 
 /**
  * Runs seeds one at a time until one fails. A `ScenarioReference` runs in a worker thread with a watchdog, and a
  * scenario object runs in this thread. To use all cores and get artifacts, use `orrery hunt`.
- * Rejects with `InvalidRun`, `InvalidPlan`, `ModuleNotUsable` or `BadInputError` if the scenario or plan is invalid.
+ * Rejects with `InvalidRun`, `InvalidPlan`, `ModuleNotUsable` or `BadInputError` if the scenario or plan is invalid,
+ * and with `TypeError` if an option is unknown.
  */
 export async function explore(
   scenario: Scenario | ScenarioReference,
   options: ExploreOptions = {},
 ): Promise<Exploration> {
+  const invalid =
+    validateOptionNames({ ...options, isPartial: undefined }, EXPLORE_OPTIONS) ?? validateAccept(options.accept);
+  if (invalid !== undefined) throw new TypeError(`explore: ${invalid}`);
   const range = rangeOf(options.seeds);
   // When running from unbuilt sources, there is no worker module.
   if ('module' in scenario && existsSync(new URL('./worker.js', import.meta.url))) {
@@ -93,8 +112,11 @@ export async function exploreHere(
       }
     }
     const setups = sampleSetups(placed.scenario, 'module' in scenario ? scenario.params : {}, range.first);
-    const findings = findingsOf(expectationsOf(placed.scenario, setups, options.plan), faults.byKind(), usage);
-    return { seedsRun: countSeeds(range), failure: undefined, reached, faults: faults.byKind(), ...findings };
+    const seeds = countSeeds(range);
+    const missing = missingOf(sometimesOf(placed.scenario), seeds, reached, 'finished');
+    const evidence = { seeds, usage, faults: faults.byKind(), missing, isWhole: options.isPartial !== true };
+    const findings = findingsOf(expectationsOf(placed.scenario, setups, options.plan), evidence, options);
+    return { seedsRun: seeds, failure: undefined, reached, faults: evidence.faults, ...findings };
   } finally {
     await placed.close();
   }
@@ -104,8 +126,10 @@ export async function exploreHere(
 async function exploreWatched(
   reference: ScenarioReference,
   seeds: SeedRange,
-  { placement = { kind: 'inline' }, isGuarded = true, plan, runTimeoutMs = RUN_TIMEOUT_MS }: ExploreOptions,
+  options: ExploreOptions,
 ): Promise<Exploration> {
+  const { placement = { kind: 'inline' }, isGuarded = true, plan, runTimeoutMs = RUN_TIMEOUT_MS } = options;
+  const { accept, failOnWarnings, isPartial = false } = options;
   let failure: GuardedResult | undefined;
   const [report] = await hunt({
     scenarios: [{ name: reference.export, reference }],
@@ -115,12 +139,15 @@ async function exploreWatched(
     workers: 1,
     failuresWanted: 1,
     verify: 'none',
+    accept,
+    failOnWarnings,
+    isPartial,
     ...(plan === undefined ? {} : { plan }),
     limits: { timeoutMs: runTimeoutMs },
     onOutcome: (_scenario, outcome) => (failure ??= failureOf(outcome)),
   });
-  const { totals, reached, faults = {}, ruledOut = [], warnings = [], races } = report!;
-  return { seedsRun: totals.seeds, failure, reached, faults, ruledOut, warnings, ...(races && { races }) };
+  const { totals, reached, faults = {}, findings = [], ruledOut = [], warnings = [], races } = report!;
+  return { seedsRun: totals.seeds, failure, reached, faults, findings, ruledOut, warnings, ...(races && { races }) };
 }
 
 function failureOf({ run, details }: SeedOutcome): GuardedResult | undefined {
@@ -132,6 +159,20 @@ function failureOf({ run, details }: SeedOutcome): GuardedResult | undefined {
     result: { ...result, verdict, setup, plan, faults },
     escapes: nondeterminism === undefined ? [] : [nondeterminism],
   };
+}
+
+/**
+ * Applies the environment variable `ORRERY_SEEDS` to the seeds of a test.
+ * @param onlySeeds The variable's value, a range `A..B`.
+ */
+export function seedsOfTest(
+  { seeds, failOnWarnings }: Pick<ExploreOptions, 'seeds' | 'failOnWarnings'>,
+  onlySeeds: string | undefined,
+): FindingRules & { readonly seeds: SeedRange } {
+  if (onlySeeds === undefined) return { seeds: rangeOf(seeds), failOnWarnings, isPartial: false };
+  const chosen = parseSeedRange(onlySeeds);
+  const { first, last } = rangeOf(seeds);
+  return { seeds: chosen, failOnWarnings: false, isPartial: chosen.first > first || chosen.last < last };
 }
 
 export function rangeOf(seeds: number | SeedRange = SEEDS): SeedRange {

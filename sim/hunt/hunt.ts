@@ -4,14 +4,14 @@ import type { StrategySummary } from '../exploration/strategy.js';
 import type { Placement } from '../run.js';
 import type { ScenarioReference } from '../scenario.js';
 import { loadScenario } from '../loading/load-scenario.js';
-import type { Expectations, RuledOutFault } from '../usage/expectations.js';
-import type { RaceCoverage } from '../usage/coverage.js';
-import type { InjectedFaults } from '../usage/findings.js';
+import type { Expectations } from '../usage/expectations.js';
+import type { InjectedFaults } from '../usage/fault-totals.js';
+import type { HuntFindings } from '../usage/hunt-findings.js';
 import type { Job } from './job.js';
 import { HuntPool } from './pool.js';
-import type { FailureGroup, Totals } from './outcomes/reduction.js';
+import type { Ending, FailureGroup, Totals } from './outcomes/reduction.js';
 import type { HuntState } from './files/hunt-state.js';
-import type { Ending, Sometimes } from './outcomes/ending.js';
+import type { Sometimes } from './outcomes/ending.js';
 import { ScenarioHunt, type HuntRules } from './scenario-hunt.js';
 import type { SeedOutcome } from './outcomes/seed-outcome.js';
 
@@ -53,7 +53,7 @@ export interface Progress {
 
 /**
  * Lists what the scenario's runs should exercise, and what this shard's runs did exercise. After all shards are merged,
- * this data yields warnings such as "fault never injected".
+ * this data yields findings such as "fault never injected".
  */
 export interface ShardUsage {
   readonly expected: Expectations;
@@ -61,7 +61,7 @@ export interface ShardUsage {
 }
 
 /** The result of hunting one scenario. */
-export interface ScenarioReport {
+export interface ScenarioReport extends Partial<HuntFindings> {
   readonly scenario: HuntedScenario;
   readonly placement: Placement;
   readonly workers: number;
@@ -79,20 +79,8 @@ export interface ScenarioReport {
   /** How often each kind of fault was injected. */
   readonly faults?: Readonly<Record<string, InjectedFaults>>;
   /**
-   * Faults that the scenario asks for but that its limits (`maxDown` or `maxDiskLost`) never allow. If there are any,
-   * the hunt has not tested everything that the scenario intended.
-   */
-  readonly ruledOut?: readonly RuledOutFault[];
-  /**
-   * Warnings about gaps in a hunt that found no failure: faults that were never injected, properties that checked
-   * nothing, and misspelt names.
-   */
-  readonly warnings?: readonly string[];
-  /** What the search for races tried, if the scenario has a database and the hunt found no failure. */
-  readonly races?: RaceCoverage;
-  /**
    * Only set for a shard in which every seed passed. A shard cannot tell whether a fault or property went unused in the
-   * whole hunt, so it reports this raw data instead of `warnings`.
+   * whole hunt, so it reports this raw data instead of `findings`.
    */
   readonly usage?: ShardUsage;
   readonly ending: Ending;
@@ -195,6 +183,9 @@ function reportOf(one: ScenarioHunt, hunted: HuntedScenario, options: HuntOption
   const { totals, reduction } = one;
   const expected = one.expectations();
   const isShard = options.shard !== undefined;
+  const [missing, ending] = [one.missing(), one.ending];
+  // An exhaustive search cuts its runs short.
+  const rules = options.explore === 'exhaustive' ? { ...options, isPartial: true } : options;
   return {
     scenario: hunted,
     placement: options.placement,
@@ -203,11 +194,11 @@ function reportOf(one: ScenarioHunt, hunted: HuntedScenario, options: HuntOption
     groups: reduction.groups,
     sometimes: one.sometimes,
     reached: reduction.reached,
-    missing: one.missing(),
+    missing,
     faults: reduction.faults.byKind(),
-    ...reduction.findings(isShard ? undefined : expected),
+    ...reduction.findings(isShard ? undefined : expected, { missing, ending }, rules),
     ...(isShard && expected !== undefined ? { usage: { expected, facts: reduction.usage.toArray() } } : {}),
-    ending: one.ending,
+    ending,
     confidence: reduction.confidence,
     census: reduction.census,
     ...(one.summary === undefined ? {} : { search: one.summary }),

@@ -16,10 +16,12 @@ export {
 export { PlacedRun, type GuardedResult, type PlacedOptions } from '../placement/placed-run.js';
 export type { Expectations, RuledOutFault } from '../usage/expectations.js';
 export type { RaceCoverage } from '../usage/coverage.js';
-export type { InjectedFaults } from '../usage/findings.js';
+export type { InjectedFaults } from '../usage/fault-totals.js';
+export type { Finding, FindingOptions } from '../usage/findings.js';
+export type { HuntFindings } from '../usage/hunt-findings.js';
 export type { RunLimits } from './job.js';
-export type { Ending, Sometimes } from './outcomes/ending.js';
-export type { FailureGroup, Totals } from './outcomes/reduction.js';
+export type { Sometimes } from './outcomes/ending.js';
+export type { Ending, FailureGroup, Totals } from './outcomes/reduction.js';
 export type { HuntRules } from './scenario-hunt.js';
 export { parseShard, shardRange, type Shard } from './shard.js';
 export type { FailureDetails, RunSummary, SeedOutcome, Verdict } from './outcomes/seed-outcome.js';

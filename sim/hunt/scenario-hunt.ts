@@ -16,9 +16,9 @@ import { sampleSetups } from '../usage/sample-setups.js';
 import { abandonSearchMemory, SEARCH_MEMORY_BYTES } from '../world/inputs/searched-run.js';
 import { diedAt } from './outcomes/died-seed.js';
 import type { Job, JobResult, RunLimits } from './job.js';
-import { endingOf, missingOf, sometimesOf, type Ending, type Sometimes } from './outcomes/ending.js';
+import { endingOf, missingOf, sometimesOf, type Sometimes } from './outcomes/ending.js';
 import type { LostJob } from './pool.js';
-import { Reduction, type Totals } from './outcomes/reduction.js';
+import { Reduction, type Ending, type FindingRules, type Totals } from './outcomes/reduction.js';
 import { RoundDispatcher } from './round-dispatcher.js';
 import { within } from '../placement/run-within.js';
 import { numbered, resumable, type SeedOutcome } from './outcomes/seed-outcome.js';
@@ -43,7 +43,7 @@ const DRAWING_MS = 30_000;
 const SEEDS_BEFORE_ALONE = 50;
 
 /** The settings that apply to every scenario of a hunt. */
-export interface HuntRules {
+export interface HuntRules extends FindingRules {
   readonly seeds: SeedRange;
   /** Run only this shard of the seeds. */
   readonly shard?: Shard;
@@ -169,7 +169,7 @@ export class ScenarioHunt {
   missing(): readonly string[] {
     // An exhaustive search drops messages on purpose, so it is not expected to satisfy the `sometimes` properties.
     const isAsked = this.rules.shard === undefined && this.rules.explore !== 'exhaustive';
-    return isAsked ? missingOf(this.sometimes, this.reduction, this.ending) : [];
+    return isAsked ? missingOf(this.sometimes, this.totals.seeds, this.reduction.reached, this.ending) : [];
   }
 
   /**
@@ -181,9 +181,10 @@ export class ScenarioHunt {
     if (!this.reduction.hasPassed || rules.from !== undefined) return undefined;
     // An exhaustive search injects its own faults.
     const plan = rules.explore === 'exhaustive' ? { faults: [] } : rules.plan;
-    return this.drawHere(() =>
-      expectationsOf(scenario, sampleSetups(scenario, reference.params, rules.seeds.first), plan),
-    );
+    const setups = sampleSetups(scenario, reference.params, rules.seeds.first);
+    const expected = this.drawHere(() => expectationsOf(scenario, setups, plan));
+    // A shard passes its `accept` on to the merge.
+    return expected && { ...expected, accept: [...expected.accept, ...(rules.accept ?? [])] };
   }
 
   get seedsWanted(): number {

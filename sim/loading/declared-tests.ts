@@ -4,6 +4,13 @@ import type { Scenario } from '../scenario.js';
 
 type Declared = { readonly name: string; readonly scenario?: unknown } | { readonly suite: () => unknown };
 
+export interface DeclaredTest {
+  readonly test: string;
+  /** Selects among the file's tests with that name, counting from 0. */
+  readonly index: number;
+  readonly hasOperations: boolean;
+}
+
 /** The tests and suites declared so far by the file or `describe` callback that is currently running. */
 let declared: Declared[] = [];
 const defined = new Set<Scenario>();
@@ -118,6 +125,15 @@ async function collect(): Promise<readonly { readonly name: string; readonly sce
  */
 export async function findDeclared(testName: string, index: number): Promise<unknown> {
   return (await collect()).filter(({ name }) => name === testName)[index]?.scenario;
+}
+
+/** Lists the tests that have a scenario. Call it after the test file has been loaded. */
+export async function listDeclared(): Promise<readonly DeclaredTest[]> {
+  const tests = await collect();
+  return tests.flatMap(({ name, scenario: found }, at) => {
+    const index = tests.slice(0, at).filter((other) => other.name === name).length;
+    return found === undefined ? [] : [{ test: name, index, hasOperations: 'hasOperations' in Object(found) }];
+  });
 }
 
 /** Like `findDeclared`, but also finds a scenario by its name. Throws if there is none. */

@@ -1,5 +1,8 @@
+import { readFile } from 'node:fs/promises';
 import { BadInputError } from '../artifact/bad-input.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
+import type { DeclaredTest } from './declared-tests.js';
+import { isTestExport, TEST_LIST, testExportName } from './test-file.js';
 import { validateScenario } from './validate-scenario.js';
 import { loadUserModule } from './user-module.js';
 
@@ -14,11 +17,12 @@ export interface ScenarioFile {
 }
 
 /**
- * Loads a module that exports a scenario. TypeScript is bundled first.
- * @param exportName If omitted, the default export or the only exported scenario is used.
+ * Loads a module that exports a scenario, or a vitest file that declares one. TypeScript is bundled first.
+ * @param wanted The name of an export or a test. Default: the default export, or the only scenario.
  * @throws BadInputError that names the file and says how to fix the problem.
  */
-export async function openScenarioFile(path: string, exportName: string | undefined): Promise<ScenarioFile> {
+export async function openScenarioFile(path: string, wanted: string | undefined): Promise<ScenarioFile> {
+  const exportName = isTestExport(wanted) ? wanted : ((await chooseTest(path, wanted)) ?? wanted);
   const { exports, url, hash, sourceFile } = await loadUserModule(path, 'a scenario', exportName);
   const chosen = exportName ?? chooseExport(path, exports);
   if (!Object.hasOwn(exports, chosen)) {
@@ -33,6 +37,26 @@ export async function openScenarioFile(path: string, exportName: string | undefi
     export: chosen,
     hash,
   };
+}
+
+/** Returns the export name of a test's scenario, or undefined if the file declares no such tests. */
+async function chooseTest(path: string, name: string | undefined): Promise<string | undefined> {
+  // `loadUserModule` reports a file that cannot be read.
+  if (!/["']orrery\/vitest["']/.test(await readFile(path, 'utf8').catch(() => ''))) return undefined;
+  const { exports } = await loadUserModule(path, 'a scenario', TEST_LIST);
+  const tests = exports[TEST_LIST] as readonly DeclaredTest[];
+  const [chosen, ...others] = tests.filter(({ test }) => name === undefined || test === name);
+  const [first] = tests;
+  if (first === undefined) return undefined;
+  if (chosen === undefined || others.length > 0) {
+    const names = tests.map(({ test }) => JSON.stringify(test)).join(', ');
+    throw new BadInputError(
+      `${path}: has the tests ${names}; pass one unique name, as in ${JSON.stringify(`${path}#${first.test}`)}`,
+    );
+  }
+  if (chosen.hasOperations)
+    throw new BadInputError(`${path}: the test "${chosen.test}" has operations instead of seeds; run it with vitest`);
+  return testExportName({ ...chosen, scenario: '' });
 }
 
 function chooseExport(path: string, exports: Readonly<Record<string, unknown>>): string {

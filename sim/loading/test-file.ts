@@ -19,6 +19,9 @@ export function testExportName({ test, index, scenario }: TestScenario): string 
   return new URLSearchParams({ test, index: String(index), scenario }).toString();
 }
 
+/** The export name under which a test file lists its tests, as `DeclaredTest`s. */
+export const TEST_LIST = 'test=';
+
 export function isTestExport(exportName: string | undefined): exportName is string {
   return exportName?.startsWith('test=') === true;
 }
@@ -47,11 +50,13 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
   // The import is hidden from the bundler, because a browser cannot load that module and never needs it.
   const ofOrrery = `import { simulate } from ${standIn};
     export { simulate, simulateSeeds, SimulationFailure } from ${standIn};
-    export const simulateServers = (name, definition) => simulate(name, async (url = ${JSON.stringify(SERVERS_SCENARIO)}) =>
-      (await import(url)).testScenario(${place}, definition));`;
+    export const simulateServers = (name, definition) => simulate(name, Object.assign(
+      async (url = ${JSON.stringify(SERVERS_SCENARIO)}) => (await import(url)).testScenario(${place}, definition),
+      definition?.operations && { hasOperations: true }));`;
+  const find = exportName === TEST_LIST ? 'listDeclared()' : `findScenario(...${key})`;
   const modules: Readonly<Record<string, string>> = {
-    [TEST_ENTRY]: `import { findScenario } from ${standIn}; import ${testFile};
-      const found = await findScenario(...${key}); export { found as ${name} };
+    [TEST_ENTRY]: `import { findScenario, listDeclared } from ${standIn}; import ${testFile};
+      const found = await ${find}; export { found as ${name} };
       export { needsRunner } from ${standIn};`,
     vitest: `module.exports = require(${standIn}).vitest;`,
     'orrery/vitest': ofOrrery,

@@ -1,5 +1,6 @@
 import type { Scenario, SwarmOptions } from '../scenario.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
+import { validateAccept } from '../usage/findings.js';
 
 /** All valid scenario fields, used to detect misspelt ones. */
 const FIELDS = namesOf<Scenario>({
@@ -22,6 +23,7 @@ const FIELDS = namesOf<Scenario>({
   followEvery: 0,
   gauge: 0,
   sometimesAfterSeeds: 0,
+  accept: 0,
   shrinkSetup: 0,
   simulateWork: 0,
   maxFrameBytes: 0,
@@ -68,6 +70,7 @@ export function validateScenario(value: unknown): string | undefined {
   return (
     findUnknown('', value, FIELDS) ??
     (faults === 'none' ? undefined : findUnknown('faults.', faults, FAULT_OPTIONS)) ??
+    validateAccept((value as Partial<Scenario>).accept) ??
     validateProperties(properties)
   );
 }

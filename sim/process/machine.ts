@@ -63,6 +63,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private readonly subjects = new Set<string>();
   /** The user's awaits that were unfinished when the process last exited. */
   private abandoned: readonly string[] = [];
+  private errorAtExit: string | undefined;
   private callbacksAtExit: readonly AssertingCallback[] = [];
 
   constructor(readonly host: MachineHost) {}
@@ -267,6 +268,11 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     return places.map((place) => `${this.host.node} at ${place}`);
   }
 
+  unawaitedError(): string | undefined {
+    const error = this.process?.leftover?.unawaitedError ?? this.errorAtExit;
+    return error && `${this.host.node} at ${error}`;
+  }
+
   assertingCallbacks(): readonly AssertingCallback[] {
     const callbacks = this.process?.leftover?.assertingCallbacks() ?? this.callbacksAtExit;
     return callbacks.map(({ place, hasRun }) => ({ place: `${this.host.node} at ${place}`, hasRun }));
@@ -280,6 +286,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private ended(params: ProcessParams, { code, signal, failure, isFatal, awaits = [], isStuck }: Ending): void {
     const leftover = this.process?.leftover;
     this.abandoned = code === 0 && leftover !== undefined ? this.process!.waits() : awaits;
+    this.errorAtExit = leftover?.unawaitedError;
     this.callbacksAtExit = leftover?.assertingCallbacks() ?? [];
     this.process = undefined;
     if (code !== 0 || !leftover?.isRunning)

@@ -10,31 +10,41 @@ const MEMBERS = Object.freeze([...METHODS, 'watches', 'isTripwire', 'culprit', '
  * JavaScript, so it can be any value.
  */
 export function inspectShape(usage: Usage, property: string, made: unknown): void {
-  for (const mistake of findShapeMistakes(made)) usage.addFact(property, 'mistake', mistake);
+  for (const [fact, text] of findShapeMistakes(made)) usage.addFact(property, fact, text);
 }
 
-function findShapeMistakes(made: unknown): readonly string[] {
+type Mistake = readonly ['mistake' | 'suspicion', string];
+
+function findShapeMistakes(made: unknown): readonly Mistake[] {
   // A property can return undefined to opt out of a run, for example if the cluster is too small. That is not a
-  // mistake. If it opts out of every run, the hunt warns that it checked nothing.
+  // mistake. If it opts out of every run, the hunt reports that it checked nothing.
   if (made === undefined) return [];
   const members = Object(made) as Readonly<Record<string, unknown>>;
   const hasMethod = METHODS.some((name) => members[name] !== undefined);
   const kind = describeNonMonitor(made);
   if (!hasMethod && kind !== undefined) {
-    return [`returns ${kind}, so it is never checked. Return an object such as { observe(record) { … } }`];
+    return [['mistake', `returns ${kind}, so it is never checked. Return an object such as { observe(record) { … } }`]];
   }
   const unknown = [...Object.keys(members), ...methodsOfClass(members)].filter((name) => !MEMBERS.includes(name));
   const absent = MEMBERS.filter((name) => members[name] === undefined);
-  return unknown.flatMap((name) => {
+  return unknown.flatMap((name): readonly Mistake[] => {
     const meant = nearest(
       name,
       absent.filter((member) => fitsMember(members[name], member)),
     );
-    if (meant !== undefined) return [`has "${name}", which the simulator ignores. Did you mean "${meant}"?`];
-    // If the object also has a valid method, an unknown function may be a helper. Report the function only if nothing
-    // refers to it.
-    if (typeof members[name] !== 'function' || (hasMethod && !isUnusedMethod(members, name))) return [];
-    return [`has the method "${name}", which the simulator never calls. The methods are ${METHODS.join(', ')}`];
+    // If the object also has a valid method, an unknown function may be a helper, unless nothing refers to it.
+    const isNeverCalled = typeof members[name] === 'function' && (!hasMethod || isUnusedMethod(members, name));
+    if (meant !== undefined)
+      return [
+        [
+          isNeverCalled ? 'mistake' : 'suspicion',
+          `has "${name}", which the simulator ignores. Did you mean "${meant}"?`,
+        ],
+      ];
+    if (!isNeverCalled) return [];
+    return [
+      ['mistake', `has the method "${name}", which the simulator never calls. The methods are ${METHODS.join(', ')}`],
+    ];
   });
 }
 
@@ -67,7 +77,11 @@ function methodsOfClass(members: object): readonly string[] {
  */
 function isUnusedMethod(members: Readonly<Record<string, unknown>>, name: string): boolean {
   const callers = Object.keys(members).filter((other) => other !== name && typeof members[other] === 'function');
-  return methodsOfClass(members).length === 0 && !callers.some((other) => String(members[other]).includes(name));
+  return methodsOfClass(members).length === 0 && !callers.some((other) => wordsOf(members[other]).includes(name));
+}
+
+function wordsOf(method: unknown): readonly string[] {
+  return String(method).split(/[^\p{ID_Continue}$]+/u);
 }
 
 /**
@@ -91,7 +105,7 @@ const CASE = /\bcase\s*["']([^"'\\\n]+)["']/g;
  * Collects the observation types, node ids and actor paths that a monitor looks for, so that the hunt can warn about
  * typos. A test like `type === 'comitted'` is simply never true, which cannot be detected by running it. The strings
  * are therefore extracted from the function's source text with regular expressions. This is a heuristic, so it only
- * leads to warnings.
+ * leads to a failure if a string is a typo and no other string matched.
  */
 export function inspectReferences(usage: Usage, property: string, make: unknown, monitor: Monitor): void {
   const { watches } = monitor as { readonly watches?: unknown };
@@ -129,8 +143,15 @@ function readsTypeOfRecord(observe: string): boolean {
 export function recordingLookups(usage: Usage, property: string, end: EndOfRun): EndOfRun {
   const record = (actorPath: string, isFound: boolean): void =>
     usage.addFact(property, isFound ? 'finds-actor' : 'asks-actor', actorPath);
+  const { query } = end;
   return {
     ...end,
+    ...(query && {
+      query(...statement: Parameters<typeof query>): unknown {
+        usage.addFact(property, 'has-other-input');
+        return query(...statement);
+      },
+    }),
     state(node, actorPath) {
       const state = end.state(node, actorPath);
       if (!end.nodes.includes(node)) usage.addFact(property, 'asks-node', node);

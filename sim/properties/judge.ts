@@ -140,12 +140,14 @@ export class Judge {
     const observers = new Set([...this.observing.values()].flat());
     for (const watched of this.watched) {
       const { property, kind, monitor } = watched;
+      const name = `${kind}.${property}`;
+      const hasFollowed = this.hasFollowed && monitor.follow !== undefined;
       const wasCalled =
-        observers.has(watched) ||
-        this.ended.has(watched) ||
-        (this.hasFollowed && monitor.follow !== undefined) ||
-        (hasMadeProgress && kind === 'eventually');
-      if (wasCalled && monitor.checkedCount?.() !== 0) usage.addFact(`${kind}.${property}`, 'exercised');
+        observers.has(watched) || this.ended.has(watched) || hasFollowed || (hasMadeProgress && kind === 'eventually');
+      const count = wasCalled ? monitor.checkedCount?.() : 0;
+      if (count !== 0) usage.addFact(name, 'exercised');
+      if (observers.has(watched)) usage.addFact(name, 'observed');
+      if (hasFollowed || (count ?? 0) > 0) usage.addFact(name, 'has-other-input');
     }
   }
 

@@ -12,8 +12,8 @@ export interface Monitor {
    */
   readonly watches?: readonly string[];
   /**
-   * Set this if the watched observations should never occur. A hunt then does not warn about their absence. Default
-   * false.
+   * Set this if the watched observations should never occur. Otherwise a hunt fails if no run has any of them.
+   * Default false.
    */
   readonly isTripwire?: boolean;
   observe?(record: ObservedRecord): string | undefined;
@@ -29,14 +29,14 @@ export interface Monitor {
    */
   culprit?(): Pick<ObservedRecord, 'node' | 'step' | 'atUs'> | undefined;
   /**
-   * Returns how many items the monitor has checked in this run, such as the operations of a history. A hunt warns if
+   * Returns how many items the monitor has checked in this run, such as the operations of a history. A hunt fails if
    * the count is 0 in every run.
    */
   checkedCount?(): number;
   /**
    * For a monitor that excuses some items, such as the requests that overlap a crash. Returns the counts of this run
    * under a name for each exemption. Each item is either `checked` or `excused`, never both. A hunt prints the totals,
-   * and warns if an exemption covered every item.
+   * and fails if an exemption covered every item.
    */
   exemptionCounts?(): Readonly<Record<string, { readonly checked: number; readonly excused: number }>>;
 }

@@ -5,6 +5,7 @@ export type NameKind =
   | 'observation'
   | 'message'
   | 'fault-point'
+  | 'injected-fault'
   // The rest concern processes. `hit` lists the connections and files that a fault hit, and the callbacks that ran.
   | 'connection'
   | 'file'
@@ -13,6 +14,7 @@ export type NameKind =
   | 'unfired-timer'
   | 'periodic-timer'
   | 'abandoned-await'
+  | 'unawaited-error'
   | 'idle-callback'
   // See `recordSearch`.
   | 'search'
@@ -24,7 +26,10 @@ export type NameKind =
 /**
  * Kinds of facts about one property:
  * - `mistake`: why its monitor, or a method of it, is never called.
+ * - `suspicion`: a member of its monitor that looks misspelt, but may be the monitor's own.
  * - `exercised`: its monitor checked something.
+ * - `observed`: its `observe` was called.
+ * - `has-other-input`: it queried a database, followed narration, or counted items that it checked.
  * - `excused`, `checked`: the name of an exemption that covered an item, or that left one to be checked.
  * - `tripwire`: its monitor expects that what it watches never occurs.
  * - `watches`: an observation type in its `watches`.
@@ -33,7 +38,10 @@ export type NameKind =
  */
 export type PropertyFact =
   | 'mistake'
+  | 'suspicion'
   | 'exercised'
+  | 'observed'
+  | 'has-other-input'
   | 'excused'
   | 'checked'
   | 'tripwire'

@@ -6,6 +6,11 @@ import { describeSteps } from './verdict.js';
 
 const HITS_SHOWN = 3;
 
+/** Whether `staleReasons` is only a guess. Any fix changes a run, so the digest cannot show that a fault has moved. */
+export function isStalenessGuessed({ regression }: Artifact): boolean {
+  return regression?.hits === undefined;
+}
+
 /** Returns the reasons to doubt that a passing replay would still catch its bug. */
 export function staleReasons({ regression, violations, digest }: Artifact, result: RunResult): readonly string[] {
   if (result.verdict === 'failed') return [];

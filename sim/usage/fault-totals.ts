@@ -1,4 +1,9 @@
-import type { InjectedFaults } from './findings.js';
+/** How often one kind of fault was injected in a hunt. */
+export interface InjectedFaults {
+  readonly count: number;
+  /** The number of runs in which at least one such fault was injected. */
+  readonly seeds: number;
+}
 
 /** Adds up the faults that the runs of a hunt injected. */
 export class FaultTotals {

@@ -1,175 +1,115 @@
-import { nearest } from '../../runtime/parsing/did-you-mean.js';
-import { coverageOf, warningsOfSearch, type RaceCoverage } from './coverage.js';
-import type { Expectations, RuledOutFault } from './expectations.js';
-import type { NameKind, PropertyFact, Usage } from '../properties/usage.js';
+/** Something that a hunt noticed, although no seed failed because of it. */
+export interface Finding {
+  /** The entry in `accept` that removes this finding. */
+  readonly name: string;
+  /** Whether it fails the test or the command. Otherwise it is a warning. */
+  readonly isFailure: boolean;
+  readonly problem: string;
+  /** One of several things that can have the same problem, such as a kind of fault. */
+  readonly subject?: string;
+}
 
-/** How often one kind of fault was injected in a hunt. */
-export interface InjectedFaults {
-  readonly count: number;
-  /** The number of runs in which at least one such fault was injected. */
+/** Decides which findings fail a hunt. */
+export interface FindingOptions {
+  /** The names of findings to leave out, in addition to the scenario's `accept`. A failure's message shows its name. */
+  readonly accept?: readonly string[] | undefined;
+  /** Makes every warning a failure. Default false. */
+  readonly failOnWarnings?: boolean | undefined;
+}
+
+/** When a kind of finding fails a hunt. Until then, it is a warning. */
+const FAILS = Object.freeze({
+  // No other seed would change these.
+  'broken-check': 'always',
+  'ruled-out-fault': 'always',
+  'unawaited-error': 'always',
+  'no-seeds': 'always',
+  'stale-regression': 'always',
+  // A seed that has not run may still reach the check or the fault.
+  'idle-check': 'in-whole-hunt',
+  'idle-fault': 'in-whole-hunt',
+  // Each seed draws only some kinds of faults.
+  'undrawn-fault': 'in-long-hunt',
+  advice: 'never',
+} as const);
+
+export type FindingKind = keyof typeof FAILS;
+export const FINDING_KINDS = Object.freeze(Object.keys(FAILS)) as readonly FindingKind[];
+
+/** A finding whose effect on the hunt has not been decided yet. */
+export interface Noticed extends Omit<Finding, 'isFailure'> {
+  readonly kind: FindingKind;
+}
+
+/** From this many seeds on, chance does not explain that a kind of fault was never drawn. */
+export const LONG_HUNT_SEEDS = 20;
+
+/** How much of a hunt has run. */
+export interface Extent {
   readonly seeds: number;
+  /** False for an interrupted hunt, and for a rerun of some of its seeds. */
+  readonly isWhole: boolean;
 }
 
-/** The gaps in a hunt that found no failure, such as faults that were never injected. */
-export interface Findings {
-  /**
-   * Faults that the user asked for but that the limits (`maxDown` or `maxDiskLost`) never allow. If there are any, the
-   * hunt has not tested everything that the scenario intended.
-   */
-  readonly ruledOut: readonly RuledOutFault[];
-  /** Faults that were never injected, properties that checked nothing, and names that matched nothing. */
-  readonly warnings: readonly string[];
-  readonly races?: RaceCoverage;
-}
-
-export const NO_FINDINGS: Findings = Object.freeze({ ruledOut: [], warnings: [] });
-
-const NAMES_SHOWN_MAX = 8;
-
-/** Compares a scenario's expectations with what its runs did. */
-export function findingsOf(
-  expected: Expectations,
-  injected: Readonly<Record<string, InjectedFaults>>,
-  usage: Usage,
-): Findings {
-  const isInjected = (fault: string): boolean => injected[fault] !== undefined;
-  // An entry without a `name` says that a kind of fault cannot be generated at random. Drop the entry if a `scripted`
-  // fault of that kind was injected anyway.
-  const ruledOut = expected.ruledOut.filter(({ fault, name }) => name !== undefined || !isInjected(fault));
-  const never = expected.faultKinds.filter((kind) => !isInjected(kind) && !ruledOut.some((one) => one.fault === kind));
-  const unmatched = (kind: NameKind, names: readonly string[], text: string): readonly string[] => {
-    const known = usage.names(kind);
-    const unknown = names.filter((name) => !known.includes(name));
-    return unknown.length === 0 ? [] : [`${text}: ${listNames(unknown, known, names)}`];
+export function decideFinding({ kind, ...finding }: Noticed, { seeds, isWhole }: Extent): Finding {
+  const fails = {
+    always: true,
+    'in-whole-hunt': isWhole,
+    'in-long-hunt': isWhole && seeds >= LONG_HUNT_SEEDS,
+    never: false,
   };
-  const warnings = [
-    ...[...expected.properties, ...expected.lookouts].flatMap((property) =>
-      warningsOfProperty(usage, property, expected.properties.includes(property)).map(
-        (text) => `property ${property} ${text}`,
-      ),
-    ),
-    ...expected.warnings,
-    ...(never.length === 0 ? [] : [`faults never injected: ${never.join(', ')}`]),
-    ...unmatched('fault-point', expected.faultPoints, 'fault points that no run reached'),
-    ...unmatched('observation', expected.observations, 'faults wait for observations that no run emitted'),
-    ...unmatched('message', expected.messages, 'faults wait for messages that no run sent between nodes'),
-    ...warningsOfProcesses(expected, usage),
-    ...warningsOfSearch(usage),
-  ];
-  const races = coverageOf(usage);
-  return { ruledOut, warnings, ...(races && { races }) };
+  return { ...finding, isFailure: fails[FAILS[kind]] };
 }
 
-function warningsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): readonly string[] {
-  const hit = new Set(usage.names('hit'));
-  const sentence = (kind: NameKind, text: string): readonly string[] => {
-    const names = usage.names(kind).filter((name) => !hit.has(name));
-    return names.length === 0 ? [] : [`${text}: ${listNames(names, [], [])}`];
-  };
-  return [
-    ...sentence('probe', 'probes of features that cannot be simulated (the program continued without them)'),
-    ...(hasDefaultDelays
-      ? []
-      : sentence('connection', 'connections that were never tested under a fault (run more seeds)')),
-    ...(hasDefaultDelays
-      ? []
-      : sentence('file', 'files whose writes were never interrupted by a fault (run more seeds)')),
-    ...sentence('unfired-timer', 'timers that were due after the end of a run (set healMs to wait for them)'),
-    ...sentence(
-      'periodic-timer',
-      'periodic work was still going on at the end of a run (set healMs to reach what it does later, such as an expiry)',
-    ),
-    ...sentence('abandoned-await', 'awaits that had not finished when their process exited'),
-    ...sentence(
-      'idle-callback',
-      'callbacks with an assertion never ran in any seed (make the client await them, or remove them)',
-    ),
-  ];
+export function applyOptions(findings: readonly Finding[], options: FindingOptions): readonly Finding[] {
+  const { accept = [], failOnWarnings = false } = options;
+  return findings
+    .filter(({ name }) => !accept.includes(name))
+    .map((finding) => (failOnWarnings ? { ...finding, isFailure: true } : finding));
 }
 
-/** One sentence that names the fault and the limit that prevents it, and says how to raise that limit. */
-export function describeRuledOut({ fault, name, reason }: RuledOutFault): string {
-  return `${name === undefined ? fault : `fault "${name}" (${fault})`} can never be injected: ${reason}`;
+/** Whether a hunt tested too little for a pass to count. */
+export function isVacuous(findings: readonly Finding[] = []): boolean {
+  return findings.some(({ isFailure }) => isFailure);
 }
 
-/** @param mustCheck False for a `sometimes` property, which the hunt already reports if it is never reached. */
-function warningsOfProperty(usage: Usage, property: string, mustCheck: boolean): readonly string[] {
-  const facts = (fact: PropertyFact): readonly string[] => usage.factsOf(property, fact);
-  const found = facts('finds-actor');
-  const unfound = facts('asks-actor').filter((path) => !found.includes(path));
-  const [nodes, actors] = [usage.names('node'), usage.names('actor')];
-  const namedNodes = [...facts('asks-node'), ...facts('compares-node')];
-  const unknownNodes = namedNodes.filter((node) => !nodes.includes(node));
-  const unknownActors = misspelt(facts('compares-actor'), actors);
-  const alwaysExcused = facts('excused').filter((name) => !facts('checked').includes(name));
-  const sentence = (text: string, names: readonly string[], known: readonly string[]): readonly string[] =>
-    names.length === 0 ? [] : [`${text}: ${listNames(names, known, names)}`];
-  const warnings = [
-    ...facts('mistake'),
-    ...sentence('excused everything that it saw', alwaysExcused, []),
-    ...sentence('looks for observations that no run emitted', unseenTypes(usage, property), usage.names('observation')),
-    ...sentence('refers to nodes that no run had', unknownNodes, nodes),
-    ...sentence('refers to actors that it never found', [...unfound, ...unknownActors], actors),
-  ];
-  const isIdle = mustCheck && warnings.length === 0 && hasCheckedNothing(usage, property);
-  return isIdle ? ['checked nothing in any run'] : warnings;
+const SUBJECTS_SHOWN_MAX = 30;
+
+/** Returns one sentence for each problem. */
+export function describeFindings(findings: readonly Omit<Finding, 'isFailure'>[]): readonly string[] {
+  return [...new Set(findings.map(({ problem }) => problem))].map((problem) => {
+    const subjects = findings.flatMap((finding) => (finding.problem === problem ? (finding.subject ?? []) : []));
+    const more = subjects.length > SUBJECTS_SHOWN_MAX ? [`and ${subjects.length - SUBJECTS_SHOWN_MAX} more`] : [];
+    return subjects.length === 0
+      ? problem
+      : `${problem}: ${[...subjects.slice(0, SUBJECTS_SHOWN_MAX), ...more].join(', ')}`;
+  });
 }
 
-/** @param property A name with its section, such as `always.movedOnce`. */
-export function hasCheckedNothing(usage: Usage, property: string): boolean {
-  return !isTripwire(usage, property) && usage.factsOf(property, 'exercised').length === 0;
+export function describeWarnings(findings: readonly Finding[] = []): readonly string[] {
+  return describeFindings(findings.filter(({ isFailure }) => !isFailure));
 }
 
 /**
- * Returns the observation types to warn about. The property looks for these types, but no run emitted them. If the
- * property never saw any of its types, all are returned. Otherwise a missing type may just be rare. It is then only
- * returned if it resembles a type that did occur.
+ * Describes the findings that fail a hunt. The last line shows how to accept them.
+ * @param howToAccept Completes the sentence "If this is intended, …".
  */
-function unseenTypes(usage: Usage, property: string): readonly string[] {
-  const [seen, messages] = [usage.names('observation'), usage.names('message')];
-  const watched = usage.factsOf(property, 'watches');
-  const compared = usage.factsOf(property, 'compares-type');
-  const named = watched.length > 0 ? watched : compared;
-  const all = [...new Set([...watched, ...compared])];
-  if (!isTripwire(usage, property) && named.length > 0 && !named.some((type) => seen.includes(type))) return named;
-  // Code like `type === 'vote'` may be testing the type of a message and not of an observation. Do not report such a
-  // string if a message of that type was sent.
-  const suspects = all.filter((type) => watched.includes(type) || !messages.includes(type));
-  return suspects.filter((type) => {
-    const siblings = watched.includes(type) ? all : compared;
-    const others = seen.filter((other) => !siblings.includes(other));
-    return !seen.includes(type) && isTypoOf(type, nearest(type, others));
-  });
+export function describeFailures(
+  findings: readonly Finding[] = [],
+  howToAccept: (names: readonly string[]) => string = addOption,
+): readonly string[] {
+  const failures = findings.filter(({ isFailure }) => isFailure);
+  const names = [...new Set(failures.map(({ name }) => name))];
+  return names.length === 0 ? [] : [...describeFindings(failures), `If this is intended, ${howToAccept(names)}`];
 }
 
-function isTripwire(usage: Usage, property: string): boolean {
-  return usage.factsOf(property, 'tripwire').length > 0;
+export function addOption(names: readonly string[]): string {
+  const literals = names.map((name) => (/['\\]/.test(name) ? JSON.stringify(name) : `'${name}'`));
+  return `add the option accept: [${literals.join(', ')}]`;
 }
 
-function misspelt(names: readonly string[], known: readonly string[]): readonly string[] {
-  return names.filter((name) => !known.includes(name) && nearest(name, known) !== undefined);
-}
-
-const TYPO_LENGTH_MAX = 2;
-
-/** Related types often share most of their name, as `lease-lost` and `lease-kept` do. A typo differs in a letter or two. */
-function isTypoOf(name: string, meant: string | undefined): boolean {
-  if (meant === undefined) return false;
-  const [given, wanted] = [name.toLowerCase(), meant.toLowerCase()];
-  const shorter = Math.min(given.length, wanted.length);
-  let head = 0;
-  while (head < shorter && given[head] === wanted[head]) head++;
-  let tail = 0;
-  while (head + tail < shorter && given.at(-1 - tail) === wanted.at(-1 - tail)) tail++;
-  return Math.max(given.length, wanted.length) - head - tail <= TYPO_LENGTH_MAX;
-}
-
-/** @param taken Names not to suggest, because the user has already written them. */
-function listNames(names: readonly string[], known: readonly string[], taken: readonly string[]): string {
-  const candidates = known.filter((name) => !taken.includes(name));
-  const shown = names.slice(0, NAMES_SHOWN_MAX).map((name) => {
-    const meant = nearest(name, candidates);
-    return `${JSON.stringify(name)}${meant === undefined ? '' : ` (did you mean ${JSON.stringify(meant)}?)`}`;
-  });
-  return [...shown, ...(names.length > shown.length ? [`and ${names.length - shown.length} more`] : [])].join(', ');
+/** Returns an error as `accept: problem`, or undefined. */
+export function validateAccept(accept: unknown = []): string | undefined {
+  const isList = Array.isArray(accept) && accept.every((name) => typeof name === 'string' && name !== '');
+  return isList ? undefined : "accept: expected a list of the names of findings, such as ['neverInDebt']";
 }

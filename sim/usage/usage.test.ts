@@ -1,10 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { actor } from '../../runtime/actor/actor.js';
+import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { messages } from '../../runtime/schema/schema.js';
+import { builtInScenario, scenario } from '../define-scenario.js';
 import type { PlannedFault } from '../faults/plan.js';
 import { explore, type Exploration, type ExploreOptions } from '../hunt/explore.js';
 import type { EndOfRun, Monitor } from '../properties/property.js';
+import { checksInSet } from '../properties/property-set.js';
+import { Usage } from '../properties/usage.js';
 import type { NodePlan, Scenario } from '../scenario.js';
+import { expectationsOf } from './expectations.js';
+import { isVacuous } from './findings.js';
+import { findingsOf } from './hunt-findings.js';
+import { sampleSetups } from './sample-setups.js';
 
 const account = actor(messages('bank', { take: {} }), {
   init: () => ({ balance: 0 }),
@@ -35,6 +43,12 @@ function bank(change: Partial<Scenario>, roles: readonly NodePlan['role'][] = ['
 
 const run = (scenario: Scenario, options: ExploreOptions = {}): Promise<Exploration> =>
   explore(scenario, { seeds: 10, isGuarded: false, ...options });
+
+/** The names that the user would have to accept. */
+const failuresOf = async (scenario: Scenario, options: ExploreOptions = {}): Promise<readonly string[]> => {
+  const { findings = [] } = await run(scenario, options);
+  return [...new Set(findings.filter(({ isFailure }) => isFailure).map(({ name }) => name))];
+};
 
 const crashOf = (node: string, name = 'kill'): PlannedFault => ({
   name,
@@ -130,6 +144,66 @@ describe('faults', () => {
   });
 });
 
+describe('a hunt', () => {
+  const three = ['server', 'server', 'server'] as const;
+  const onTypo = { ...crashOf('n1', 'late'), at: { on: 'audited', occurrence: 9 } };
+
+  it.each<[Scenario['faults'], readonly NodePlan['role'][], number, readonly string[]]>([
+    [{}, three, 1, []],
+    [{}, ['server'], 20, []],
+    [{ faults: ['crash', 'pause', 'drop', 'hold', 'slow-node', 'reorder'] }, three, 1, []],
+    [{ faults: ['partition'] }, ['server'], 1, ['partition']],
+    [{ faults: ['fault-point'] }, ['server'], 1, ['fault-point']],
+    [{ faults: ['fault-point'], faultPoints: ['skip-boking'] }, ['server'], 3, ['skip-boking']],
+    [{ faults: ['slow-node'], faultPoints: ['skip-booking'] }, ['server'], 3, ['faultPoints']],
+    [{ faults: ['slow-node'], reactTo: ['movd'], reactToMessages: ['tak'] }, ['server'], 3, ['movd', 'tak']],
+    [{ faults: ['crash'], scripted: () => [onTypo] }, three, 10, ['late']],
+  ])('with the faults %j on %j and %i seeds fails on %j', async (faults, roles, seeds, names) => {
+    expect(await failuresOf(bank({ faults }, roles), { seeds })).toEqual(names);
+    expect(await failuresOf(bank({ faults, accept: names }, roles), { seeds })).toEqual([]);
+  });
+
+  it('fails on a named kind of fault that a long hunt never drew', () => {
+    const expected = expectationsOf(
+      bank({ faults: { faults: ['crash'] } }, three),
+      sampleSetups(bank({}, three), {}, 1),
+    );
+    const fails = (seeds: number, isWhole: boolean): boolean =>
+      isVacuous(findingsOf(expected, { seeds, isWhole, usage: new Usage(), faults: {}, missing: [] }, {}).findings);
+    expect([fails(19, true), fails(20, true), fails(20, false)]).toEqual([false, true, false]);
+  });
+
+  it('fails on a set of properties only if none of them saw anything', async () => {
+    const setOf = (...types: string[]): Scenario => {
+      const watching = types.map((type) => [type, () => ({ watches: [type], observe: () => undefined })]);
+      const checks = { ...Object.fromEntries(watching), all: () => ({ observe: () => undefined }) };
+      return bank({ properties: { always: { ...checksInSet('bank-properties', checks) } } });
+    };
+    expect(await failuresOf(setOf('refunded', 'moved'))).toEqual([]);
+    expect(await failuresOf(setOf('refunded', 'node-started'))).toEqual(['bank-properties']);
+  });
+
+  it('does not fail on the default property, which has nothing to check without clients', async () => {
+    expect(await failuresOf(scenario({ ...bank({}), properties: undefined }))).toEqual([]);
+  });
+
+  it.each([
+    [bank, 1, ['fast']],
+    [(change: Partial<Scenario>) => builtInScenario(bank(change)), 99, []],
+    [(change: Partial<Scenario>) => builtInScenario(bank(change)), 100, ['fast']],
+  ])(
+    'fails on an exemption that covers everything, in a built-in scenario after 100 seeds (%#)',
+    async (make, seeds, names) => {
+      const fast = () => ({ end: () => undefined, exemptionCounts: () => ({ crash: { checked: 0, excused: 1 } }) });
+      expect(await failuresOf(make({ properties: { always: { fast } } }), { seeds })).toEqual(names);
+    },
+  );
+
+  it('rejects an unknown option', async () => {
+    await expect(run(bank({}), { seed: 1 } as ExploreOptions)).rejects.toThrow('did you mean "seeds"');
+  });
+});
+
 describe('a property', () => {
   const warningsOf = async (make: () => unknown): Promise<unknown> =>
     (await run(bank({ properties: { always: { p: make as () => Monitor } } }), { seeds: 1 })).warnings;
@@ -177,6 +251,38 @@ describe('a property', () => {
     ['never found: "ledger"', () => ({ end: (end: EndOfRun) => end.states('ledger')[0] })],
   ])('gets a warning: %s (%#)', async (warning, make) => {
     expect(await warningsOf(make)).toEqual([expect.stringContaining(warning)]);
+  });
+
+  const compare = (record: ObservedRecord): undefined => void (record.observation.type === 'movd');
+  it.each<[string, boolean, () => unknown]>([
+    ['is no monitor', true, () => pass],
+    ['opts out of every run', true, () => undefined],
+    ['has a misspelt end', true, () => ({ observe: pass, ned: pass })],
+    ['has only a misspelt method', true, () => new Misspelt()],
+    ['watches what never occurs', true, () => ({ watches: ['refunded'], observe: pass, end: pass })],
+    ['compares with a misspelt type', true, () => ({ observe: compare })],
+    ['reads a misspelt actor', true, () => ({ observe: pass, end: (end: EndOfRun) => end.state('n1', 'acount') })],
+    ['reads only an unknown node', true, () => ({ end: (end: EndOfRun) => end.state('n7', 'account') })],
+    ['watches one misspelt type of two', false, () => ({ watches: ['moved', 'audted'], observe: pass })],
+    ['is a tripwire with a likely typo', false, () => ({ watches: ['Moved'], isTripwire: true, observe: pass })],
+    [
+      'may compare the type of something else',
+      false,
+      () => ({ observe: ({ observation: job }: ObservedRecord) => void (job.type === 'mail') }),
+    ],
+    [
+      'also reads a state',
+      false,
+      () => ({ watches: ['refunded'], observe: pass, end: (end: EndOfRun) => void end.states('account') }),
+    ],
+    [
+      'also checks that an actor is gone',
+      false,
+      () => ({ observe: pass, end: (end: EndOfRun) => end.states('job')[0] }),
+    ],
+  ])('that %s fails the hunt: %s', async (_, fails, make) => {
+    const { findings = [] } = await run(bank({ properties: { always: { p: make as () => Monitor } } }), { seeds: 1 });
+    expect([findings.length > 0, isVacuous(findings)]).toEqual([true, fails]);
   });
 
   it.each<[string, () => unknown]>([

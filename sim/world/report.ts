@@ -38,6 +38,8 @@ export interface UsedNames {
   readonly faultPoints: readonly string[];
   /** See `Machine.abandonedAwaits`. */
   readonly abandonedAwaits: readonly string[];
+  /** See `Machine.unawaitedError`. */
+  readonly unawaitedErrors: readonly string[];
   readonly assertingCallbacks: readonly AssertingCallback[];
   readonly connectionProblems: readonly ConnectionProblems[];
   /** See `Machine.probes`. */

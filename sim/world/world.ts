@@ -244,7 +244,13 @@ export class World {
       'node',
       setup.nodes.map(({ id }) => id),
     );
-    for (const { actors, messages, faultPoints, abandonedAwaits, assertingCallbacks, probes } of final.usedNames()) {
+    usage.addNames(
+      'injected-fault',
+      this.ledger.trace.map(({ name }) => name),
+    );
+    for (const used of final.usedNames()) {
+      const { actors, messages, faultPoints, abandonedAwaits, assertingCallbacks, probes } = used;
+      usage.addNames('unawaited-error', used.unawaitedErrors);
       usage.addNames('probe', probes);
       usage.addNames('abandoned-await', abandonedAwaits);
       for (const { place, hasRun } of assertingCallbacks) usage.addNames(hasRun ? 'hit' : 'idle-callback', [place]);

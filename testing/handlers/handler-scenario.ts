@@ -11,7 +11,7 @@ import { pickOne } from '../../sim/faults/draws.js';
 import { nodeProcess, type NodeProcessOptions } from '../../sim/process/node-process.js';
 import type { NodePlan, Scenario, SwarmOptions, WorkItem } from '../../sim/scenario.js';
 import { isDatabase } from '../../sim/world/host/machine.js';
-import { defaultFaults } from '../../sim/define-scenario.js';
+import { defaultFaults, IS_DEFAULT, NAMED_KINDS } from '../../sim/define-scenario.js';
 import { UsageError } from '../../terminal/usage-error.js';
 import { timeMsOf } from '../clock/settings.js';
 import { applicationProcess } from './application.js';
@@ -106,6 +106,7 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
     faults,
     properties: handlerProperties({ durationMs, faultMs }, faults !== 'none', check, properties),
     sometimesAfterSeeds: SEEDS_NEEDED,
+    ...(options.accept && { accept: options.accept }),
   };
 }
 
@@ -125,14 +126,18 @@ function faultsOf(
 ): SwarmOptions | 'none' {
   const { faults = HANDLER_FAULTS, maxFaults = 3 } = options;
   if (maxFaults === 0) return 'none';
-  return {
+  const scripted: SwarmOptions['scripted'] = (_setup, random) => [
+    ...drawHandlerFaults(random, faults, maxFaults, databases),
+    ...drawSlowStatements(random, databases),
+  ];
+  const namedKinds = (options.faults ?? []).map((kind) => (kind === 'database-crash' ? 'crash' : kind));
+  const swarm = {
     faults: options.faults === undefined ? defaultFaults([]) : [],
     maxDown: Math.max(1, Math.floor((workerCount - 1) / 2)),
-    scripted: (_setup, random) => [
-      ...drawHandlerFaults(random, faults, maxFaults, databases),
-      ...drawSlowStatements(random, databases),
-    ],
+    scripted: Object.assign(scripted, { [NAMED_KINDS]: namedKinds }),
+    [IS_DEFAULT]: true,
   };
+  return swarm;
 }
 
 function requestOf({ task, input, options, signals = [], cancelAtMs }: Submission, index: number): SubmitRun {

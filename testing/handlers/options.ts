@@ -45,6 +45,8 @@ export interface HandlerSimulation {
   readonly check?: HandlerCheck;
   /** More properties, as in any scenario. */
   readonly properties?: Properties;
+  /** The names of findings that do not fail the hunt, as in any scenario. Default: none. */
+  readonly accept?: readonly string[];
   /** The number of workers, from 1 to 9. Their host names are `n1`, `n2` and so on. Default: 3. */
   readonly workers?: number;
   /** The environment variables of all programs, or a function that returns them for a host name. Default: none. */
@@ -100,6 +102,7 @@ const schema = z
     clients: programs,
     check: z.custom(isFunction, 'expected a function that takes { runs, observed }'),
     properties: z.strictObject({ always: section, eventually: section, sometimes: section }),
+    accept: z.array(z.string()),
     workers: z.int().min(1).max(9),
     env: z.union([variables, z.custom(isFunction)], 'expected an object of strings, or a function that returns one'),
     replaceModules: z.record(z.string(), z.union([z.string(), z.instanceof(URL)], 'expected a package name or a path')),

@@ -7,6 +7,7 @@ import {
   transitionsLegal,
 } from '../../props/scheduler/runs.js';
 import type { Lookout, Monitor, Properties } from '../../sim/properties/property.js';
+import { checksInSet } from '../../sim/properties/property-set.js';
 import type { Setup } from '../../sim/setup.js';
 import { checking, type HandlerCheck } from './check.js';
 import { handlerObservation } from './observations.js';
@@ -16,7 +17,7 @@ import { Progress, PROGRESS_TYPES, type Timing } from './progress.js';
 export const WORK_FINISHED = 'work-finished';
 
 /** The scheduler's safety properties that hold for any workload. */
-const OF_SCHEDULER: Properties['always'] = Object.freeze({
+const OF_SCHEDULER: Properties['always'] = checksInSet('scheduler-properties', {
   'submission-is-one-execution': submissionIsOneRun,
   'transitions-legal': transitionsLegal,
   'execution-ends-once': runEndsOnce,

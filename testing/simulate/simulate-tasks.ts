@@ -1,7 +1,9 @@
-import { rangeOf } from '../../sim/hunt/explore.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
+import { applyOptions, describeFailures, validateAccept } from '../../sim/usage/findings.js';
+import { seedsOfTest } from '../../sim/hunt/explore.js';
 import { hunt } from '../../sim/hunt/hunt.js';
 import type { SeedOutcome } from '../../sim/hunt/outcomes/seed-outcome.js';
-import { parseSeedRange, type SeedRange } from '../../sim/hunt/seed-range.js';
+import type { SeedRange } from '../../sim/hunt/seed-range.js';
 import { loadScenario } from '../../sim/loading/load-scenario.js';
 import { writeFailure } from '../../sim/saved-run/failure-artifact.js';
 import { SEED_TIMEOUT_S } from '../../sim/hunt/seed-timeout.js';
@@ -19,24 +21,29 @@ export interface SimulateTasksOptions {
   readonly seeds?: number | SeedRange;
   /** The folder for the file that reproduces a failed seed. Defaults to `orrery-out`. */
   readonly out?: string;
+  /** The names of findings that do not fail the test. A failure's message shows its name. */
+  readonly accept?: readonly string[];
 }
 
 /**
  * Simulates your tasks under faults, one seed at a time, in a worker thread.
  *
  * Rejects at the first failing seed. The error names the seed, the violations, and the commands that explain and replay
- * the failure. Also rejects if a task did not run in any seed, because that task was not tested.
+ * the failure. Also rejects if a task did not run in any seed, or if a check or a named fault did nothing.
  * @param file A definitions file, or a module that exports a `taskScenario` or a `handlerScenario`. Use
  * `FILE#EXPORT` if it exports several.
  */
 export async function simulateTasks(file: string | URL, options: SimulateTasksOptions = {}): Promise<void> {
+  const invalid = validateOptionNames(options, ['seeds', 'out', 'accept']) ?? validateAccept(options.accept);
+  if (invalid !== undefined) throw new TypeError(`simulateTasks: ${invalid}`);
   const scenario = await openUserScenario(pathOf(file) + (typeof file === 'string' ? '' : file.hash));
-  const onlySeeds = process.env['ORRERY_SEEDS'];
-  const { seeds = await seedsNeeded(scenario), out = 'orrery-out' } = options;
+  const { seeds = await seedsNeeded(scenario), out = 'orrery-out', accept = [] } = options;
+  const rules = seedsOfTest({ seeds }, process.env['ORRERY_SEEDS']);
   const failures: SeedOutcome[] = [];
   const [report] = await hunt({
     scenarios: [scenario],
-    seeds: onlySeeds === undefined ? rangeOf(seeds) : parseSeedRange(onlySeeds),
+    ...rules,
+    accept,
     placement: { kind: 'inline' },
     isGuarded: true,
     workers: 1,
@@ -48,11 +55,16 @@ export async function simulateTasks(file: string | URL, options: SimulateTasksOp
     },
   });
   if (failures[0] !== undefined) throw new Error(saveFailure(scenario, failures[0], out));
-  const missing = Object.keys(report!.reached).filter((name) => report!.reached[name] === 0);
-  if (missing.length === 0 || onlySeeds !== undefined) return;
-  throw new Error(
-    `${scenario.name}: no seed reached ${missing.join(', ')}. Run more seeds, or set fromMs to just before the schedule's ticks.`,
+  // Unlike a hunt, this requires every `sometimes` property however few seeds there are.
+  const { reached = {}, findings = [] } = report ?? {};
+  const missing = rules.isPartial ? [] : Object.keys(reached).filter((name) => reached[name] === 0);
+  const problem = "no seed reached these (run more seeds, or set fromMs to just before a schedule's ticks)";
+  const unreached = applyOptions(
+    missing.map((name) => ({ name, isFailure: true, problem, subject: name })),
+    { accept: [...accept, ...((await loadScenario(scenario.reference)).accept ?? [])] },
   );
+  const lines = describeFailures([...unreached, ...findings.filter(({ name }) => !missing.includes(name))]);
+  if (lines.length > 0) throw new Error(`${scenario.name}: ${lines.join('\n  ')}`);
 }
 
 /** Returns the number of seeds needed to exercise every schedule. */

@@ -26,6 +26,7 @@ const optionsSchema = z
       z.string(),
       z.custom((value) => typeof value === 'function', 'expected a function that takes the run'),
     ),
+    accept: z.array(z.string()),
     coordinator: z.enum(['raft', 'lease']),
     workers: z.union(
       [workerCount, namedWorkers],

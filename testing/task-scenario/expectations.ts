@@ -102,6 +102,7 @@ function describeRun(run: SimulatedRun): string {
 function definitionsAccepted(): Monitor {
   return {
     watches: ['definition-refused'],
+    isTripwire: true,
     observe(record) {
       const refused = taskObservation(record, 'definition-refused');
       return refused && `task ${refused.taskId} was rejected: ${refused.reason}`;

@@ -3,6 +3,7 @@ import type { Calendar } from '../../runtime/ports.js';
 import { isUndoId, namedWorkOf, NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { DEFAULT_SCHEDULER_OPTIONS, type TaskDefinition } from '../../scheduler/index.js';
 import { nextTickOf } from '../../scheduler/store/index.js';
+import { IS_DEFAULT } from '../../sim/define-scenario.js';
 import { scenario, type NodePlan, type Scenario, type SwarmOptions } from '../../sim/index.js';
 import { schedulerLeaseScenario, schedulerRaftScenario } from '../../props/scenarios/scheduler/basic.js';
 import { ALL_ENDED, taskProperties, type Expectation } from './expectations.js';
@@ -26,6 +27,8 @@ export interface TaskSimulation {
    * compensation may fail.
    */
   readonly expect?: Readonly<Record<string, Expectation>>;
+  /** The names of findings that do not fail the hunt, as in any scenario. Default: none. */
+  readonly accept?: readonly string[];
   /** The coordinator of the simulated cluster. Default: `raft`. */
   readonly coordinator?: 'raft' | 'lease';
   /**
@@ -74,6 +77,7 @@ const SEEDS_A_SCHEDULE = 12;
 const FAULTS: SwarmOptions = Object.freeze({
   faults: ['crash', 'crash-loop', 'pause', 'partition'],
   reactTo: ['attempt-started'],
+  [IS_DEFAULT]: true,
 });
 
 /** Builds a scenario that runs these tasks on the real scheduler. The caller must have validated the options. */
@@ -122,6 +126,7 @@ export function scenarioOfTasks(
     properties: taskProperties(mustRun, new Set(named.keys()), expectations),
     simulateWork: simulatedExecutor(named, behaviours),
     sometimesAfterSeeds: Math.max(LEAST_SEEDS, SEEDS_A_SCHEDULE * schedules.length),
+    ...(options.accept && { accept: options.accept }),
   });
 }
 

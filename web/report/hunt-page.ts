@@ -1,6 +1,6 @@
 import type { HuntDocument } from '../../sim/hunt/files/document.js';
 import type { FailureGroup } from '../../sim/hunt/outcomes/reduction.js';
-import { describeRuledOut } from '../../sim/usage/findings.js';
+import { describeFailures, describeWarnings, isVacuous } from '../../sim/usage/findings.js';
 import { htmlPage } from './html-page.js';
 import { escapeText } from './markup.js';
 
@@ -23,29 +23,17 @@ export function huntPage(documents: readonly HuntDocument[]): string {
 }
 
 function scenarioSection(document: HuntDocument): string {
-  const {
-    scenario,
-    seeds,
-    runs,
-    groups,
-    missing,
-    ending,
-    sometimes,
-    faults = {},
-    ruledOut = [],
-    warnings = [],
-  } = document;
+  const { scenario, seeds, runs, groups, ending, sometimes, faults = {}, findings } = document;
   const failed = runs.filter(({ verdict }) => verdict !== 'passed').length;
-  const isVacuous = missing.length + ruledOut.length > 0 || runs.length === 0;
-  const verdict = failed > 0 ? `${count(failed)} failed` : isVacuous ? 'vacuous' : 'ok';
+  const verdict = failed > 0 ? `${count(failed)} failed` : isVacuous(findings) || runs.length === 0 ? 'vacuous' : 'ok';
   const steps = runs.reduce((sum, run) => sum + run.steps, 0);
   const common = groups.toSorted((a, b) => b.seeds - a.seeds).slice(0, GROUPS_MAX);
   const reachedIn = (name: string): number => runs.filter(({ reached }) => (reached[name] ?? 0) > 0).length;
   return [
     `<h2>${escapeText(scenario)}: <span class="${verdict === 'ok' ? 'good' : 'bad'}">${verdict}</span></h2>`,
     `<p>${count(runs.length)} of the seeds ${seeds.first}..${seeds.last}, ${count(steps)} steps. ${ENDINGS[ending]}</p>`,
-    ...ruledOut.map((fault) => `<p class="bad">${escapeText(describeRuledOut(fault))}</p>`),
-    ...warnings.map((warning) => `<p>Warning: ${escapeText(warning)}</p>`),
+    ...describeFailures(findings).map((line) => `<p class="bad">${escapeText(line)}</p>`),
+    ...describeWarnings(findings).map((warning) => `<p>Warning: ${escapeText(warning)}</p>`),
     table(
       'failure groups',
       common.map((group) => row(describeGroup(group, document), group.seeds, failed)),

@@ -4,6 +4,7 @@ import { MODELS } from '../../../sim/checkers/linearizability/index.js';
 import { CONSISTENCIES, KEY_ORDERS } from '../../../sim/checkers/transactions/index.js';
 import type { CheckFlags } from './flags.js';
 import { wholeNumber } from '../../../terminal/option-values.js';
+import { acceptOption } from '../../runs/accept-flag.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 
 const GUARANTEES = ['linearizable', 'sequential', 'sessions', ...SESSION_GUARANTEES];
@@ -36,7 +37,7 @@ Examples:
   orrery check replica.jsonl --model kv --guarantee sessions
   orrery check history.edn --model list-append --consistency snapshot-isolation
 
-Exit codes: 0 all histories are legal, 1 one is illegal, 2 bad input, 4 one was undecided within its budget.`;
+Exit codes: 0 all histories are legal, 1 one is illegal, 2 bad input, 4 one is empty, or was undecided within its budget.`;
 
 export function register(program: Command): void {
   program
@@ -77,6 +78,7 @@ export function register(program: Command): void {
       ).choices(['value', 'unknown']),
     )
     .option('--independent', 'treat values as [key value] pairs, as written by jepsen.independent')
+    .addOption(acceptOption('allow the history in this file to be empty'))
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .option('--picture <file>', 'write an HTML report that explains each illegal history')
     .addHelpText('after', HELP)

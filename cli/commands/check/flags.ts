@@ -10,6 +10,7 @@ export interface CheckFlags {
   readonly consistency?: Consistency;
   readonly keyOrder?: KeyOrder;
   readonly budget: number;
+  readonly accept?: readonly string[];
   readonly json?: string;
   readonly picture?: string;
 }

@@ -3,7 +3,6 @@ import type { Plain } from '../../../runtime/schema/data.js';
 
 /** Returns a warning if the verdict on this history could be misleading. */
 export function historyWarning({ operations }: History): string | undefined {
-  if (operations.length === 0) return 'the history has no operations, so nothing was checked';
   const pair = operations.find(({ argument, result }) => readsByKey(argument, result));
   if (pair === undefined) return undefined;
   return `line ${pair.line} reads ${JSON.stringify(pair.argument)}, which looks like a [key value] pair from jepsen.independent. Use --independent to check each key separately.`;

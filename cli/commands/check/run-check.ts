@@ -1,6 +1,7 @@
 import type { CheckFlags } from './flags.js';
 import { EXIT } from '../../../terminal/exit-code.js';
 import { openOutputs, type OutputFiles } from '../../files/output-files.js';
+import { acceptFlags } from '../../runs/accept-flag.js';
 import { checkDocument } from './check-document.js';
 import type { CheckedHistory } from './checked-history.js';
 import { historyWarning } from './history-warning.js';
@@ -15,14 +16,20 @@ export async function runCheck(files: readonly string[], flags: CheckFlags): Pro
   for (const file of files) opened.push(await openHistory(file, flags));
   const checked = opened.map((one, index) => checkHistory(one, flags, `${one.file} (${index + 1} of ${files.length})`));
   printChecked(output, checked);
+  const empty: string[] = [];
   for (const { file, toCheck, transactions } of opened) {
     const history = (toCheck ?? transactions)?.history;
+    if (history?.operations.length === 0 && flags.accept?.includes(file) !== true) empty.push(file);
     const warning = history === undefined ? undefined : historyWarning(history);
     if (warning !== undefined) output.note(`warning: ${file}: ${warning}`);
   }
+  for (const file of empty)
+    output.note(
+      `${file}: the history has no operations, so nothing was checked. If this is intended, pass ${acceptFlags([file])}`,
+    );
   if (flags.picture !== undefined) await writePicture(written, flags.picture, checked, output.note);
   written.write(flags.json, () => `${JSON.stringify(checkDocument(checked), null, 1)}\n`);
-  return written.exitCode(exitCodeFor(checked));
+  return written.exitCode(exitCodeFor(checked, empty.length > 0));
 }
 
 async function writePicture(
@@ -52,7 +59,7 @@ async function writePicture(
   if (files.write(file, page)) note(`wrote ${file}; open it in a browser`);
 }
 
-function exitCodeFor(checked: readonly CheckedHistory[]): number {
+function exitCodeFor(checked: readonly CheckedHistory[], hasEmpty: boolean): number {
   if (checked.some(({ result }) => result.verdict === 'illegal')) return EXIT.propertyFailed;
-  return checked.some(({ result }) => result.verdict === 'unknown') ? EXIT.undecided : EXIT.fine;
+  return hasEmpty || checked.some(({ result }) => result.verdict === 'unknown') ? EXIT.undecided : EXIT.fine;
 }

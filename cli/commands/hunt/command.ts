@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import { BUILT_IN_NAMES, PRODUCT_NAMES } from '../../../props/built-in-scenarios.js';
 import { durationMs, wholeNumber } from '../../../terminal/option-values.js';
 import { SEED_TIMEOUT_S } from '../../../sim/hunt/seed-timeout.js';
+import { acceptOption } from '../../runs/accept-flag.js';
 import type { HuntFlags } from './flags.js';
 
 const WORKERS_MAX = 512;
@@ -29,8 +30,7 @@ Examples:
 For each failed seed, the hunt writes an artifact to the --out folder and prints the command that replays it.
 
 Exit codes: 0 all seeds passed, 1 a property failed, 2 usage error, 3 a run is not deterministic,
-4 the hunt was vacuous: a \`sometimes\` property was never reached, the fault budget rules out a requested fault,
-a check of a built-in scenario excused everything in 100 seeds, or there was a warning with --fail-on-warnings.
+4 the hunt was vacuous: a check or a named fault did nothing in any seed, or there was a warning with --fail-on-warnings.
 If several apply, the precedence is 3, 1, 4.`;
 
 export function register(program: Command): void {
@@ -55,6 +55,7 @@ export function register(program: Command): void {
       'continue until n distinct failures are found (by property or state)',
       wholeNumber(1, 10_000),
     )
+    .addOption(acceptOption('leave out the finding or warning with this name'))
     .option('--fail-on-warnings', 'exit with 4 if the hunt prints a warning')
     .option('--by-cause', 'group failures by handler and required faults (up to 60 extra runs per failure)')
     .option('--from <artifact>', 'start every seed from a point in this failing run, instead of from a scenario')

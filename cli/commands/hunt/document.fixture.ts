@@ -41,6 +41,9 @@ export const huntDocument = z.strictObject({
   sometimes: z.strictObject({ names: z.array(z.string()), afterSeeds: z.int() }),
   missing: z.array(z.string()),
   faults: z.record(z.string(), z.strictObject({ count: z.int(), seeds: z.int() })),
+  findings: z.array(
+    z.strictObject({ name: z.string(), isFailure: z.boolean(), problem: z.string(), subject: z.string().optional() }),
+  ),
   ruledOut: z.array(z.strictObject({ fault: z.string(), name: z.string().optional(), reason: z.string() })),
   warnings: z.array(z.string()),
   ending: z.enum(['finished', 'stopped-at-failure', 'interrupted', 'time-budget']),

@@ -15,6 +15,7 @@ export interface HuntFlags {
   readonly out: string;
   readonly collect?: number;
   readonly keepGoing?: true;
+  readonly accept?: readonly string[];
   readonly failOnWarnings?: true;
   readonly timeBudget?: number;
   readonly resume?: string;

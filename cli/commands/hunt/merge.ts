@@ -6,7 +6,7 @@ import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import type { HuntFlags } from './flags.js';
 import { reportFailure, reportScenario, type HuntSummary } from './report.js';
-import { isVacuous } from './vacuous.js';
+import { isVacuous } from '../../../sim/usage/findings.js';
 import { textOfDocuments } from './run-hunt.js';
 import type { Output } from '../../../terminal/output.js';
 import { openOutputs } from '../../files/output-files.js';
@@ -26,8 +26,8 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
   }
   const { output, files: written } = openOutputs({ '--json': flags.json, '--report': flags.report });
   const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, BYTES_MAX)) }));
-  const merged = mergeDocuments(read);
-  const summaries = merged.map((one) => report(output, flags, one));
+  const merged = mergeDocuments(read, flags);
+  for (const one of merged) report(output, one);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));
   written.write(flags.report, () => huntPage(merged));
   const has = (verdicts: readonly string[]): boolean =>
@@ -35,20 +35,18 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
   const code = exitCodeOf({
     nondeterministic: has(['nondeterministic']),
     failed: has(['failed', 'died']),
-    vacuous: summaries.some((summary) => isVacuous(summary, flags)),
+    vacuous: merged.some(({ findings }) => isVacuous(findings)),
     interrupted: merged.some(({ ending }) => ending === 'interrupted'),
   });
   return written.exitCode(code);
 }
 
-function report(output: Output, flags: HuntFlags, document: HuntDocument): HuntSummary {
+function report(output: Output, document: HuntDocument): void {
   const failures = document.runs.filter(({ verdict }) => verdict !== 'passed');
   for (const run of failures.slice(0, FAILURES_SHOWN)) reportFailure(output, { name: document.scenario }, run);
   if (failures.length > FAILURES_SHOWN) output.print(`and ${failures.length - FAILURES_SHOWN} more failed seeds`);
   if (failures.length > 0) output.note('the artifacts are on the machines that ran the shards, in their --out folders');
-  const summary = summaryOf(document);
-  reportScenario(output, summary, flags, document.failuresWanted ?? Infinity);
-  return summary;
+  reportScenario(output, summaryOf(document), document.failuresWanted ?? Infinity);
 }
 
 function summaryOf({ scenario, workers, seeds, runs, groups, missing, ending, ...rest }: HuntDocument): HuntSummary {
@@ -56,7 +54,7 @@ function summaryOf({ scenario, workers, seeds, runs, groups, missing, ending, ..
   for (const run of runs) sum.add({ run });
   sum.flush();
   const { totals, reached } = sum;
-  const { faults = {}, ruledOut = [], warnings = [], races, confidence, isBuiltIn = false } = rest;
-  const summary = { name: scenario, workers, totals, groups, reached, missing, faults, ruledOut, warnings, ending };
-  return { ...summary, isBuiltIn, ...(confidence && { confidence }), ...(races && { races }) };
+  const { faults = {}, findings = [], races, confidence } = rest;
+  const summary = { name: scenario, workers, totals, groups, reached, missing, faults, findings, ending };
+  return { ...summary, ...(confidence && { confidence }), ...(races && { races }) };
 }

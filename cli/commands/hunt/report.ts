@@ -5,12 +5,11 @@ import type { FailureGroup } from '../../../sim/hunt/outcomes/reduction.js';
 import type { RunSummary } from '../../../sim/hunt/outcomes/seed-outcome.js';
 import { describePlace } from '../../../sim/properties/violation-place.js';
 import { describeCoverage } from '../../../sim/usage/coverage.js';
-import { describeRuledOut } from '../../../sim/usage/findings.js';
+import { addOption, describeFailures, describeWarnings, isVacuous } from '../../../sim/usage/findings.js';
 import { reportDeadLetters } from '../../runs/dead-letter-report.js';
 import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import { formatCount, formatDuration, formatNumber, renderTable, type Output } from '../../../terminal/output.js';
-import type { HuntFlags } from './flags.js';
-import { isVacuous } from './vacuous.js';
+import { acceptFlags } from '../../runs/accept-flag.js';
 
 const VIOLATIONS_SHOWN = 5;
 const GROUPS_SHOWN = 30;
@@ -49,16 +48,15 @@ export interface HuntSummary extends Omit<
   'scenario' | 'placement' | 'sometimes' | 'wallMs' | 'confidence' | 'census'
 > {
   readonly name: string;
-  readonly isBuiltIn: boolean;
   readonly wallMs?: number;
   readonly confidence?: Confidence;
 }
 
-export function reportScenario(output: Output, report: HuntSummary, flags: HuntFlags, failuresWanted: number): void {
+export function reportScenario(output: Output, report: HuntSummary, failuresWanted: number): void {
   const { colours } = output;
-  const { name: scenario, totals, groups, missing, ending, reached, ruledOut = [], warnings = [] } = report;
+  const { name: scenario, totals, groups, ending, reached, findings } = report;
   const isBad = totals.failed + totals.nondeterministic > 0;
-  const provesNothing = isVacuous(report, flags) || (totals.seeds === 0 && ending === 'interrupted');
+  const provesNothing = isVacuous(findings) || (totals.seeds === 0 && ending === 'interrupted');
   const mark = isBad ? colours.red('FAILED') : provesNothing ? colours.yellow('VACUOUS') : colours.green('ok');
   output.print(`${mark} ${colours.bold(scenario)}: ${describeTotals(report)}`);
   if (totals.seeds === 0) {
@@ -86,15 +84,10 @@ export function reportScenario(output: Output, report: HuntSummary, flags: HuntF
   }
   reportDeadLetters(output, totals.deadLetters ?? [], ({ firstSeed }) => ` of seed ${firstSeed}`);
   reportConfidence(output, report, isBad);
-  for (const name of missing) {
-    output.print(
-      colours.yellow(
-        `  sometimes ${name}: never reached in ${formatCount(totals.seeds, 'seed')}, so this situation was not tested`,
-      ),
-    );
-  }
-  for (const fault of ruledOut) output.print(colours.yellow(`  ${describeRuledOut(fault)}`));
-  for (const warning of warnings) output.print(colours.yellow(`  warning: ${warning}`));
+  for (const warning of describeWarnings(findings)) output.print(colours.yellow(`  warning: ${warning}`));
+  const howToAccept = (names: readonly string[]): string =>
+    `pass ${acceptFlags(names)}, or in the scenario ${addOption(names)}`;
+  for (const line of describeFailures(findings, howToAccept)) output.print(colours.red(`  ${line}`));
 }
 
 function reportExemptions(output: Output, { totals }: HuntSummary): void {

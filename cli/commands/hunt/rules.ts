@@ -58,6 +58,8 @@ export function huntRules(flags: HuntFlags): Rules {
     workers: workerCountOf(flags),
     ...(flags.plan === undefined ? {} : { plan: readPlan(flags.plan) }),
     explore,
+    accept: flags.accept,
+    failOnWarnings: flags.failOnWarnings,
     isByCause: flags.byCause === true,
     bounds: boundsOf(flags),
     failuresWanted: flags.keepGoing === true ? Infinity : (flags.collect ?? 1),

@@ -14,7 +14,7 @@ import { exitCodeOf } from '../../../terminal/exit-code.js';
 import { writeFailure } from '../../../sim/saved-run/failure-artifact.js';
 import { isBuiltInScenario } from '../../../props/built-in-scenarios.js';
 import { reportArtifact, reportFailure, reportScenario } from './report.js';
-import { isVacuous } from './vacuous.js';
+import { isVacuous } from '../../../sim/usage/findings.js';
 import type { HuntFlags } from './flags.js';
 import {
   runSettingsOf,
@@ -84,9 +84,7 @@ export async function runHunt(names: readonly string[], flags: HuntFlags, pool: 
       const code = exitCodeOf({
         nondeterministic: reports.some(({ totals }) => totals.nondeterministic > 0),
         failed: reports.some(({ totals }) => totals.failed > 0),
-        vacuous: reports.some((report) =>
-          isVacuous({ ...report, isBuiltIn: isBuiltInScenario(report.scenario) }, flags),
-        ),
+        vacuous: reports.some(({ findings }) => isVacuous(findings)),
         interrupted: signal.aborted || reports.some(({ ending }) => ending === 'interrupted'),
       });
       return files.exitCode(code);
@@ -238,12 +236,7 @@ class HuntSession {
     this.reported = this.written = 0;
     this.groupsReported.clear();
     const isBuiltIn = isBuiltInScenario(report.scenario);
-    reportScenario(
-      this.output,
-      { ...report, name: report.scenario.name, isBuiltIn },
-      this.flags,
-      this.rules.failuresWanted,
-    );
+    reportScenario(this.output, { ...report, name: report.scenario.name }, this.rules.failuresWanted);
     const frame = huntFrame(this.rules, this.madeBy);
     if (needsDocuments(this.flags)) this.documents.push({ ...huntDocument(report, frame, this.runs), isBuiltIn });
     this.runs = [];

@@ -10,7 +10,7 @@ const orrery = (...args: readonly string[]): Promise<EndedCommand> => runHere(fo
 
 const SHARED = `import { actor, messages } from 'orrery';
 import { scenario } from 'orrery/sim';
-const account = actor(messages('m', { take: {} }), { init: () => ({}), on: { take: (c) => c.observe({ type: 'moved' }) } });
+const account = actor(messages('m', { take: {} }), { init: () => ({}), on: { take: (c) => ['moved', 'audited'].forEach((type) => c.observe({ type })) } });
 const base = {
   name: 'bank', faultMs: 100, healMs: 100, faults: 'none', properties: {},
   programs: { p: () => [{ name: 'account', definition: account, params: null }] },
@@ -33,26 +33,34 @@ it('reports injected faults, warnings and a ruled-out fault, also after shards a
   for (const { code, stdout } of [whole, resumed, merged]) {
     expect(code).toBe(4);
     expect(stdout).toMatch(
-      /^VACUOUS[^]*faults injected: slow-node \d+[^]*crash can never be injected[^]*warning: .*solvent.*"acount"/,
+      /^VACUOUS[^]*faults injected: slow-node \d+[^]*crash can never be injected[^]*solvent.*"acount"[^]*--accept crash --accept solvent/,
     );
   }
+  expect((await orrery('hunt', '--merge', '1.json', '2.json', '--accept', 'crash', '--accept', 'solvent')).code).toBe(
+    0,
+  );
   expect(readFileSync(join(folder, 'hunt.html'), 'utf8')).toMatch(/vacuous.*crash can never be injected/);
 });
 
-it('fails on a warning only with --fail-on-warnings, also after shards are merged', async () => {
-  const hunt = (checked: number, ...options: readonly string[]): Promise<EndedCommand> => {
-    const always = `{ fast: () => ({ observe() {}, exemptionCounts: () => ({ warmUp: { checked: ${checked}, excused: 1 } }) }) }`;
-    const exported = `export default scenario({ ...base, properties: { always: ${always} } });`;
-    writeFileSync(join(folder, `excused-${checked}.ts`), SHARED + exported);
-    return orrery('hunt', `./excused-${checked}.ts`, '--seeds', '2', '--workers', '1', '--no-verify', ...options);
+it('fails on a blind property, except in a rerun of one seed, and on a guess only with --fail-on-warnings', async () => {
+  const hunt = (watches: readonly string[], ...options: readonly string[]): Promise<EndedCommand> => {
+    const always = `{ fast: () => ({ watches: ${JSON.stringify(watches)}, observe() {} }) }`;
+    const file = `watches-${watches.length}.ts`;
+    writeFileSync(
+      join(folder, file),
+      `${SHARED}export default scenario({ ...base, properties: { always: ${always} } });`,
+    );
+    return orrery('hunt', '--seeds', '2', '--workers', '1', '--no-verify', ...options, `./${file}`);
   };
-  expect((await hunt(1, '--fail-on-warnings')).code).toBe(0);
-  expect((await hunt(0)).code).toBe(0);
-  const vacuous = { code: 4, stdout: expect.stringMatching(/^VACUOUS[^]*excused everything/) };
-  expect(await hunt(0, '--fail-on-warnings')).toMatchObject(vacuous);
+  const [blind, misspelt] = [['move'], ['moved', 'audted']];
+  const vacuous = { code: 4, stdout: expect.stringMatching(/^VACUOUS[^]*--accept fast, .*accept: \['fast'\]/) };
+  expect(await hunt(blind)).toMatchObject(vacuous);
+  expect(await hunt(blind, '--seeds', '7..7')).toMatchObject({ code: 0, stdout: expect.stringContaining('warning') });
+  expect((await hunt(blind, '--accept', 'fast', '--fail-on-warnings')).code).toBe(0);
   // A shard has no warnings, so the option would do nothing there.
-  expect((await hunt(0, '--shard', '1/1', '--fail-on-warnings')).code).toBe(2);
-  await hunt(0, '--shard', '1/1', '--json', 'shard.json');
+  expect((await hunt(misspelt, '--shard', '1/1', '--fail-on-warnings')).code).toBe(2);
+  await hunt(misspelt, '--shard', '1/1', '--json', 'shard.json');
+  expect((await orrery('hunt', '--merge', 'shard.json')).code).toBe(0);
   expect(await orrery('hunt', '--merge', 'shard.json', '--fail-on-warnings')).toMatchObject(vacuous);
 });
 
@@ -63,6 +71,18 @@ it('exits with 130 after merging a hunt that was interrupted before its first se
   const { usage: _usage, ...finished } = JSON.parse(readFileSync(file, 'utf8'));
   writeFileSync(file, JSON.stringify({ ...finished, runs: [], ending: 'interrupted' }));
   expect((await orrery('hunt', '--merge', 'stopped.json')).code).toBe(130);
+});
+
+it('hunts a vitest file by its plain name, or by the name of a test', async () => {
+  const head = `${SHARED}import { simulate, simulateServers } from 'orrery/vitest';
+simulate('fails', { ...base, properties: { always: { p: () => ({ observe: () => 'wrong' }) } } });`;
+  writeFileSync(join(folder, 'one.test.ts'), head);
+  writeFileSync(join(folder, 'two.test.mjs'), `${head} simulateServers('pairs', { servers: {}, operations: {} });`);
+  const hunt = (file: string): Promise<EndedCommand> => orrery('hunt', file, '--seeds', '1', '--workers', '1');
+  expect((await hunt('./one.test.ts')).code).toBe(1);
+  expect((await orrery('replay', 'orrery-out/bank-1.json')).stdout).toContain('wrong');
+  expect((await hunt('./two.test.mjs#fails')).code).toBe(1);
+  expect(await hunt('./two.test.mjs#pairs')).toMatchObject({ code: 2, stderr: expect.stringContaining('with vitest') });
 });
 
 it('finds the scenario of a test in a file that does not export it', async () => {
@@ -85,6 +105,7 @@ it('direct', () => simulateSeeds('direct', import.meta.filename, called, {}, und
   expect((await replay('same # name', 1, 'bank')).stdout).toContain('in a suite');
   expect((await replay('same # name', 2, 'bank')).stdout).toContain('at the top');
   expect((await replay('direct', 0, 'direct')).stdout).toContain('called directly');
+  expect((await orrery('hunt', './bank.test.ts')).stderr).toContain('has the tests "same # name", "same # name"');
   expect(await replay('gone', 0, 'bank')).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('declares no test "gone"'),

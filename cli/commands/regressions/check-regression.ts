@@ -3,9 +3,11 @@ import type { Violation } from '../../../sim/properties/property.js';
 import { Usage } from '../../../sim/properties/usage.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { Scenario } from '../../../sim/scenario.js';
-import { hasCheckedNothing } from '../../../sim/usage/findings.js';
+import { PropertyUsage } from '../../../sim/usage/property-findings.js';
 import { quoted } from '../../../terminal/orrery-command.js';
-import { staleReasons } from '../../../sim/saved-run/staleness.js';
+import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
+import { decideFinding, type Finding, type FindingKind } from '../../../sim/usage/findings.js';
+import { isStalenessGuessed, staleReasons } from '../../../sim/saved-run/staleness.js';
 import type { ReplayVerdict } from '../../../sim/saved-run/verdict.js';
 import { openSavedRun } from '../../runs/open-run.js';
 
@@ -20,7 +22,7 @@ export interface RegressionReport {
   /** Set if the run did not finish. */
   readonly hang?: string;
   /** Why the run may pass even if its bug is back. */
-  readonly stale: readonly string[];
+  readonly stale: readonly Finding[];
   readonly wallMs: number;
 }
 
@@ -31,11 +33,14 @@ export async function checkRegression(kept: KeptRegression, timeoutS: number | u
   if ('hang' in replayed) return { kept, verdict: undefined, isFailing: true, stale: [], ...replayed };
   const { scenario, result } = replayed;
   const then = saved.violation;
+  const finding = (kind: FindingKind, problem: string): Finding =>
+    decideFinding({ kind, name: kept.name, problem }, { seeds: 1, isWhole: true });
+  const kind = isStalenessGuessed(artifact) ? 'advice' : 'stale-regression';
   const report = {
     kept,
     verdict: saved.compare(result),
     isFailing: result.verdict === 'failed',
-    stale: staleReasons(artifact, result),
+    stale: staleReasons(artifact, result).map((reason) => finding(kind, reason)),
   };
   if (then === undefined || report.isFailing) return { ...report, wallMs: result.wallMs };
 
@@ -46,19 +51,33 @@ export async function checkRegression(kept: KeptRegression, timeoutS: number | u
   const doubt =
     typeof whole === 'string'
       ? `the run cannot continue after ${cutAtMs} ms: ${whole}`
-      : (describeLaterFailure(file, whole) ?? whyUnchecked(scenario, then, whole));
-  const stale = doubt === undefined ? report.stale : [doubt, ...report.stale];
+      : (describeLaterFailure(file, whole) ??
+        (await describeFailureAtEnd(saved, whole, timeoutS)) ??
+        whyUnchecked(scenario, then, whole));
+  const stale = doubt === undefined ? report.stale : [finding('stale-regression', doubt), ...report.stale];
   return { ...report, stale, wallMs: result.wallMs + performance.now() - startedMs };
 }
 
 /**
- * The minimiser may have removed requests that the rest of the run needs. A later failure is therefore only a warning,
- * and the checks at the end of the run do not count.
+ * The minimiser may have removed requests that the rest of the run needs. A later failure therefore only makes the
+ * regression stale.
  */
 function describeLaterFailure(file: string, { violations }: RunResult): string | undefined {
   const later = violations.find(({ foundAtEnd }) => foundAtEnd === undefined);
   if (later === undefined) return undefined;
   return `${later.property} fails at ${later.atMs} ms, after the saved run has ended; see orrery replay ${quoted(file)} --uncut`;
+}
+
+/** A check at the end may need a request that the minimiser removed, so the run before minimising decides. */
+async function describeFailureAtEnd(
+  saved: SavedRun,
+  whole: RunResult,
+  timeoutS: number | undefined,
+): Promise<string | undefined> {
+  if (whole.violations.length === 0) return undefined;
+  const original = await saved.original?.uncut.tryRerun(timeoutS);
+  const [violation] = typeof original === 'object' ? original.violations : [];
+  return violation && `${violation.property} fails in the run from which it was minimised: ${violation.message}`;
 }
 
 /** Says why the property that once failed could not have failed in this run. */
@@ -73,5 +92,5 @@ function whyUnchecked({ properties }: Scenario, { property, kind }: Violation, w
   const name = `${section}.${property}`;
   if (usage.factsOf(name, 'excused').length > 0 && usage.factsOf(name, 'checked').length === 0)
     return `the property ${property} excused everything that it saw`;
-  return hasCheckedNothing(usage, name) ? `the property ${property} checked nothing` : undefined;
+  return new PropertyUsage(usage, name).hasCheckedNothing ? `the property ${property} checked nothing` : undefined;
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import type { RegressionsFlags } from './flags.js';
+import { acceptOption } from '../../runs/accept-flag.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 
 const EXAMPLES = `
@@ -11,10 +12,10 @@ Examples:
   orrery regressions ./my-regressions --keep orrery-out/raft-417-small.json --name lost-vote --broke "a vote was sent before it was durable"
 
 Each result is "no longer fails", "reproduces", "reproduces at another step" or "diverged" (inconclusive).
-A warning names each regression that may be stale: its faults no longer hit the same work, its property checks
-nothing, or a minimised run fails when it continues to the end of the scenario.
+A regression is stale if its faults no longer hit the same work, its property checks nothing,
+or a minimised run fails when it continues to the end of the scenario.
 
-Exit codes: 0 none fails, 1 one fails or hangs, 2 usage error, 5 one diverged (or may be stale, with --fail-on-warnings).`;
+Exit codes: 0 none fails, 1 one fails or hangs, 2 usage error, 5 one diverged or is stale.`;
 
 export function register(program: Command): void {
   program
@@ -35,7 +36,8 @@ export function register(program: Command): void {
       "treat a run as hung after this many seconds (default: the artifact's limit, or 300)",
       wholeNumber(1, 86_400),
     )
-    .option('--fail-on-warnings', 'exit with 5 if a regression may be stale')
+    .addOption(acceptOption('allow the regression with this name to be stale'))
+    .option('--fail-on-warnings', 'exit with 5 after a warning too')
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
     .action(async (folder: string | undefined, flags: RegressionsFlags) => {

@@ -5,6 +5,7 @@ export interface RegressionsFlags {
   readonly name?: string;
   readonly broke?: string;
   readonly planted?: string;
+  readonly accept?: readonly string[];
   readonly failOnWarnings?: true;
   readonly seedTimeout?: number;
   readonly json?: string;

@@ -73,8 +73,8 @@ describe.each([
     cpSync(join(folder, kept), join(folder, copy), { recursive: true });
     const { stdout, code } = await orrery('regressions', copy);
     expect(stdout).toMatch(new RegExp(`unpaid may be stale: outage no longer hits .*"${hit}"`));
-    expect(code).toBe(0);
-    expect((await orrery('regressions', copy, '--fail-on-warnings')).code).toBe(5);
+    expect([code, stdout]).toEqual([5, expect.stringContaining('pass --accept unpaid')]);
+    expect((await orrery('regressions', '--accept', 'unpaid', copy, '--fail-on-warnings')).code).toBe(0);
     const { stderr } = await orrery('regressions', copy, '--keep', join(copy, 'unpaid.json'));
     expect(stderr).toMatch(new RegExp(`warning: outage no longer hits .*"${hit}"`));
     // The partition now hits nothing at all, which `--keep` must not hide.
@@ -84,7 +84,11 @@ describe.each([
 
   it('also warns about an artifact that records no hits', async () => {
     writeScenario(fault, node, 50);
-    expect((await orrery('regressions', found)).stdout).toContain('its faults may no longer hit');
+    expect(await orrery('regressions', found)).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining('may no longer hit'),
+    });
+    expect((await orrery('regressions', found, '--fail-on-warnings')).code).toBe(5);
   });
 });
 
@@ -212,25 +216,25 @@ describe('a regression', () => {
 
 describe('a minimised regression, which stops at its violation', () => {
   /** The node observes `amount` at `atMs`. A negative amount is the bug. */
-  function writeLedger(atMs: number, amount: number, excuses = false): void {
+  function writeLedger(atMs: number, amount: number, excuses = false, isClosed = 'setup.workload.length > 0'): void {
     writeFileSync(
       join(folder, 'ledger.ts'),
       `import { actor, messages } from 'orrery';
 import { scenario } from 'orrery/sim';
-const definition = actor(messages('ledger', { book: {} }), {
+const definition = actor(messages('ledger', { book: {}, close: {} }), {
   init: () => ({}),
   start(context) { context.setTimer('book', ${atMs}, { type: 'book' }); },
-  on: { book(context) { context.observe({ type: 'booked', amount: ${amount} }); } },
+  on: { close() {}, book(context) { context.observe({ type: 'booked', amount: ${amount} }); } },
 });
 export default scenario({
   name: 'ledger', faultMs: 1000, healMs: 9000, faults: 'none',
   programs: { server: () => [{ name: 'ledger', definition, params: null }] },
-  setup: () => ({ nodes: [{ id: 'a', program: 'server', params: null, role: 'server' }], workload: [] }),
+  setup: () => ({ nodes: [{ id: 'a', program: 'server', params: null, role: 'server' }], workload: [{ atMs: 50, to: 'a/ledger', message: { type: 'close' } }] }),
   properties: { always: {
     positive: () => ({
       watches: ['booked'],
       observe: ({ observation }) => (observation.amount < 0 && !${excuses} ? 'negative' : undefined),
-      end: () => 'the ledger was never closed',
+      end: ({ setup }) => (${isClosed} ? undefined : 'the ledger was never closed'),
       exemptionCounts: () => ({ warmUp: { checked: ${Number(!excuses)}, excused: ${Number(excuses)} } }),
     }),
     small: () => ({ watches: ['booked'], observe: ({ observation }) => (observation.amount > 9 ? 'large' : undefined) }),
@@ -238,7 +242,7 @@ export default scenario({
 });`,
     );
   }
-  const check = () => orrery('regressions', 'cut', '--fail-on-warnings');
+  const check = () => orrery('regressions', 'cut');
 
   beforeAll(async () => {
     writeLedger(100, -1);
@@ -260,9 +264,7 @@ export default scenario({
   });
 
   it('gets the warning about its faults from `orrery replay --uncut` too', async () => {
-    writeLedger(5000, 1);
-    const source = join(folder, 'ledger.ts');
-    writeFileSync(source, readFileSync(source, 'utf8').replace("'the ledger was never closed'", 'undefined'));
+    writeLedger(5000, 1, false, 'true');
     const artifact = readArtifact(join(folder, 'cut/negative.json'));
     const regression = { ...artifact.regression!, hits: { outage: ['pay from a to b'] } };
     writeArtifact(join(folder, 'cut/moved.json'), { ...artifact, regression });
@@ -279,6 +281,11 @@ export default scenario({
   it('passes after the fix, even if a check at the end of the run needs a request that was removed', async () => {
     writeLedger(5000, 1);
     expect((await check()).code).toBe(0);
+  });
+
+  it('is stale if a check at the end also fails with all the requests', async () => {
+    writeLedger(5000, 1, false, 'false');
+    expect(await check()).toMatchObject({ code: 5, stdout: expect.stringContaining('from which it was minimised') });
   });
 
   it('is stale if its property excuses everything', async () => {

@@ -16,6 +16,8 @@ import { checkRegression, type RegressionReport } from './check-regression.js';
 import { describeMisses } from '../../../sim/saved-run/staleness.js';
 import { describeVerdict } from '../../../sim/saved-run/verdict.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { applyOptions, describeFailures, describeWarnings, isVacuous } from '../../../sim/usage/findings.js';
+import { acceptFlags } from '../../runs/accept-flag.js';
 import { openSavedRun } from '../../runs/open-run.js';
 import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
@@ -36,10 +38,13 @@ export async function runRegressions(given: string | undefined, flags: Regressio
     return EXIT.fine;
   }
   const reports: RegressionReport[] = [];
-  for (const kept of all) reports.push(await checkRegression(kept, flags.seedTimeout));
+  for (const kept of all) {
+    const report = await checkRegression(kept, flags.seedTimeout);
+    reports.push({ ...report, stale: applyOptions(report.stale, flags) });
+  }
   print(output, reports);
   files.write(flags.json, () => documentOf(reports));
-  return files.exitCode(exitCodeFor(reports, flags));
+  return files.exitCode(exitCodeFor(reports));
 }
 
 function defaultFolder(output: Output): string {
@@ -51,9 +56,9 @@ function defaultFolder(output: Output): string {
   return join(root, 'props/regressions');
 }
 
-function exitCodeFor(reports: readonly RegressionReport[], { failOnWarnings }: RegressionsFlags): number {
+function exitCodeFor(reports: readonly RegressionReport[]): number {
   if (reports.some(({ isFailing }) => isFailing)) return EXIT.propertyFailed;
-  if (failOnWarnings === true && reports.some(({ stale }) => stale.length > 0)) return EXIT.diverged;
+  if (reports.some(({ stale }) => isVacuous(stale))) return EXIT.diverged;
   return reports.some(({ verdict }) => verdict?.kind === 'diverged') ? EXIT.diverged : EXIT.fine;
 }
 
@@ -84,9 +89,12 @@ function print(output: Output, reports: readonly RegressionReport[]): void {
     staleCount === 0 ? '' : `, ${staleCount} possibly stale`,
   ].join('');
   output.print(`${unfailed.length - inconclusive} of ${reports.length} pass on this build${rest}`);
-  const warnings = reports.flatMap(({ kept, stale }) => stale.map((reason) => `${kept.name} may be stale: ${reason}`));
-  if (warnings.length === 0) return;
-  for (const warning of warnings) output.print(yellow(`warning: ${warning}`));
+  const findings = reports
+    .flatMap(({ stale }) => stale)
+    .map((finding) => ({ ...finding, problem: `${finding.name} may be stale: ${finding.problem}` }));
+  if (findings.length === 0) return;
+  for (const warning of describeWarnings(findings)) output.print(yellow(`warning: ${warning}`));
+  for (const line of describeFailures(findings, (names) => `pass ${acceptFlags(names)}`)) output.print(red(line));
   output.print(
     'A stale regression can pass although its bug is back. If a property fails later, look for the bug first.',
   );
@@ -194,7 +202,7 @@ function documentOf(reports: readonly RegressionReport[]): string {
     divergedAt: verdict?.divergence?.step ?? null,
     verdict: isFailing ? 'failed' : 'passed',
     ...(hang === undefined ? {} : { hang }),
-    stale,
+    stale: stale.map(({ problem }) => problem),
     broke: kept.broke,
   }));
   return `${JSON.stringify({ schemaVersion: SCHEMA_VERSION, regressions }, null, 1)}\n`;

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { wholeNumber } from '../../../terminal/option-values.js';
 import { lazyAction } from '../../../terminal/exit-code.js';
+import { acceptOption } from '../../runs/accept-flag.js';
 
 const EXAMPLES = `
 Your commands, requests and functions are not executed. See docs/scheduler/simulating.md for how to describe their
@@ -12,7 +13,7 @@ Examples:
 
 "orrery hunt" accepts the same files and has more options.
 
-Exit codes: 0 success, 1 an expectation failed, 2 usage error, 3 a run is not deterministic, 4 a task never ran.`;
+Exit codes: 0 success, 1 an expectation failed, 2 usage error, 3 a run is not deterministic, 4 a task or a check never ran.`;
 
 export function register(program: Command): void {
   program
@@ -25,6 +26,7 @@ export function register(program: Command): void {
     .option('-w, --workers <K>', 'number of seeds to run in parallel (default: one per core)', wholeNumber(1, 512))
     .option('-o, --out <folder>', 'folder for the artifacts of failed seeds', 'orrery-out')
     .option('-m, --minimise', 'minimise each failure by removing the faults and submissions it does not need')
+    .addOption(acceptOption('leave out the finding or warning with this name'))
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
     .action(lazyAction(async () => (await import('./run-simulate.js')).runSimulate));

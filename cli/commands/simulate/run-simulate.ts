@@ -5,7 +5,9 @@ import { openScenario } from '../../runs/open-run.js';
 import { processOutput } from '../../../terminal/output.js';
 import { seedsNeeded } from '../../../testing/simulate/simulate-tasks.js';
 
-export type SimulateFlags = Pick<HuntFlags, 'out' | 'workers' | 'json' | 'minimise'> & { readonly seeds?: string };
+export type SimulateFlags = Pick<HuntFlags, 'out' | 'workers' | 'json' | 'minimise' | 'accept'> & {
+  readonly seeds?: string;
+};
 
 /**
  * Runs `orrery simulate` and returns the exit code. The command is like `orrery hunt`, but derives the number of seeds

@@ -3,6 +3,7 @@
 import type { Program } from '../../../runtime/actor/actor.js';
 import type { Observation } from '../../../runtime/actor/observation.js';
 import { packageFile } from '../../../service/packaging/package-files.js';
+import { builtInScenario } from '../../../sim/define-scenario.js';
 import { nodeProcess } from '../../../sim/process/node-process.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { NodePlan, Scenario, Setup } from '../../../sim/scenario.js';
@@ -77,7 +78,7 @@ function resultsAreStored(): Monitor {
 }
 
 /** One to three kinds of writer try to overfill a tiny store. */
-export const productCapacityScenario: Scenario = {
+export const productCapacityScenario: Scenario = builtInScenario({
   name: 'product-capacity',
   programs: { host: programOf('host'), user: programOf('user') },
   setup(random) {
@@ -113,4 +114,4 @@ export const productCapacityScenario: Scenario = {
       'step-compensated': () => ({ observe: ({ observation }) => observation.type === 'compensated' }),
     },
   },
-};
+});

@@ -19,7 +19,7 @@ import {
 } from '../../../scheduler/index.js';
 import { storeUpgrader, UPGRADER_ACTOR, type ClusterNodes } from '../../../scheduler/upgrade/index.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../../scheduler/model/index.js';
-import { scenario } from '../../../sim/define-scenario.js';
+import { builtInScenario } from '../../../sim/define-scenario.js';
 import type { NodePlan, Scenario, Setup, SwarmOptions } from '../../../sim/index.js';
 import { smallerMemberships } from '../../../sim/minimise/smaller-memberships.js';
 import { withFailureProperties } from '../../scheduler/failures.js';
@@ -176,7 +176,7 @@ function schedulerScenario(coordinator: Coordinator, world: World): Scenario {
       return [{ name: 'client', definition: submitter, params: { members, timeoutMs } }];
     },
   };
-  return scenario({
+  return builtInScenario({
     name: `scheduler-${coordinator.name}`,
     programs,
     setup: (random, params) => setup(random, params, coordinator.name, world),

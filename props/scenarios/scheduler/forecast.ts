@@ -3,7 +3,8 @@ import type { ScheduleForecast } from '../../../scheduler/forecast/index.js';
 import type { TickRecorded } from '../../../scheduler/index.js';
 import { rootRunIdOf } from '../../../scheduler/model/index.js';
 import { pickOne } from '../../../sim/faults/draws.js';
-import { scenario, type Monitor, type Scenario, type Setup, type Shared } from '../../../sim/index.js';
+import { builtInScenario } from '../../../sim/define-scenario.js';
+import type { Monitor, Scenario, Setup, Shared } from '../../../sim/index.js';
 import { RunLog } from '../../scheduler/run-log.js';
 import {
   FORECAST_CASES,
@@ -99,7 +100,7 @@ function forecastsComeTrue(_setup: Setup, shared: Shared): Monitor {
 }
 
 /** Compares forecasts with a single fault-free member. A mismatch is a bug in either the forecast or the scheduler. */
-export const schedulerForecastScenario: Scenario = scenario({
+export const schedulerForecastScenario: Scenario = builtInScenario({
   name: 'scheduler-forecast',
   programs: {
     ...schedulerLeaseScenario.programs,

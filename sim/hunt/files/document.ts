@@ -3,8 +3,8 @@ import type { Census, Confidence } from '../../exploration/confidence.js';
 import type { StrategyName, StrategySummary } from '../../exploration/strategy.js';
 import type { ScenarioReport } from '../hunt.js';
 import { packNumbers, unpackNumbers } from './packed-states.js';
-import type { Ending, Sometimes } from '../outcomes/ending.js';
-import type { FailureGroup } from '../outcomes/reduction.js';
+import type { Sometimes } from '../outcomes/ending.js';
+import type { Ending, FailureGroup } from '../outcomes/reduction.js';
 import type { RunSummary } from '../outcomes/seed-outcome.js';
 import type { SeedRange } from '../seed-range.js';
 import type { Shard } from '../shard.js';
@@ -16,7 +16,10 @@ const SCHEMA_VERSION = 1;
  * The `--json` output for one scenario. A run's `steps` is a count, while a violation's `step` is an address,
  * `node:step`.
  */
-export interface HuntDocument extends Pick<ScenarioReport, 'faults' | 'ruledOut' | 'warnings' | 'races' | 'usage'> {
+export interface HuntDocument extends Pick<
+  ScenarioReport,
+  'faults' | 'findings' | 'ruledOut' | 'warnings' | 'races' | 'usage'
+> {
   readonly schemaVersion: number;
   readonly scenario: string;
   /** Whether the scenario is one of Orrery's own. Set by `orrery hunt`. */
@@ -72,7 +75,7 @@ export interface HuntFrame extends Pick<HuntDocument, 'placement' | 'seeds' | 'b
 
 export function huntDocument(report: ScenarioReport, frame: HuntFrame, runs: readonly RunSummary[]): HuntDocument {
   const { scenario, workers, groups, sometimes, missing, ending, confidence, census, search } = report;
-  const { faults = {}, ruledOut = [], warnings = [], races, usage } = report;
+  const { faults = {}, findings = [], ruledOut = [], warnings = [], races, usage } = report;
   const { placement, seeds, shard, failuresWanted, build } = frame;
   return {
     schemaVersion: SCHEMA_VERSION,
@@ -88,6 +91,7 @@ export function huntDocument(report: ScenarioReport, frame: HuntFrame, runs: rea
     sometimes,
     missing,
     faults,
+    findings,
     ruledOut,
     warnings,
     ...(races && { races }),

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { BadInputError } from '../../artifact/bad-input.js';
 import { StateCounts, type Confidence } from '../../exploration/confidence.js';
+import { applyOptions, FINDING_KINDS, type FindingOptions } from '../../usage/findings.js';
 import { unpackCensus, type HuntDocument } from './document.js';
 import { endingOf, missingOf } from '../outcomes/ending.js';
 import { Reduction } from '../outcomes/reduction.js';
@@ -8,15 +9,21 @@ import type { RunSummary } from '../outcomes/seed-outcome.js';
 
 const wholeNumber = z.int().nonnegative();
 const names = z.array(z.string());
+const ruledOut = z.array(z.object({ fault: z.string(), name: z.string().optional(), reason: z.string() }));
+const finding = z.object({ name: z.string(), problem: z.string(), subject: z.string().optional() });
+const kind = z.enum(FINDING_KINDS);
 const expectations = z.object({
   properties: names,
   lookouts: names,
-  faultKinds: names,
+  sets: z.record(z.string(), z.string()),
+  faultKinds: z.array(z.object({ name: z.string(), kind })),
+  plannedFaults: names,
   faultPoints: names,
   observations: names,
   messages: names,
-  ruledOut: z.array(z.object({ fault: z.string(), name: z.string().optional(), reason: z.string() })),
-  warnings: names,
+  ruledOut,
+  noticed: z.array(finding.extend({ kind })),
+  accept: names,
 });
 const tried = z.object({ tried: wholeNumber, total: wholeNumber });
 const document = z.object({
@@ -50,7 +57,8 @@ const document = z.object({
   groups: z.array(z.unknown()),
   sometimes: z.object({ names: z.array(z.string()), afterSeeds: wholeNumber }),
   missing: z.array(z.string()),
-  ruledOut: expectations.shape.ruledOut.optional(),
+  findings: z.array(finding.extend({ isFailure: z.boolean() })).optional(),
+  ruledOut: ruledOut.optional(),
   warnings: names.optional(),
   races: z
     .object({
@@ -101,16 +109,22 @@ export function readDocuments(file: string, text: string): readonly HuntDocument
  */
 export function mergeDocuments(
   files: readonly { readonly file: string; readonly documents: readonly HuntDocument[] }[],
+  options: FindingOptions = {},
 ): readonly HuntDocument[] {
   const parts = files.flatMap(({ file, documents }) => documents.map((one) => ({ file, document: one })));
   const scenarios = new Set(parts.map((part) => part.document.scenario));
-  return [...scenarios].map((scenario) => mergeScenario(parts.filter((part) => part.document.scenario === scenario)));
+  return [...scenarios].map((scenario) =>
+    mergeScenario(
+      parts.filter((part) => part.document.scenario === scenario),
+      options,
+    ),
+  );
 }
 
-function mergeScenario(parts: readonly Part[]): HuntDocument {
+function mergeScenario(parts: readonly Part[], options: FindingOptions): HuntDocument {
   requireSameHunt(parts);
   requireEachShardOnce(parts);
-  const { shard: _shard, census: _census, confidence: _confidence, usage: _usage, ...whole } = parts[0]!.document;
+  const { shard, census: _census, confidence: _confidence, usage: _usage, ...whole } = parts[0]!.document;
   const runs: RunSummary[] = [];
   const reduction = new Reduction(whole.seeds, whole.failuresWanted ?? Infinity, ({ run }) => runs.push(run));
   for (const { document: one } of parts) for (const run of one.runs) reduction.add({ run });
@@ -121,7 +135,7 @@ function mergeScenario(parts: readonly Part[]): HuntDocument {
     parts.some((part) => part.document.ending === 'time-budget'),
   );
   const workers = parts.reduce((sum, part) => sum + part.document.workers, 0);
-  const missing = missingOf(whole.sometimes, reduction, ending);
+  const missing = missingOf(whole.sometimes, reduction.totals.seeds, reduction.reached, ending);
   const confidence = parts.length === 1 ? parts[0]!.document.confidence : confidenceOf(parts, reduction.reached);
   const usages = parts.flatMap((part) => part.document.usage ?? []);
   for (const { facts } of usages) reduction.usage.merge(facts);
@@ -132,8 +146,10 @@ function mergeScenario(parts: readonly Part[]): HuntDocument {
     groups: reduction.groups,
     missing,
     faults: reduction.faults.byKind(),
-    // Only shards need their warnings computed here. The output of an unsharded hunt already contains them.
-    ...(usages[0] === undefined ? {} : reduction.findings(usages[0].expected)),
+    // The output of an unsharded hunt already contains its findings.
+    ...(shard === undefined && whole.findings !== undefined
+      ? { findings: applyOptions(whole.findings, options) }
+      : reduction.findings(usages[0]?.expected, { missing, ending }, options)),
     ending,
     ...(confidence === undefined ? {} : { confidence }),
   };

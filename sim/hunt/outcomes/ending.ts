@@ -1,11 +1,8 @@
 import type { Scenario } from '../../scenario.js';
-import type { Reduction } from './reduction.js';
+import type { Ending, Reduction } from './reduction.js';
 import type { SeedRange } from '../seed-range.js';
 
-export const SOMETIMES_AFTER_SEEDS = 100;
-
-/** How the hunt of one scenario ended. */
-export type Ending = 'finished' | 'stopped-at-failure' | 'interrupted' | 'time-budget';
+const SOMETIMES_AFTER_SEEDS = 100;
 
 /** A scenario's `sometimes` properties, which apply to a hunt as a whole. */
 export interface Sometimes {
@@ -26,8 +23,13 @@ export function endingOf(reduction: Reduction, { last }: SeedRange, isOutOfTime:
 }
 
 /** The `sometimes` properties that no seed satisfied. Empty if too few seeds ran to require them. */
-export function missingOf({ names, afterSeeds }: Sometimes, reduction: Reduction, ending: Ending): readonly string[] {
+export function missingOf(
+  { names, afterSeeds }: Sometimes,
+  seeds: number,
+  reached: Readonly<Record<string, number>>,
+  ending: Ending,
+): readonly string[] {
   const isAsked = ending === 'finished' || ending === 'time-budget';
-  if (!isAsked || reduction.totals.seeds < afterSeeds) return [];
-  return names.filter((name) => (reduction.reached[name] ?? 0) === 0);
+  if (!isAsked || seeds < afterSeeds) return [];
+  return names.filter((name) => (reached[name] ?? 0) === 0);
 }

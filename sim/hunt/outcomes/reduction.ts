@@ -1,7 +1,8 @@
 import { StateCounts, type Census, type Confidence } from '../../exploration/confidence.js';
 import type { Expectations } from '../../usage/expectations.js';
 import { FaultTotals } from '../../usage/fault-totals.js';
-import { findingsOf, NO_FINDINGS, type Findings } from '../../usage/findings.js';
+import { LONG_HUNT_SEEDS, type FindingOptions } from '../../usage/findings.js';
+import { findingsOf, type HuntFindings } from '../../usage/hunt-findings.js';
 import { Usage } from '../../properties/usage.js';
 import { DeadLetterTotals, type DeadLetterTotal } from './dead-letter-totals.js';
 import { lasting, type RunSummary, type SeedOutcome } from './seed-outcome.js';
@@ -22,6 +23,17 @@ export interface Totals {
   readonly deadLetters?: readonly DeadLetterTotal[];
   /** The sums of the monitors' `exemptionCounts`, by `property: exemption`. */
   readonly exemptions?: RunSummary['exemptions'];
+}
+
+/** How the hunt of one scenario ended. */
+export type Ending = 'finished' | 'stopped-at-failure' | 'interrupted' | 'time-budget';
+
+export interface FindingRules extends FindingOptions {
+  /**
+   * @internal Whether the runs are not expected to reach every check and fault. Default: true for a range of one seed,
+   * which is a rerun.
+   */
+  readonly isPartial?: boolean | undefined;
 }
 
 /** Seeds that failed in the same way: the same property, with the involved nodes in the same state. */
@@ -64,7 +76,7 @@ export class Reduction {
 
   /** @param failuresWanted The hunt stops after this many distinct failures. Use Infinity to run all seeds. */
   constructor(
-    range: SeedRange,
+    private readonly range: SeedRange,
     private readonly failuresWanted: number,
     private readonly emit: (outcome: SeedOutcome) => void,
   ) {
@@ -122,9 +134,18 @@ export class Reduction {
     return this.seeds > 0 && this.failed + this.nondeterministic === 0;
   }
 
-  findings(expected: Expectations | undefined): Findings {
-    if (expected === undefined || !this.hasPassed) return NO_FINDINGS;
-    return findingsOf(expected, this.faults.byKind(), this.usage);
+  /** @param missing The `sometimes` properties that should have been reached. */
+  findings(
+    expected: Expectations | undefined,
+    { missing, ending }: { readonly missing: readonly string[]; readonly ending: Ending },
+    rules: FindingRules,
+  ): HuntFindings {
+    const { seeds, usage, range } = this;
+    const { isPartial = range.first === range.last } = rules;
+    const isOutOfTime = ending === 'time-budget';
+    const isWhole = !isPartial && (ending === 'finished' || (isOutOfTime && seeds >= LONG_HUNT_SEEDS));
+    const evidence = { seeds, usage, faults: this.faults.byKind(), missing, isWhole, isOutOfTime };
+    return findingsOf(this.hasPassed ? expected : undefined, evidence, rules);
   }
 
   /** Shortens the range so that it ends at this seed. */

@@ -33,7 +33,11 @@ async function outcomeOf(client: string, servers: ServersDefinition['servers'] =
   });
   const place = { file: join(folder, 'client.test.mjs'), test: 'test', index: 0 };
   const scenario = serversScenario(place, { servers, faults: 'none', client() {} });
-  const { failure, warnings = [] } = await explore(scenario, { seeds });
+  const { failure, findings = [], warnings = [] } = await explore(scenario, { seeds });
+  const failed = findings.filter(({ isFailure }) => isFailure).map(({ name }) => name);
+  expect(failed.join()).toMatch(
+    warnings.some((text) => WARNING.test(text)) ? /^(client\.test\.mjs|helpers\.ts):\d/ : /^$/,
+  );
   return failure ? JSON.stringify(failure) : warnings.filter((text) => text.includes('client at')).join();
 }
 

@@ -114,9 +114,6 @@ test.each([
 test.each([
   `(async () => { for (;;) await fetch('http://api/100'); })()`,
   '(async () => { for (;;) await sleep(60_000); })()',
-  `setInterval(() => fetch('http://api/reset'), 1000)`,
-  `(async () => { await fetch('http://api/reset'); })()`,
-  `(await import('node:http')).get('http://api/reset')`,
   `(await import('node:net')).connect(80, 'api').on('data', () => {}); setInterval(() => {}, 1)`,
   'const [verify] = [() => expect(1).toBe(2)]; let n = 0; setInterval(() => ++n > 1e6 && verify(), 1)',
   '(async () => { for (;;) expect(await sleep(1000, 1)).toBe(1); })()',
@@ -138,6 +135,18 @@ test.each([
 });
 
 test.each([
+  `setInterval(() => fetch('http://api/reset'), 1000)`,
+  `(async () => { await fetch('http://api/reset'); })()`,
+  `(await import('node:http')).get('http://api/reset')`,
+])('the error in %s passes the seed, and is reported to the hunt', async (source) => {
+  for (const options of [{}, { healMs: 100 }]) {
+    const { violation, result } = await run(source, 'describe', 0, options);
+    expect(violation).toBeUndefined();
+    expect(result.usage.join()).toMatch(/unawaited-error\tclient at [^,]*client\.test\.mjs:3/);
+  }
+});
+
+test.each([
   `await fetch('http://api')`,
   `const { get } = await import('node:http'); await new Promise((done) => get('http://api', (response) => done(response.resume())))`,
   `await fetch('http://api/100', { signal: AbortSignal.timeout(50) }).catch(() => {})`,
@@ -155,7 +164,7 @@ test.each([
 ])('a client passes without a warning after %s', async (source) => {
   const { violation, result } = await run(source);
   expect(violation).toBeUndefined();
-  expect(result.usage.join()).not.toMatch(/abandoned-await|on client/);
+  expect(result.usage.join()).not.toMatch(/abandoned-await|unawaited-error|idle-callback|on client/);
 });
 
 test.each([
@@ -238,10 +247,17 @@ test.skipIf(!hasDatabases).each([
 test.each([
   ['new Promise(() => {})', {}],
   ['sleep(60_000)', { healMs: 100 }],
-])('an assertion behind %s that never runs with %j gets a warning', async (promise, options) => {
+])('an assertion behind %s that never runs with %j is reported', async (promise, options) => {
   const { result, violation } = await run(`(async () => expect(await ${promise}).toBe(2))()`, 'describe', 0, options);
   expect(violation).toBeUndefined();
-  expect(result.usage).toContainEqual(expect.stringMatching(/^abandoned-await\tclient at .*client\.test\.mjs:3/));
+  expect(result.usage).toContainEqual(expect.stringMatching(/^idle-callback\tclient at .*client\.test\.mjs:3/));
+});
+
+test.each([
+  '(async () => { for (;;) expect(await sleep(1000, 1)).toBe(1); })()',
+  '(async () => { await new Promise(() => {}); expect.unreachable(); })()',
+])('the open work in %s hides no assertion', async (source) => {
+  expect((await run(source)).result.usage.join()).not.toContain('idle-callback');
 });
 
 test.each(['http://api', 'http://api:81'])(

@@ -22,7 +22,7 @@ export interface ServerOptions extends NodeProcessOptions {
 /** The servers and the client of `simulateServers`. */
 export interface ServersDefinition extends Pick<
   ScenarioDefinition,
-  'faults' | 'faultMs' | 'healMs' | 'latencyMs' | 'properties'
+  'faults' | 'faultMs' | 'healMs' | 'latencyMs' | 'properties' | 'accept'
 > {
   /** The servers by host name. A path or URL stands for `{ module }`. A database is `postgres()` or `redis()`. */
   readonly servers: Readonly<Record<string, string | URL | ServerOptions | ActorSpec>>;
@@ -45,12 +45,14 @@ const TEST_MODULES = ['vitest', 'orrery/vitest', 'orrery/sim', 'orrery/props', '
 
 /** @throws TypeError if the definition is invalid. */
 export function serversScenario(place: TestPlace, definition: ServersDefinition): Scenario {
-  const { servers, client, properties, faults, faultMs, healMs, latencyMs } = definition;
+  const { servers, client, properties, faults, faultMs, healMs, latencyMs, accept } = definition;
   if (typeof client !== 'function') throw new TypeError('client: expected a function, such as async () => { … }');
   const { name, programs, nodes } = serversCluster(place, servers, {
     client: new URL('./run-client.js', import.meta.url),
   });
-  const given = Object.entries({ faults, faultMs, healMs, latencyMs }).filter(([, value]) => value !== undefined);
+  const given = Object.entries({ faults, faultMs, healMs, latencyMs, accept }).filter(
+    ([, value]) => value !== undefined,
+  );
   return scenario({
     name,
     programs,

@@ -26,12 +26,14 @@ const CONNECTION_ERROR = /^(ECONN|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SO
 
 /**
  * Keeps the client of `simulateServers` running after its function has returned, so that unawaited assertions run. Work
- * that does not end, and an error that does not fail the seed, get a warning. An idle database pool does not.
+ * that does not end gets a warning, but an idle database pool does not.
  */
 export class LeftoverWork implements WorkTracker {
   hasReturned = false;
   /** The run must not end before this time, because an unawaited check may advance then. */
   awaitedUs = -Infinity;
+  /** The first error that did not fail the seed, with its place. It fails the hunt unless the test accepts it. */
+  unawaitedError: string | undefined;
   private exit: (() => void) | undefined;
   private returnedUs = Infinity;
   private callbacks = 0;
@@ -41,7 +43,6 @@ export class LeftoverWork implements WorkTracker {
   /** Whether a check outside periodic work has been pending ever since the function returned. */
   private hasUnawaitedCheck = true;
   private isCutOff = false;
-  private ignoredError: string | undefined;
   private readonly poolTimers = new WeakSet<Callback>();
   /** The timers whose handlers assert, with the places that set them. A late one may be the next round of a poller. */
   private assertingTimers: { readonly timer: Callback; readonly place: string; readonly isLate: boolean }[] = [];
@@ -145,7 +146,6 @@ export class LeftoverWork implements WorkTracker {
     if (places.length === 0)
       for (const place of new Set(this.unfiredAssertions().map((each) => each.place)))
         places.push(`${place} (a timer with an assertion never fired; await it or clear it)`);
-    if (this.ignoredError !== undefined) places.push(this.ignoredError);
     for (const place of this.unawaitedRequests)
       places.push(`${place} (the client returned before this request had a response; await it or abort it)`);
     return places;
@@ -153,11 +153,12 @@ export class LeftoverWork implements WorkTracker {
 
   assertingCallbacks(): readonly AssertingCallback[] {
     this.pruneTimers();
-    return this.hasReturned ? this.work.callbacks.list([...new Set(this.timerSources.values())]) : [];
+    if (!this.hasReturned) return [];
+    return [...this.work.callbacks.list([...new Set(this.timerSources.values())]), ...this.work.assertingAwaits()];
   }
 
   /**
-   * Returns whether an error fails the seed, and otherwise keeps it for a warning.
+   * Returns whether an error fails the seed, and otherwise keeps it in `unawaitedError`.
    * @param isHandled Whether the test has a process-wide handler for the error.
    */
   reportError(error: unknown, isHandled: boolean): boolean {
@@ -165,7 +166,7 @@ export class LeftoverWork implements WorkTracker {
     if (error.name === 'AssertionError' || 'expected' in error || 'matcherResult' in error) return true;
     if (isHandled) return false;
     if (this.hasSkippedCheck(error) || this.isThrownByUser(error)) return true;
-    this.ignoredError ??= `${this.lastPlace()} (ended by ${String(error).split('\n')[0]})`;
+    this.unawaitedError ??= `${this.lastPlace()} (ended by ${String(error).split('\n')[0]})`;
     return false;
   }
 

@@ -1,6 +1,7 @@
 import { executionAsyncResource } from 'node:async_hooks';
+import type { AssertingCallback } from '../../world/host/machine.js';
 import type { Check } from '../modules/checks.js';
-import { isPending } from './pending-awaits.js';
+import { describeWait, isPending } from './pending-awaits.js';
 import { TestCallbacks } from './test-callbacks.js';
 
 /** An `await` in the user's code, or a promise chain with a check. */
@@ -24,6 +25,8 @@ export class TestWork {
   /** Whether periodic work has run in the current callback. */
   hasRepeated = false;
   isInImmediate = false;
+  /** The sites at which a wait has ended. */
+  private readonly passedSites = new Set<number>();
   private readonly periodicSites = new Set<number>();
   private readonly periodicResources = new WeakSet<object>();
   private readonly timerResources = new WeakSet<object>();
@@ -71,8 +74,22 @@ export class TestWork {
   /** Forgets the waits that have ended. Unless it is forced, it waits until their number has doubled. */
   prune(isForced: boolean): void {
     if (!isForced && this.waits.length <= this.pruneAt) return;
-    this.waits = this.waits.filter(({ promise }) => isPending(promise));
+    this.waits = this.waits.filter(({ site, promise }) => {
+      if (isPending(promise)) return true;
+      this.passedSites.add(site);
+      return false;
+    });
     this.pruneAt = 256 + 2 * this.waits.length;
+  }
+
+  /** The awaits that lead to an assertion, and whether the client has ever got past each one. */
+  assertingAwaits(): readonly AssertingCallback[] {
+    const asserting = this.callbacks.asserting();
+    const ended = this.waits.filter(({ promise }) => !isPending(promise)).map(({ site }) => site);
+    const passed = new Set([...this.passedSites, ...ended]);
+    return [...new Set([...passed, ...this.waits.map(({ site }) => site)])]
+      .filter((site) => asserting.has(site))
+      .map((site) => ({ place: describeWait(site), hasRun: passed.has(site) }));
   }
 
   private markPeriodic(resource: object): void {
