@@ -108,6 +108,7 @@ function huntUntil(rules: HuntRules, course: Course, jobs: number, state: HuntSt
     groups: one.reduction.groups,
     reached: one.reduction.reached,
     missing: one.missing(),
+    ...one.reduction.findings(undefined, { missing: one.missing(), ending: one.ending }, {}),
     wallMs: 1,
     confidence: one.reduction.confidence,
     census: one.reduction.census,

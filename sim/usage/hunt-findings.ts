@@ -93,7 +93,7 @@ function findingsOfFaults(expected: Expectations, { usage, faults }: Evidence): 
     ...undrawn.map(({ name, kind }) => ({
       kind,
       name: kind === 'advice' ? 'default-faults' : name,
-      problem: 'faults never injected',
+      problem: kind === 'undrawn-fault' ? 'faults that no seed drew (run more seeds)' : 'faults never injected',
       subject: name,
     })),
     ...unstarted.map((name): Noticed => ({

@@ -58,9 +58,9 @@ export async function simulateTasks(file: string | URL, options: SimulateTasksOp
   // Unlike a hunt, this requires every `sometimes` property however few seeds there are.
   const { reached = {}, findings = [] } = report ?? {};
   const missing = rules.isPartial ? [] : Object.keys(reached).filter((name) => reached[name] === 0);
-  const problem = "no seed reached these (run more seeds, or set fromMs to just before a schedule's ticks)";
+  const advice = "Run more seeds, or set fromMs to just before the schedule's ticks";
   const unreached = applyOptions(
-    missing.map((name) => ({ name, isFailure: true, problem, subject: name })),
+    missing.map((name) => ({ name, isFailure: true, problem: `no seed reached ${name}. ${advice}` })),
     { accept: [...accept, ...((await loadScenario(scenario.reference)).accept ?? [])] },
   );
   const lines = describeFailures([...unreached, ...findings.filter(({ name }) => !missing.includes(name))]);

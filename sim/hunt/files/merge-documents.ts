@@ -57,7 +57,7 @@ const document = z.object({
   groups: z.array(z.unknown()),
   sometimes: z.object({ names: z.array(z.string()), afterSeeds: wholeNumber }),
   missing: z.array(z.string()),
-  findings: z.array(finding.extend({ isFailure: z.boolean() })).optional(),
+  findings: z.array(finding.extend({ isFailure: z.boolean() })),
   ruledOut: ruledOut.optional(),
   warnings: names.optional(),
   races: z
@@ -99,7 +99,7 @@ export function readDocuments(file: string, text: string): readonly HuntDocument
   const [issue] = read.error.issues;
   const place = issue?.path.slice(1).join('.') ?? '';
   throw new BadInputError(
-    `${file}: ${place}: ${issue?.message ?? 'invalid document'}; expected the output of \`orrery hunt --json\``,
+    `${file}: ${place}: ${issue?.message ?? 'invalid document'}; expected the output of \`orrery hunt --json\` from this release`,
   );
 }
 
@@ -147,8 +147,8 @@ function mergeScenario(parts: readonly Part[], options: FindingOptions): HuntDoc
     missing,
     faults: reduction.faults.byKind(),
     // The output of an unsharded hunt already contains its findings.
-    ...(shard === undefined && whole.findings !== undefined
-      ? { findings: applyOptions(whole.findings, options) }
+    ...(shard === undefined
+      ? { findings: applyOptions(whole.findings ?? [], options) }
       : reduction.findings(usages[0]?.expected, { missing, ending }, options)),
     ending,
     ...(confidence === undefined ? {} : { confidence }),

@@ -89,7 +89,8 @@ export class TestWork {
     const passed = new Set([...this.passedSites, ...ended]);
     return [...new Set([...passed, ...this.waits.map(({ site }) => site)])]
       .filter((site) => asserting.has(site))
-      .map((site) => ({ place: describeWait(site), hasRun: passed.has(site) }));
+      // The suffix keeps an await that has ended from hiding a callback on the same line.
+      .map((site) => ({ place: `${describeWait(site)}, after the await`, hasRun: passed.has(site) }));
   }
 
   private markPeriodic(resource: object): void {
