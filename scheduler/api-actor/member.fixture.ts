@@ -1,5 +1,6 @@
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
+import { NEWEST_VERSION } from '../model/cluster-versions.js';
 import { DEFAULT_LEASE_MS } from '../model/fields.js';
 import { SingleNode, taskOf } from '../single-node.fixture.js';
 import type { SchedulerOptions } from '../options.js';
@@ -11,8 +12,16 @@ export const MAIL = { ...taskOf('mail'), leaseMs: DEFAULT_LEASE_MS };
 
 /** A member with a dispatcher and a worker. */
 export class Member extends SingleNode {
-  constructor(slots = SLOTS, options: Partial<SchedulerOptions> = {}, coordinator = raftCoordinator) {
-    super(coordinator, ...schedulerActors(coordinator.guarantees, { slots, ...options }));
+  constructor(
+    slots = SLOTS,
+    options: Partial<SchedulerOptions> = {},
+    coordinator = raftCoordinator,
+    newest = NEWEST_VERSION,
+  ) {
+    super(
+      coordinator,
+      ...schedulerActors(coordinator.guarantees, { slots, ...options }, { newest, members: [], stores: [] }),
+    );
     this.passMs(5_000, 20);
   }
   submit(submissionId: string): Message | undefined {

@@ -28,6 +28,9 @@ import { workTypeOf } from '../model/routing/offer.js';
 export const NEEDS_DISPATCHER =
   'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
 
+const STEP_WAS_NOT_DURABLE =
+  'this step was not durable in an earlier run, so it would get other idempotency keys; check its effects, and name it in `repeat`';
+
 /** `hasUnreadSignal` looks for this in stored runs. */
 const UNREAD_SIGNAL = 'the function returned without reading a signal from submitWithSignal';
 const UNREAD_REMEDY =
@@ -44,8 +47,10 @@ export function afterDurableEnd(
   // A producer need not know that the function is durable. The first attempt then only marks the run.
   const run =
     before.task.durable === true ? withoutLastStep(before) : { ...before, task: { ...before.task, durable: true } };
-  const failed = (detail: string): RunRecord =>
-    withEffect(attemptFailed(run, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true);
+  const failed = (detail: string, from = run): RunRecord =>
+    withEffect(attemptFailed(from, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true);
+  if (before.task.durable !== true && before.stepsBefore !== undefined && before.retryOf !== undefined)
+    return failed(STEP_WAS_NOT_DURABLE, before);
   switch (end.kind) {
     case 'suspended':
       return suspended(run, atMs, end.untilMs ?? Infinity, reason);

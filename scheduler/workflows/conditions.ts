@@ -20,6 +20,9 @@ function compare({ step, path, operator, value }: Comparison, outcomes: StepOutc
   const end = outcomes.get(step);
   const found = end?.state === 'SUCCEEDED' ? answerAt(end.result, path) : undefined;
   if (typeof found === 'string') return `${step} ${found}`;
+  // The path may be misspelt.
+  if (found === undefined && end?.state === 'SUCCEEDED' && operator !== 'exists')
+    return `${step} returned nothing at ${path}; if that field is optional, also test it with "exists"`;
   switch (operator) {
     case 'exists':
       return (found !== undefined && found.value !== null && found.text !== '') === value;

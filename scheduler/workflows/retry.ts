@@ -90,11 +90,12 @@ function shapeOf(step: Step): Plain {
   ];
 }
 
-/** Returns the nested steps and elements to reuse in a retry. */
-function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 'steps' | 'elements'> {
-  const stepsOf = ({ steps }: Branch): Pick<Branch, 'steps'> =>
+/** Returns the nested steps and elements to reuse in a retry. Work that may have used its key stays `isUncertain`. */
+function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 'steps' | 'elements' | 'isUncertain'> {
+  const keepsKey = !hasOwnKey(definition) && hasSameInput(was, definition);
+  const stepsOf = ({ steps, isUncertain }: Branch): Pick<Branch, 'steps' | 'isUncertain'> =>
     steps === undefined
-      ? {}
+      ? { ...(keepsKey && isUncertain === true && { isUncertain }) }
       : { steps: keptSteps(definitionsBelow(definition, steps), definitionsBelow(was, steps), steps) };
   if (step.elements === undefined) return stepsOf(step);
   return {

@@ -60,7 +60,7 @@ function startStep(turn: Turn, scope: Scope, definition: Step, step: StepRun): S
   if ((forEach ?? shards ?? broadcast) !== undefined) return startElements(turn, scope, definition, step);
   if (turn.started.isFull) return step;
   if (executor.kind === 'workflow') return startSubRun(turn, scope, definition, step);
-  turn.started.add(runOfStep(scope, definition, turn.nowMs));
+  turn.started.add(runOfStep(scope, definition, step, turn.nowMs));
   return { ...step, state: 'RUNNING', executionId: scope.id };
 }
 

@@ -65,7 +65,7 @@ function hasEnded({ endedMs }: Listed): boolean {
   return endedMs > 0;
 }
 
-/** Whether no run ended later than the finished run before it. */
+/** Whether the finished runs are sorted by their end, newest first. Open runs have no end, and are skipped. */
 function isNewestFirst(runs: readonly Listed[]): boolean {
   return runs.every(({ endedMs }, index) => {
     const previous = runs[index - 1];

@@ -119,6 +119,9 @@ function retryDelayOf(retry: Retry, spent: number, result: AttemptResult): { min
   return { min: Math.max(leastMs, retryAfterMs), max: Math.max(backoffMs, retryAfterMs) };
 }
 
+/** The name of the exemption for `failedAfterReturning`. */
+export const AFTER_RETURNING = 'failed after returning';
+
 /** A durable run fails although its function has returned if it has not read a signal. The durable properties check that. */
 export function failedAfterReturning({ input, result, report }: Work): boolean {
   return (
@@ -130,12 +133,12 @@ export function failedAfterReturning({ input, result, report }: Work): boolean {
  * A failure is retried if and only if the retry policy allows it. The retry waits for the backoff, or for the delay
  * that the failed attempt requested.
  */
-const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { log, definition }) => {
+const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { log, definition, excuses }) => {
   const { input, result, report } = work;
   const stored = states.find(({ state, attempt }) => state === report?.state && attempt === input.attempt);
   if (result === undefined || stored === undefined || definition === undefined) return undefined;
   if (stored.outcome !== 'failed' && stored.outcome !== 'timed-out') return undefined;
-  if (failedAfterReturning(work)) return undefined;
+  if (excuses(AFTER_RETURNING, failedAfterReturning(work))) return undefined;
   const delay = retryDelayOf(definition.retry, input.attempt - (stored.handOvers ?? 0), result);
   if (delay === undefined) return stored.state === 'FAILED' ? undefined : 'was retried although its policy forbids it';
   // A step also fails when its retry would miss the deadline of its workflow.
@@ -153,14 +156,14 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
  * The stored outcome of an attempt matches its actual result. No attempt starts twice, or starts after the run's final
  * outcome was reported.
  */
-const outcomesMatchWork = ofEachWork((work, { works }) => {
+const outcomesMatchWork = ofEachWork((work, { works }, { excuses }) => {
   const { input, result, report, tookNodeMs = 0 } = work;
   if (works.some((other) => other !== work && other.input.attempt === input.attempt)) return 'was started twice';
   if (report === undefined) return undefined;
   const { outcome, state } = report;
   if (isTerminal(state) && works.some((other) => other.input.attempt > input.attempt))
     return 'ended the run but was followed by another attempt';
-  if (failedAfterReturning(work)) return undefined;
+  if (excuses(AFTER_RETURNING, failedAfterReturning(work))) return undefined;
   if (result?.ok === true || outcome === 'succeeded') {
     return result?.ok === true && state === 'SUCCEEDED'
       ? undefined

@@ -95,7 +95,7 @@ function startElement(
   isConcurrent: boolean,
 ): ElementRun {
   if (definition.executor.kind === 'workflow') return startSubRun(turn, scope, definition, element, isConcurrent);
-  turn.started.add(runOfStep(scope, definition, turn.nowMs));
+  turn.started.add(runOfStep(scope, definition, element, turn.nowMs));
   return { ...element, state: 'RUNNING' };
 }
 

@@ -18,7 +18,6 @@ const TRUE_CONDITIONS = [
   at('zero', { exists: true }),
   at('none', { exists: false }),
   at('missing', { exists: false }),
-  at('missing', { notEquals: null }),
 ];
 const FALSE_CONDITIONS = [
   at('total', { above: 100 }),
@@ -28,8 +27,6 @@ const FALSE_CONDITIONS = [
   at('name', { contains: 'x' }),
   at('tags', { contains: 'b' }),
   at('none', { exists: true }),
-  at('missing', { equals: null }),
-  at('missing', { contains: '' }),
 ];
 /** The expected state of each step. */
 const STATES = {
@@ -39,6 +36,7 @@ const STATES = {
   notAll: 'SKIPPED',
   noNumber: 'FAILED',
   noList: 'FAILED',
+  noField: 'FAILED',
   broken: 'FAILED',
   afterSkipped: 'SKIPPED',
   afterFailed: 'UNREACHED',
@@ -62,6 +60,7 @@ async function branches(scheduler: Scheduler): Promise<void> {
     .stepIf('notAll', ['order'], [...TRUE_CONDITIONS, FALSE_CONDITIONS[0]] as never, work)
     .stepIf('noNumber', ['order'], at('name', { above: 1 }) as never, work)
     .stepIf('noList', ['order'], at('rows.0', { contains: 5 }) as never, work)
+    .stepIf('noField', ['order'], at('missing', { equals: null }) as never, work)
     .step('afterSkipped', ['all', 'none'], work)
     .step('afterFailed', ['all', 'broken'], work)
     .join('joined', ['all', 'none'], (_input, before) => expect('joined results', before, { all: work(), none: null }))

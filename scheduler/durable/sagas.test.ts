@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
+import { flowOf } from '../../service/node/driven-run.fixture.js';
+import { MAIL } from '../api-actor/member.fixture.js';
+import { NEWEST_VERSION, OLDEST_VERSION } from '../model/cluster-versions.js';
+import { childRunId } from '../model/durable/durable-run.js';
+import { DurableMember } from './durable-member.fixture.js';
+
+test.each([
+  [OLDEST_VERSION, undefined],
+  [NEWEST_VERSION, true],
+])('at version %i, the mark that gives the work of a saga time to finish is %s', (version, mark) => {
+  const member = new DurableMember(4, {}, raftCoordinator, version);
+  const parent = member.start('a');
+  member.call(parent, { kind: 'append', at: 0, records: [1], children: [{ step: 's', task: MAIL, isInSaga: true }] });
+  member.request({ type: 'submit', submissionId: '1', task: flowOf('steps: [{ id: a, RUN, UNDO }]') });
+  member.passMs(1_000, 20);
+  const runIds = [childRunId(parent.durable!.scope, 's', 'mail'), 'flow=1+a'];
+  expect(runIds.map((runId) => member.show(runId).isInSaga)).toEqual([mark, mark]);
+});
+
+test.each(['a', 'a+1'])(
+  'a retry does not start step %s as a durable function if it has used its key as a plain one',
+  (path) => {
+    const member = new DurableMember(4);
+    const call = 'run: { function: pay }, retry: { maxAttempts: 1 }';
+    const task = flowOf(
+      `steps: [{ id: a, ${call}${path === 'a' ? '' : ', forEach: [x]'} }, { id: b, after: a, ${call} }]`,
+    );
+    const attemptOf = (runId: string) => (member.passMs(2_000, 20), member.attemptOf(runId)!);
+    const retry = (executionId: string, options = {}): string => {
+      member.passMs(2_000, 20);
+      const answer = member.request({ type: 'retry-run', executionId, submissionId: 'r', ...options });
+      return (answer as { readonly executionId: string }).executionId;
+    };
+    /** Returns the step's state after a worker has reported that its function is durable. */
+    const afterMarking = (runId: string): string => {
+      member.end(attemptOf(runId), { kind: 'suspended', seen: 0, untilMs: 0 });
+      member.passMs(2_000, 20);
+      return member.show(runId).state;
+    };
+    member.request({ type: 'submit', submissionId: '1', task });
+    member.finish(attemptOf(`flow=1+${path}`), { ok: false, error: 'no response', mayHaveHappened: true });
+    const second = retry('flow=1');
+    expect(afterMarking(`${second}+${path}`)).toBe('FAILED');
+    const third = retry(second);
+    member.finish(attemptOf(`${third}+${path}`), { ok: true, value: null });
+    expect(afterMarking(`${third}+b`)).toBe('RUNNING');
+  },
+);
