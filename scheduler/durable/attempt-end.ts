@@ -36,6 +36,8 @@ const UNREAD_SIGNAL = 'the function returned without reading a signal from submi
 const UNREAD_REMEDY =
   'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step. To avoid this, give each signal a key, or set dedupeWhileOpen';
 
+export const UNREAD_SIGNAL_REASON: string = `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}`;
+
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
   before: RunRecord,
@@ -84,7 +86,7 @@ export function withHints(before: RunRecord, given: RunRecord, end: DurableEnd):
 /** Replaces the success of a run that has not read a required signal. Its steps are done, and stay as they are. */
 export function withUnreadSignal(before: RunRecord, succeeded: RunRecord, random: Random): RunRecord {
   const { progress, journalBytes, finishedMs } = succeeded;
-  const failed = afterDurableEnd(before, { kind: 'failed' }, `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}`, finishedMs, random);
+  const failed = afterDurableEnd(before, { kind: 'failed' }, UNREAD_SIGNAL_REASON, finishedMs, random);
   return { ...failed, ...(progress && { progress }), ...(journalBytes !== undefined && { journalBytes }) };
 }
 

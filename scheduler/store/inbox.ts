@@ -96,10 +96,13 @@ function requiredPrefixes(runId: string): readonly string[] {
   return ['', LONG_SIGNAL].map((start) => inboxKey(runId, start + REQUIRED_SIGNAL));
 }
 
+export function isRequiredSignal(messageId: string): boolean {
+  return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + REQUIRED_SIGNAL));
+}
+
 /** The same signal, which its run need not read. */
 export function notRequired(message: InboxMessage): InboxMessage {
-  const start = ['', LONG_SIGNAL].find((one) => message.id.startsWith(one + REQUIRED_SIGNAL));
-  return start === undefined ? message : { ...message, id: message.id.replace(REQUIRED_SIGNAL, '') };
+  return isRequiredSignal(message.id) ? { ...message, id: message.id.replace(REQUIRED_SIGNAL, '') } : message;
 }
 
 /** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */

@@ -224,7 +224,6 @@ class JournalCopy {
       const action = inner ? 'continue' : actionOf(call, step);
       return [{ path: [...parents, call.id], kind: call.kind, action }, ...(inner?.steps ?? [])];
     });
-    const unlisted = stale.filter((id) => !failed.calls.some((call) => call.id === id && wasMade(call)));
     const obstacles = [...cut.obstacles.filter((_call, index) => remains[index]), ...stale.map((id) => ({ id }))]
       .map(nameOf)
       .filter((name) => !repeat.has(name));
@@ -232,7 +231,7 @@ class JournalCopy {
       journals: [{ failed: run, nextId, old, records, staleSignals }, ...children.flatMap(({ journals }) => journals)],
       steps: [
         ...steps,
-        ...unlisted.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
+        ...stale.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
       ],
       obstacles: [...new Set(obstacles), ...children.flatMap((child) => child.obstacles)],
       kept: prepared.flatMap(
@@ -242,7 +241,7 @@ class JournalCopy {
   }
 
   /**
-   * The names of the unread signals that may be about one of the `undone` calls, by message id. Only a signal that came
+   * Names the unread signals that may be about one of the `undone` calls, by message id. Only a signal that came
    * with the submission is certainly older, because the worker and the member have different clocks.
    */
   async #staleSignals(run: RunRecord, undone: readonly Call[]): Promise<ReadonlyMap<string, string>> {
@@ -253,7 +252,7 @@ class JournalCopy {
       ...undone.map(({ startedMs, outcome }) => startedMs ?? outcome?.startedMs),
     ]);
     for await (const { id, atMs, body } of this.#inbox(run.executionId))
-      if (body.kind === 'signal' && atMs > sinceMs) names.set(id, body.name);
+      if (body.kind === 'signal' && atMs > sinceMs) names.set(id, `unread:${body.name}`);
     return names;
   }
 

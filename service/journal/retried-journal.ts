@@ -72,8 +72,10 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
     }
     return { ...same, turn: keptTurn, outcome, ...(isLong && { isLong }), ...(hadNoEffect && { hadNoEffect }) };
   });
-  // A signal that came after the cut may be about work that was undone, whenever the function began to wait for it.
-  const isLost = (call: Call): boolean => (call.kind === 'signal' ? !isKept(call) : !isBefore(call));
+  // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
+  const undoneFrom = firstOf(calls.filter((call) => isWork(call) && isUndone(call)).map(calledIn));
+  const isLost = (call: Call): boolean =>
+    call.kind === 'signal' ? !isKept(call) || (call.turn ?? 0) > undoneFrom : !isBefore(call);
   const nextTurns = new Map(kept.map((call, index) => [call.turn, index + 1])).set(0, 0);
   const replayed = new Map<number, number>();
   // A service may use a random id as a key. So a value that only undone calls can have seen is drawn again.

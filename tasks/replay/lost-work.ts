@@ -1,3 +1,4 @@
+import { isRequiredSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 import type { Races } from './races.js';
 import type { Readers } from './readers.js';
@@ -15,6 +16,8 @@ export class LostWork {
   readonly #failed: Operation[] = [];
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();
+  /** The waits that no code was awaiting when they took a signal. */
+  readonly #unread: Operation[] = [];
 
   constructor(private readonly races: Races) {}
 
@@ -26,6 +29,14 @@ export class LostWork {
     // Only a delivered signal can be swallowed. An abandoned wait has one only in a journal from an older release.
     if (kind !== 'signal' || outcome.value === undefined || readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
+    if (!readers.isRead) this.#unread.push(operation);
+  }
+
+  /** Whether a wait of this run has taken a signal from `submitWithSignal` that the function has not read. */
+  get hasLostRequiredSignal(): boolean {
+    const swallowed = [...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : []));
+    const lost = [...swallowed, ...this.#unread.filter(({ readers }) => !readers.isRead)];
+    return lost.some(({ isKept, outcome }) => !isKept && isRequiredSignal(outcome.messageId ?? ''));
   }
 
   /** Why a function that has not ended must fail: it waits for a signal that a loser has taken. */

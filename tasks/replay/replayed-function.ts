@@ -136,6 +136,10 @@ export class ReplayedFunction implements ContextHost {
     return this.#lostWork.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]);
   }
 
+  get hasLostRequiredSignal(): boolean {
+    return this.#lostWork.hasLostRequiredSignal;
+  }
+
   /**
    * The outcome numbers of the failures that the function has handled, or undefined if nothing has failed. A failure is
    * handled if the function has awaited it, has requested another operation since it came, and has not thrown it. For

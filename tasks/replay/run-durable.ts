@@ -1,4 +1,3 @@
-import { assert } from '../../runtime/assert.js';
 import { nextTurn } from '../../runtime/node/real-time.js';
 import { LIMITS } from '../../scheduler/model/index.js';
 import { DEFAULT_POLICY, policyOver } from './arguments.js';
@@ -10,14 +9,7 @@ import { JournalWriter } from './journal-writer.js';
 import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
 import type { Operation } from './operation.js';
 import type { Attachment, DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
-import {
-  failureReason,
-  lateCallReason,
-  mismatchReason,
-  missingPatchReason,
-  stuckReason,
-  waitReason,
-} from './reasons.js';
+import { lateCallReason, mismatchReason, missingPatchReason, stuckReason, waitReason } from './reasons.js';
 import {
   NEWER_FORMAT,
   canBeCut,
@@ -32,7 +24,7 @@ import {
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { StepWindow } from './step-window.js';
-import { STOP_MESSAGES, stopOf, UNWANTED_EFFECT, type Stop } from './stopping.js';
+import { finalOutcome, STOP_MESSAGES, stopOf, type Stop } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -495,14 +487,7 @@ class Execution {
   }
 
   #compensateOrEnd(): void {
-    if (this.#nextCompensation() !== undefined) return;
-    const { cause = 'finished', reason = '' } = this.#stopped ?? {};
-    const { result: undo, hasFailed } = this.#compensations;
-    if (cause !== 'finished') return this.#end({ type: cause, reason, ...(undo && { undo }) });
-    if (hasFailed || undo?.state === 'UNDO_FAILED' || this.#compensations.isResumed)
-      return this.#end({ type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) });
-    const { end } = this.#function;
-    assert(end !== undefined, 'a function that awaits nothing has ended');
-    this.#end(end.type === 'threw' ? { type: 'failed', reason: failureReason(end.error) } : end);
+    if (this.#nextCompensation() === undefined)
+      this.#end(finalOutcome(this.#function, this.#stopped, this.#compensations));
   }
 }

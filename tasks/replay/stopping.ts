@@ -1,7 +1,10 @@
+import { assert } from '../../runtime/assert.js';
+import { UNREAD_SIGNAL_REASON } from '../../scheduler/durable/index.js';
 import type { Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
+import type { Outcome } from './port.js';
 import { failureReason, limitReason, staleFailureReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 
@@ -15,7 +18,7 @@ export const STOP_MESSAGES = {
   cancelled: 'the run was cancelled',
 };
 
-export const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
+const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
 
 interface RunStatus {
   readonly cancelReason: string | undefined;
@@ -53,4 +56,22 @@ export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status
   const hasFailedStep = durable.handledTurns !== undefined;
   const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
+}
+
+/** How a run ends once it has no work and no compensation left. */
+export function finalOutcome(
+  durable: ReplayedFunction,
+  stopped: Stopped | undefined,
+  compensations: Compensations,
+): Outcome {
+  const { cause = 'finished', reason = '' } = stopped ?? {};
+  const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
+  if (cause !== 'finished') return { type: cause, reason, ...(undo && { undo }) };
+  if (hasFailed || hasUncompensatedChild || isResumed)
+    return { type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) };
+  const { end } = durable;
+  assert(end !== undefined, 'a function that awaits nothing has ended');
+  if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
+  // As for a signal that is still in the inbox, the steps are not compensated.
+  return durable.hasLostRequiredSignal ? { type: 'failed', reason: UNREAD_SIGNAL_REASON } : end;
 }

@@ -297,8 +297,8 @@ test('an unread signal that may be about a compensated step reaches the retry on
   const first = await order.submit(null);
   await scheduler.advance('1s');
   await first.signal('paid', 'old', { key: 'event' });
-  await expect(retry(first)).rejects.toThrow(/"paid" came after .* send it again/);
-  const second = await first.retry({ repeat: ['paid'] });
+  await expect(retry(first)).rejects.toThrow(/"unread:paid" came after .* send it again/);
+  const second = await first.retry({ repeat: ['unread:paid'] });
   await second.signal('paid', 'new', { key: 'event' });
   expect(await second.result()).toEqual(['new', undefined]);
 });
@@ -316,4 +316,40 @@ test('a random id that only compensated work has used is drawn again', async () 
   down.add('ship');
   await (await retry(await order.submit(null))).result();
   expect([quoteIds.size, paymentIds.size]).toEqual([1, 2]);
+});
+
+test('a signal that was taken while a compensated step was in flight refuses the retry', async () => {
+  const { scheduler, down, step, retry } = await open();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await Promise.all([run.waitFor('paid'), run.step('invoice', () => delay(9_000), { undo: () => undefined })]);
+    await step(run, 'ship');
+  });
+  down.add('ship');
+  const first = await order.submit(null);
+  await scheduler.advance('1s');
+  await first.signal('paid', true);
+  await expect(retry(first)).rejects.toThrow(': "paid" came after');
+});
+
+describe.each([
+  ['is never awaited', (run: DurableContext) => void run.waitFor('paid')],
+  [
+    'has lost a race inside an async function',
+    (run: DurableContext) =>
+      Promise.race([(async () => await run.waitFor('paid'))(), run.sleep('deadline', { ms: 10 })]),
+  ],
+])('if the wait that takes a signal %s', (_how, wait) => {
+  test('a signal from submitWithSignal fails the run as an unread one does', async () => {
+    const { scheduler, calls, undoable } = await open();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await wait(run);
+      await run.sleep('pack', { ms: 9_000 });
+      return undoable(run, 'ship');
+    });
+    const first = await order.submit(null, { key: 'k' });
+    await scheduler.advance('1s');
+    await order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
+    await expect(first.result()).rejects.toThrow('without reading a signal from submitWithSignal');
+    expect([await (await first.retry()).result(), calls]).toEqual(['ship 1', ['ship 1']]);
+  });
 });

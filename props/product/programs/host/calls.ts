@@ -101,8 +101,15 @@ export class Calls {
     return this.client.run(runId).cancel({ force });
   }
 
+  /** No wait needs the signals that a failed run has left unread. So if a refusal names some, they are given up. */
   async retry(runId: string, fromFailedStep: boolean): Promise<string> {
-    return (await this.client.run(runId).retry({ fromFailedStep })).id;
+    const run = this.client.run(runId);
+    const next = await run.retry({ fromFailedStep }).catch((error: unknown) => {
+      const repeat = String(error).match(/(?<=")unread:[^"]+/g);
+      if (repeat === null) throw error;
+      return run.retry({ fromFailedStep, repeat, keepOthers: true });
+    });
+    return next.id;
   }
 
   /** Retries a run with the input of another path. */
