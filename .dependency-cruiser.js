@@ -33,7 +33,7 @@ const ORDER = {
     autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node`,
   sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties checkers define-scenario faults races/ordering
     races/access trace usage guard world minimise exploration artifact races/search explanation races/cause recording index loading process
-    races/footprints database|races/changes placement user-index races/cause-of-failure races/operations hunt saved-run`,
+    races/bull-queues races/footprints database|races/changes placement user-index races/cause-of-failure races/operations hunt saved-run`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
     isolation fs timing tracing tracer builtins net http http2 crypto threads obstacles loader warm-code builtin-table simulated-process machine
     node-process inline-client`,

@@ -19,7 +19,9 @@ export function ipOf({ nodes }: MachineHost, node: NodeId): string {
 export function nodesNamed({ nodes, nodePlans }: MachineHost, name: string): readonly NodeId[] {
   if (nodes.includes(name)) return [name];
   const wanted = name.toLowerCase().replace(/\.$/, '');
-  const node = nodes.find((id) => id.toLowerCase() === wanted);
+  // In a test with `operations`, the replica `shop-1` calls itself `shop-replica-1`.
+  const names = [wanted, wanted.replace(/-replica(?=-\d+$)/, '')];
+  const node = nodes.find((id) => names.includes(id.toLowerCase()));
   return node === undefined
     ? nodePlans.filter(({ hostName }) => hostName?.toLowerCase() === wanted).map(({ id }) => id)
     : [node];

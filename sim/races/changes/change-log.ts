@@ -6,17 +6,27 @@ import type { Buffer } from 'node:buffer';
 export interface Row {
   /**
    * A Redis key has one row for each member of a collection. A `request` went to a sink, and a `result` is an operation's.
-   * An `uncompared` row only names something that was written and whose contents are unknown.
+   * A `message` went to a channel of a database. An `uncompared` row only names something that was written and whose contents are unknown.
    */
-  readonly kind: 'table' | 'key' | 'request' | 'result' | 'uncompared';
+  readonly kind: 'table' | 'key' | 'request' | 'message' | 'result' | 'uncompared';
   readonly name: string;
   /** JSON. */
   readonly value: unknown;
   /** Negative if it was removed. */
   readonly count: number;
-  /** When it was last written, on the wall clock. */
+  /** When it was last written, on the wall clock, if that is known. */
   readonly writtenMs?: number;
   readonly ttlMs?: number;
+}
+
+/** The column of a row that has the lifetime of a Redis key or field, in seconds. */
+export const LIFETIME = '(lifetime)';
+/** Finds dates, times of day and UUIDs within a string. Their digits are not numbers. */
+export const MOMENTS_AND_UUIDS =
+  /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?:\d{4}-\d\d-\d\d[T ])?\b\d\d?:\d\d\b(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?|\d{4}-\d\d-\d\d(?:T[\d:.]+(?:Z|[+-][\d:]+)?)?/gi;
+
+export function uncompared(name: string): Row {
+  return { kind: 'uncompared', name, value: {}, count: 1 };
 }
 
 /** Bytes for one of the simulator's own sessions. `parse` returns undefined until the reply is complete. */
@@ -29,15 +39,15 @@ export interface Call {
 /** Work that takes simulated time, because a server may wait for its disk or a lock. It throws `ServerError`. */
 export type Calls<T = void> = Generator<Call, T, unknown>;
 
-/** Follows the changes to a server's data. Reading and undoing them costs nothing for the data that has not changed. */
+/** Follows the changes to a server's data. Every write becomes a row, if only an `uncompared` one. */
 export interface ChangeLog {
   /** @param skippedIds How many values each sequence skips, so that new ids differ from one start to the next. */
   start(skippedIds: number): Calls;
   read(): Calls<readonly Row[]>;
-  /** Restores the data as of `start`. */
+  /** Restores the data as of `start`, or throws if it cannot. Call `read` first. */
   undo(): Calls;
   /** Takes output that no call has asked for. Returns the number of bytes that it has used. */
-  notify?(received: Buffer): number;
+  notify?(session: string, received: Buffer): number;
 }
 
 /** Like `JSON.parse`, but a number with so many digits that JavaScript would round it stays a string. */

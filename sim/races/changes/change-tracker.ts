@@ -6,8 +6,8 @@ import type { DatabaseParams } from '../../database/params.js';
 import { ServerError } from '../../database/server/server.js';
 import { firstOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Call, Calls, ChangeLog } from './change-log.js';
-import { PostgresLog } from './postgres-log.js';
-import { RedisLog } from './redis-log.js';
+import { PostgresLog } from './postgres/postgres-log.js';
+import { RedisLog } from './redis/redis-log.js';
 
 /** The value of a `message` for a database node. `changes` names the method of `ChangeLog` to call. */
 export type ChangeRequest = { readonly changes: 'start' | 'read' | 'undo'; readonly skippedIds?: number };
@@ -44,11 +44,22 @@ export class ChangeTracker {
 
   /** Passes a reply to the running request, and sends its next call. */
   private proceed(reply: unknown): void {
-    const { done, value } = firstOf(this.queue).next(reply);
+    let step: IteratorResult<Call, unknown>;
+    try {
+      step = firstOf(this.queue).next(reply);
+    } catch (error) {
+      return this.fail(error);
+    }
+    const { done, value } = step;
     if (done) return this.finish(value === undefined ? {} : { rows: JSON.stringify(value) });
     this.call = value;
     const send = getOrInsert(this.sessions, value.session, () => this.open(value.session));
     send(value.bytes.toString('latin1'));
+  }
+
+  private fail(error: unknown): void {
+    if (!(error instanceof ServerError)) throw error;
+    this.finish({ error: error.message });
   }
 
   private finish(result: Omit<ChangeReport, 'type'>): void {
@@ -66,15 +77,14 @@ export class ChangeTracker {
       unread = '';
       try {
         if (this.call?.session !== session) {
-          unread = received.toString('latin1', this.log.notify?.(received));
+          unread = received.toString('latin1', this.log.notify?.(session, received));
           return;
         }
         const reply = this.call.parse(received);
         if (reply === undefined) unread = received.toString('latin1');
         else this.proceed(reply.value);
       } catch (error) {
-        if (!(error instanceof ServerError)) throw error;
-        this.finish({ error: error.message });
+        this.fail(error);
       }
     });
   }

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { distinct, type Footprint } from '../access/transactions.js';
 import type { Exchange } from '../access/wire/exchange.js';
-import { bullQueueOf, isBullScript } from './bull-scripts.js';
+import { bullQueueOf, isBullScript } from '../bull-queues.js';
 import { LuaScript, type ScriptCall, type Values } from './lua-script.js';
 import { commandFootprint, type Argument } from './redis-commands.js';
 import { anything } from './sql-changes.js';

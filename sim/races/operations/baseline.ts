@@ -87,6 +87,7 @@ export class Baseline {
     const repeated = await this.repeat(first, 'used');
     const repetition = repeated.needsFreshBoots ? await this.retryOnUsedBoot(name, repeated) : repeated;
     this.aloneByOperation.set(name, repetition);
+    if (!repetition.needsFreshBoots) await this.learnReplicaIds(first);
     await this.idle.noteSharedWrites(name, repetition.runs, (recorded) => this.run(recorded, 'recorded'));
     return repetition;
   }
@@ -167,6 +168,15 @@ export class Baseline {
     if (run.results.length === 0 || run.failure !== undefined) return;
     const rows = this.comparison.differences(run.rows, []).map(({ row }) => row);
     this.lab.noteLag(run, rows);
+  }
+
+  /** A replica may write an id that it drew when it started. Only a run on another replica shows that this is noise. */
+  private async learnReplicaIds(first: TrialRun): Promise<void> {
+    const { noise } = this.comparison;
+    const usesReplica = first.spans.some(({ messages }) => messages.some(({ at }) => at.node.endsWith('-1')));
+    if (first.failure !== undefined || !usesReplica || !noise.mayHoldReplicaIds(allRows(first))) return;
+    const other = await this.run({ ...first.trial, isOnSecondReplica: true }, 'used');
+    noise.learnReplicaIds(allRows(first), allRows(other));
   }
 
   /** Returns `first` and its repeats. */

@@ -2,6 +2,7 @@
 import {
   serversCluster,
   serversScenario,
+  type ServerOptions,
   type ServersDefinition,
   type TestPlace,
 } from '../../process/inline-client/servers-scenario.js';
@@ -44,7 +45,7 @@ export function testScenario(place: TestPlace, definition: ServersDefinition | O
 export function operationsScenario(place: TestPlace, { servers }: OperationsDefinition): Scenario {
   const client = new URL('./programs/client.js', import.meta.url);
   const sink = new URL('./programs/sink.js', import.meta.url);
-  const { name, programs, nodes } = serversCluster(place, servers, { client, sink });
+  const { name, programs, nodes } = serversCluster(place, withReplicaNames(servers), { client, sink });
   return scenario({
     name,
     programs,
@@ -59,6 +60,16 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
     },
     endsWhen: 'trial-ended',
   });
+}
+
+/** Makes each replica load programs/replica.ts. Invalid servers stay as they are, for `serversCluster` to refuse. */
+function withReplicaNames(servers: ServersDefinition['servers']): ServersDefinition['servers'] {
+  const preload = `--import ${new URL('./programs/replica.js', import.meta.url).href}`;
+  return Object.entries(servers ?? {}).reduce((all, [name, server]) => {
+    const { replicas = 1, env } = Object(server) as ServerOptions;
+    const NODE_OPTIONS = `${preload} ${env?.['NODE_OPTIONS'] ?? ''}`;
+    return replicas > 1 ? { ...all, [name]: { ...(server as ServerOptions), env: { ...env, NODE_OPTIONS } } } : all;
+  }, servers);
 }
 
 /** The property with which a replay checks that the trial still has the outcome that its `Verdict` describes. */

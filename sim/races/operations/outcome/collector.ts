@@ -1,10 +1,9 @@
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
-import type { Row } from '../../changes/change-log.js';
+import { uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
 import type { Setup } from '../../../setup.js';
-import type { Result, SinkRequest } from '../programs/protocol.js';
+import type { Result, SinkBytes, SinkRequest } from '../programs/protocol.js';
 import { required } from '../../../../runtime/assert.js';
-import { withoutQueueState } from './bull-queues.js';
 
 /** What a trial changed, and what its operations returned. */
 export interface Outcome {
@@ -24,22 +23,15 @@ export class Collector {
   private rows: Row[] = [];
   /** The requests to sinks that have their effect only once, however often they are sent. */
   private readonly requests = new Set<string>();
-  /** Matches the `-2` of a replica's id such as `api-2`. Undefined without replicas. */
-  private readonly replicaSuffix: RegExp | undefined;
 
-  constructor(private readonly setup: Setup) {
-    const suffixes = setup.nodes.flatMap(({ id, hostName }) =>
-      hostName === undefined ? [] : `(?<=\\b${RegExp.escape(hostName)})${id.slice(hostName.length)}\\b`,
-    );
-    this.replicaSuffix = suffixes.length === 0 ? undefined : new RegExp(suffixes.join('|'), 'g');
-  }
+  constructor(private readonly setup: Setup) {}
 
   get outcome(): Outcome {
     const { uncompared = [], compared = [] } = Object.groupBy(this.rows, ({ kind }) =>
       kind === 'uncompared' ? kind : 'compared',
     );
     return {
-      rows: withoutQueueState(compared),
+      rows: compared,
       results: this.results.toSorted((a, b) => a.slot - b.slot),
       uncompared: [...new Set(uncompared.map(({ name }) => name))].sort(),
     };
@@ -50,11 +42,12 @@ export class Collector {
     if (type === 'setup-ended') this.isSetUp = true;
     else if (type === 'operation-ended') this.results.push(observation as Result);
     else if (type === 'sink-request') this.addRequest(node, observation as SinkRequest, atUs);
+    else if (type === 'sink-bytes')
+      this.rows.push(uncomparedRow(`${this.hostNameOf(node)}:${(observation as SinkBytes).port}`));
     else if (type === 'database-changes') {
       const report = observation as ChangeReport;
       this.reports.push({ ...report, node });
-      // Which replica took a job or wrote a row is noise.
-      this.rows = this.rows.concat(JSON.parse(this.replaceReplicas(report.rows ?? '[]', '-N')) as Row[]);
+      this.rows = this.rows.concat(JSON.parse(withoutReplicas(report.rows ?? '[]')) as Row[]);
     } else if (type === 'trial-started') {
       this.rows = [];
       this.results = [];
@@ -62,13 +55,13 @@ export class Collector {
     }
   }
 
-  private replaceReplicas(text: string, suffix: string): string {
-    return this.replicaSuffix === undefined ? text : text.replace(this.replicaSuffix, suffix);
+  private hostNameOf(node: string): string {
+    return this.setup.nodes.find(({ id }) => id === node)?.hostName ?? node;
   }
 
   private addRequest(node: string, { method, url, body, isForm, idempotencyKey }: SinkRequest, atUs: number): void {
     const [path, query] = url.split(/\?(.*)/s);
-    const name = `${method} ${this.replaceReplicas(node, '')}${path}`;
+    const name = `${method} ${this.hostNameOf(node)}${path}`;
     // A real service performs a request once if it has an idempotency key, or if it is the same PUT or DELETE.
     const isIdempotent = idempotencyKey !== '' || method === 'PUT' || method === 'DELETE';
     if (isIdempotent) {
@@ -76,7 +69,7 @@ export class Collector {
       if (this.requests.has(identity)) return;
       this.requests.add(identity);
     }
-    const value = { ...formOf(query), ...(isForm ? formOf(body) : fieldsOf(body)) };
+    const value = { ...formOf(query), ...(isForm ? formOf : fieldsOf)(withoutReplicas(body)) };
     const writtenMs = required(this.setup.epochMs, 'the epoch of a boot') + atUs / 1000;
     this.rows.push({ kind: 'request', name, value, count: 1, writtenMs });
   }
@@ -94,6 +87,11 @@ export function resultRows(results: readonly Result[]): readonly Row[] {
 
 export function allRows({ rows, results }: Outcome): readonly Row[] {
   return [...rows, ...resultRows(results)];
+}
+
+/** Which replica took a job or wrote a row is noise. programs/replica.ts gives them these names. */
+function withoutReplicas(text: string): string {
+  return text.replace(/-replica-\d+/g, '-replica-N');
 }
 
 function formOf(text: string | undefined): object {

@@ -1,12 +1,12 @@
 // Splits a row into fields, so that noise can be learnt and masked for each. The key `cart:f81d` with the value
 // `{"items":[{"n":2}]}` has two: `f81d` in its name, and `2` under the label `value.items[0].n`.
-import { parseJson, type Row } from '../../changes/change-log.js';
+import { LIFETIME, parseJson, type Row } from '../../changes/change-log.js';
 
 /** A scalar in a row, or a part of a name that may be an id. */
 export interface Field {
   /** Noise is learnt for each path. It has the table, the column, the place in any JSON, and the type. */
   readonly path: string;
-  readonly type: 'time' | 'number' | 'text' | 'flag';
+  readonly type: 'time' | 'lifetime' | 'number' | 'text' | 'flag';
   readonly text: string;
   /** The innermost key, or `id` for a part of a name. */
   readonly key: string;
@@ -44,15 +44,15 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
     for (const [part, inner] of entries) {
       if (Array.isArray(item)) visit(inner, `${path}[]`, `${label}[${part}]`, key, depth + 1);
       else {
-        const isColumn = kind === 'table' && depth === 0;
+        const isColumn = depth === 0 && (kind === 'table' || part === LIFETIME);
         const [innerPath, shown] = descend(path, part, isColumn);
         visit(inner, innerPath, depth === 0 ? shown : `${label}.${shown}`, part, depth + 1);
       }
     }
   }
 
-  // The name of a key or request is split into parts, as in `cart:f81d` or `POST /orders/7`. Any other name is one fixed part.
-  const hasIds = kind === 'key' || kind === 'request';
+  // The name of a key, request or message is split into parts, as in `cart:f81d` or `POST /orders/7`. Any other name is one fixed part.
+  const hasIds = kind !== 'table' && kind !== 'result';
   let path: string = kind;
   const shownName = name.replace(hasIds ? /[^:/ ]+/g : /.+/s, (part) => {
     const [next, shown] = descend(path, part, !hasIds);
@@ -66,11 +66,11 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
 function field(path: string, key: string, value: unknown): Field {
   const isScalar = typeof value === 'string' || typeof value === 'number';
   const text = isScalar ? String(value) : JSON.stringify(value);
-  const type = isScalar ? typeOf(text) : 'flag';
+  const type = key === LIFETIME ? 'lifetime' : isScalar ? typeOf(text) : 'flag';
   return { path: `${path} ${type}`, type, text, key };
 }
 
-function typeOf(text: string): Field['type'] {
+export function typeOf(text: string): Field['type'] {
   if (TIME.test(text)) return 'time';
   return NUMBER.test(text) ? 'number' : 'text';
 }

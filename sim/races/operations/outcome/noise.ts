@@ -6,16 +6,25 @@
 // Ids are renamed instead of ignored, so that a comparison still sees which rows refer to each other. A *field* is one value
 // in a row, and its *path* is its place, such as `orders.id`.
 import type { Row } from '../../changes/change-log.js';
-import { groupBy } from '../../../../runtime/collections/lists.js';
-import { flatten, type Field, type FlatRow } from './fields.js';
+import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
+import { flatten, typeOf, type Field, type FlatRow } from './fields.js';
+import { fillHoles, templateOf } from './templates.js';
 
 /** What a `Noise` knows, as plain data. */
-export type SavedNoise = Readonly<Record<'words' | 'ids' | 'ignored' | 'constants', readonly string[]>>;
+export type SavedNoise = Readonly<Record<'words' | 'ids' | 'ignored' | 'constants', readonly string[]>> & {
+  readonly templates?: readonly (readonly [path: string, templates: readonly string[]])[];
+};
 
 const ID_KEY = /(^|[_-])(id|pk)s?$|[a-z]I[dD]s?$|^ID$/;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Longer values, such as signed tokens and sentences, can be equal merely because they were made in the same second. */
 const SHORT_ID = /^\S{1,64}$/;
+/** Within a longer string, a shorter value may be a duration or a code that equals another by chance. */
+const ID_WITHIN_TEXT = /^[\w-]{5,64}$/;
+/** A lifetime is rounded to `stepMs`. If two runs differ by more than `jitterMs`, it is rounded to days like a deadline. */
+const LIFETIMES = { stepMs: 300_000, jitterMs: 5_000 };
+/** Part of a string that may have been drawn at random. */
+const RANDOM_PART = /(?=[\w-]*(\d|[a-z][A-Z]))[\w-]{6}/;
 const RECENT_MS = 60_000;
 const DAY_MS = 86_400_000;
 /**
@@ -33,12 +42,15 @@ export class Noise {
   private readonly ignored: Set<string>;
   /** The values that existed before a trial or are the same in each, with their paths. They are never renamed. */
   private readonly constants: Set<string>;
+  /** By path: how the strings look that contain generated values. */
+  private readonly templates: Map<string, readonly string[]>;
 
   constructor(saved?: SavedNoise) {
     this.words = new Set(saved?.words);
     this.ids = new Set(saved?.ids);
     this.ignored = new Set(saved?.ignored);
     this.constants = new Set(saved?.constants);
+    this.templates = new Map(saved?.templates);
   }
 
   /** Returns only the knowledge that masking these rows needs, to be stored with a failure. */
@@ -51,6 +63,7 @@ export class Noise {
       ids: among(this.ids, paths),
       ignored: among(this.ignored, paths),
       constants: among(this.constants, fields.filter(({ path }) => this.ids.has(path)).map(constantOf)),
+      templates: [...this.templates].filter(([path]) => paths.includes(path)),
     };
   }
 
@@ -75,7 +88,8 @@ export class Noise {
     const varying: Field[] = [];
     for (const [path, fields] of this.addedByPath(first)) {
       const texts = new Set(secondFields.get(path)?.map(({ text }) => text));
-      for (const field of fields) {
+      this.learnFromPairs(path, fields, secondFields.get(path) ?? []);
+      for (const field of fields.filter(({ type }) => type !== 'lifetime')) {
         if (texts.has(field.text)) {
           // Another boot starts its sequences at the same point, so only on the same boot is an equal value a constant.
           if (isSameBoot) this.constants.add(constantOf(field));
@@ -92,14 +106,63 @@ export class Noise {
     }
   }
 
+  mayHoldReplicaIds(rows: readonly Row[]): boolean {
+    return this.fieldsOf(rows).some((field) => this.mayBeReplicaId(field));
+  }
+
+  /** Compares runs on two replicas. A string that is the same in each run of one, and differs on the other, identifies its replica. */
+  learnReplicaIds(first: readonly Row[], second: readonly Row[]): void {
+    const secondFields = this.addedByPath(second);
+    for (const [path, fields] of this.addedByPath(first)) {
+      const others = secondFields.get(path) ?? [];
+      const isOwn = (field: Field): boolean =>
+        this.mayBeReplicaId(field) && !others.some(({ text }) => text === field.text);
+      if (others.length !== fields.length || !fields.some(isOwn)) continue;
+      this.learnFromPairs(path, fields, others);
+      this.ignored.add(path);
+    }
+  }
+
   /** Replaces a row's noise. `rename` gets each generated id. */
   mask(row: Row, rename: (id: Field) => string): FlatRow {
     return this.flatten(row, (field) => {
-      if (this.ignored.has(field.path))
-        return field.type === 'time' ? maskedTime(field.text, row.writtenMs) : '<varies>';
+      if (field.type === 'lifetime') return maskedLifetime(Number(field.text) * 1000, this.ignored.has(field.path));
+      const templates = this.templates.get(field.path) ?? [];
+      if (this.ignored.has(field.path)) {
+        if (field.type === 'time') return maskedTime(field.text, row.writtenMs);
+        return fillHoles(templates, field.text, () => '<varies>') ?? '<varies>';
+      }
       if (!this.ids.has(field.path) || this.constants.has(constantOf(field))) return field.text;
-      return SHORT_ID.test(field.text) ? rename(field) : '<varies>';
+      const whole = SHORT_ID.test(field.text) ? rename(field) : undefined;
+      const fill = (text: string, index: number): string => {
+        if (whole !== undefined) return index === 0 ? whole : '<varies>';
+        if (typeOf(text) === 'time') return maskedTime(text, row.writtenMs);
+        return ID_WITHIN_TEXT.test(text) ? rename({ ...field, text }) : '<varies>';
+      };
+      return fillHoles(templates, field.text, fill) ?? whole ?? '<varies>';
     });
+  }
+
+  /** Learns how the values of two runs differ at one path. */
+  private learnFromPairs(path: string, first: readonly Field[], second: readonly Field[]): void {
+    if (first.length !== second.length) return;
+    const type = first[0]?.type;
+    if (type === 'lifetime') {
+      const sortedMs = (fields: readonly Field[]): number[] =>
+        fields.map(({ text }) => Number(text) * 1000).sort((a, b) => a - b);
+      const otherMs = sortedMs(second);
+      if (sortedMs(first).some((ms, index) => Math.abs(ms - itemAt(otherMs, index)) > LIFETIMES.jitterMs))
+        this.ignored.add(path);
+    } else if (type === 'text') {
+      const [a, b] = [new Set(first.map(({ text }) => text)), new Set(second.map(({ text }) => text))];
+      const others = [...b.difference(a)];
+      const learnt = [...a.difference(b)].flatMap((text, index) => templateOf(text, others[index] ?? '') ?? []);
+      if (learnt.length > 0) this.templates.set(path, [...new Set([...(this.templates.get(path) ?? []), ...learnt])]);
+    }
+  }
+
+  private mayBeReplicaId(field: Field): boolean {
+    return field.type === 'text' && this.constants.has(constantOf(field)) && RANDOM_PART.test(field.text);
   }
 
   private addedByPath(rows: readonly Row[]): ReadonlyMap<string, readonly Field[]> {
@@ -146,8 +209,18 @@ function looksGenerated({ type, text, key }: Field): boolean {
 /** A deadline keeps its distance in days, so that one renewal differs from two. */
 function maskedTime(time: string, nowMs: number | undefined): string {
   if (nowMs === undefined) return '<time>';
-  const days = Math.floor(msUntil(time, nowMs) / DAY_MS + ROUNDED_UP_DAYS);
+  const days = daysOf(msUntil(time, nowMs));
   return days > 0 ? `<time + ${days} d>` : '<time>';
+}
+
+function maskedLifetime(lifetimeMs: number, isJittered: boolean): string {
+  const minutes = (Math.round(lifetimeMs / LIFETIMES.stepMs) * LIFETIMES.stepMs) / 60_000;
+  if (isJittered || (minutes * 60_000) % DAY_MS === 0) return `${daysOf(lifetimeMs)} d`;
+  return `${minutes} min`;
+}
+
+function daysOf(ms: number): number {
+  return Math.floor(ms / DAY_MS + ROUNDED_UP_DAYS);
 }
 
 function isRecent(time: string, nowMs: number | undefined): boolean {

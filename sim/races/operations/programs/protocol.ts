@@ -30,3 +30,6 @@ export type SinkRequest = {
   readonly isForm: boolean;
   readonly idempotencyKey: string;
 };
+
+/** A sink has received bytes that are no HTTP/1 request. */
+export type SinkBytes = { readonly type: 'sink-bytes'; readonly port: number };

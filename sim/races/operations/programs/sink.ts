@@ -1,19 +1,60 @@
 // A sink is a server that stands for an outside service, such as a payment provider. This module runs inside its process,
 // before its main module, and observes the requests that may change something. They are part of a trial's outcome.
-import { Buffer } from 'node:buffer';
+// It also reports all bytes that are not HTTP/1, because those cannot be compared.
+import { Buffer, isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage } from 'node:http';
+import type { Server, Socket } from 'node:net';
 import { observe } from '../../../process/observe.js';
-import type { SinkRequest } from './protocol.js';
+import type { SinkBytes, SinkRequest } from './protocol.js';
 
 const BODY_BYTES_MAX = 1024 * 1024;
 
+/** How many HTTP/1 requests each socket has carried. */
+const requestCounts = new WeakMap<Socket, number>();
+const servers = new WeakSet<Server>();
+
+subscribe('net.server.socket', (message) => {
+  const { socket } = message as { readonly socket: Socket & { readonly server: Server } };
+  watchBytes(socket);
+  // With TLS, another socket takes over the connection.
+  if (!servers.has(socket.server)) socket.server.prependListener('secureConnection', watchBytes);
+  servers.add(socket.server);
+});
+
+/** A socket has a `parser` while it speaks HTTP/1, which ends with an upgrade to a WebSocket. */
+function watchBytes(socket: Socket): void {
+  const { localPort: port = 0 } = socket;
+  const hasParser = (): boolean => Boolean(Reflect.get(socket, 'parser'));
+  function noteBytes(): void {
+    if (hasParser()) return;
+    const requestCount = requestCounts.get(socket);
+    // A server may look at the first bytes before it chooses a protocol.
+    setImmediate(() => {
+      if (!hasParser() && requestCounts.get(socket) === requestCount) observe<SinkBytes>({ type: 'sink-bytes', port });
+    });
+  }
+  if (socket.readableLength > 0) noteBytes();
+  const push = socket.push.bind(socket);
+  socket.push = (chunk: unknown, encoding?: BufferEncoding): boolean => {
+    if (chunk !== null) noteBytes();
+    return push(chunk, encoding);
+  };
+}
+
+/** The end of a long body counts through its digest. */
+function textOf(body: Buffer): string {
+  const start = body.toString(isUtf8(body) ? 'utf8' : 'latin1', 0, BODY_BYTES_MAX);
+  return body.length > BODY_BYTES_MAX ? `${start} ${hash('sha256', body.subarray(BODY_BYTES_MAX))}` : start;
+}
+
 subscribe('http.server.request.start', (message) => {
   const { request } = message as { readonly request: IncomingMessage };
-  const { method = '', url = '', headers } = request;
+  const { method = '', url = '', headers, socket } = request;
+  requestCounts.set(socket, (requestCounts.get(socket) ?? 0) + 1);
   if (['GET', 'HEAD', 'OPTIONS'].includes(method)) return;
   const chunks: Buffer[] = [];
-  let size = 0;
   // Node drops the rest of a body once the server has responded, unless something reads it.
   Reflect.set(request, '_dump', () => request.resume());
   // The HTTP parser delivers the body through `push`, so this sees it without consuming it. Null is its end.
@@ -24,14 +65,11 @@ subscribe('http.server.request.start', (message) => {
         type: 'sink-request',
         method,
         url,
-        body: Buffer.concat(chunks).toString('utf8', 0, BODY_BYTES_MAX),
+        body: textOf(Buffer.concat(chunks)),
         isForm: headers['content-type']?.includes('urlencoded') === true,
         idempotencyKey: String(headers['idempotency-key'] ?? headers['x-idempotency-key'] ?? ''),
       });
-    else if (size < BODY_BYTES_MAX) {
-      size += chunk.length;
-      chunks.push(Buffer.from(chunk));
-    }
+    else chunks.push(Buffer.from(chunk));
     return push(chunk);
   };
 });

@@ -162,7 +162,8 @@ export class TrialRunner {
     const { boot, trial } = this;
     this.counts.clear();
     this.spans.push({ startMs: boot.run.nowMs, messages: [] });
-    boot.command({ operation: itemAt(trial.operations, slot), slot, replica: trial.isAcross ? slot + 1 : 1 });
+    const replica = trial.isOnSecondReplica || (trial.isAcross && slot > 0) ? 2 : 1;
+    boot.command({ operation: itemAt(trial.operations, slot), slot, replica });
   }
 
   private finish(slot: number): void {

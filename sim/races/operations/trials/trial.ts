@@ -36,6 +36,8 @@ export interface Trial {
   readonly operations: readonly string[];
   /** Whether the second operation goes to another replica. */
   readonly isAcross?: boolean;
+  /** Whether all operations go to the second replica. */
+  readonly isOnSecondReplica?: boolean;
   readonly startsTogether?: boolean;
   /** How long to wait before the first operation and between the two, to avoid a periodic job. */
   readonly timing?: { readonly delayMs: number; readonly pauseMs: number };

@@ -1,0 +1,75 @@
+// All that the race finder knows about Bull and BullMQ: how a worker takes a job, and which keys are a queue's own.
+import { utf8 } from './access/wire/exchange.js';
+import { firstOf } from '../../runtime/collections/lists.js';
+
+/** A call of Redis in a Lua script. `words` has the possible values of each word. */
+interface ScriptCall {
+  readonly alias?: string | undefined;
+  readonly words: readonly (readonly string[] | undefined)[];
+}
+
+interface Change {
+  readonly kind: string;
+  readonly name: string;
+  readonly value: unknown;
+}
+
+/** What can prove that some keys are a queue. */
+interface Evidence {
+  /** The arguments of the trial's commands. */
+  readonly namedKeys: readonly string[];
+  fieldsOf(hash: string): readonly string[];
+}
+
+/** BullMQ stores this setting in the hash `meta` of each queue. */
+const BULLMQ_SETTING = 'opts.maxLenEvents';
+/** Bull has no such hash, but its scripts take a key that ends like this. */
+const BULL_KEY = ':meta-paused';
+/** The keys and channels, after the queue's prefix, whose contents depend on the workers' timing. */
+const OWN_STATE = new RegExp(
+  [
+    '^(active|wait|waiting(-children|@.*)?|paused|id|delayed|prioritized|priority|stalled(-check)?|completed|failed)$',
+    '^(repeat|limiter|events|pc|marker|drained|progress)$',
+    '^(de|dn|metrics|limiter):',
+    ':(lock|logs|dependencies|processed|failed|unsuccessful)$',
+  ].join('|'),
+);
+
+/**
+ * The scripts compute their keys, so their commands do not show the queue. Both libraries start them with `local rcall = redis.call`,
+ * and put the queue's name into each key. This decides only where a job starts and what it is called, and not what a script touches.
+ */
+export function isBullScript(calls: readonly ScriptCall[], keys: readonly string[]): boolean {
+  return calls.some(({ alias }) => alias === 'rcall') && keys[0]?.includes(':') === true;
+}
+
+/** For example `bull:mail`, if the first key is `bull:mail:wait`. Undefined if the script takes no job. */
+export function bullQueueOf(calls: readonly ScriptCall[], keys: readonly string[]): string | undefined {
+  const takesJob = calls.some(({ words: [names] }) => names?.[0]?.toLowerCase() === 'rpoplpush');
+  const key = firstOf(keys);
+  return takesJob ? utf8(key.slice(0, key.lastIndexOf(':'))) : undefined;
+}
+
+/**
+ * Reduces a queue to its settings and the name and data of its jobs. For example, `bull:mail:7` becomes `bull:mail:job`, and
+ * `bull:mail:id` is dropped. An application's own keys are left alone, even if they have the queue's prefix.
+ */
+export function withoutQueueState<T extends Change>(rows: readonly T[], evidence: Evidence): readonly T[] {
+  const bullQueues = new Set(evidence.namedKeys.filter((key) => key.endsWith(BULL_KEY)));
+  const isQueue = (name: string): boolean =>
+    bullQueues.has(name + BULL_KEY) ||
+    bullQueues.has(name.replace(/^(\d+:|PUBLISH )/, '') + BULL_KEY) ||
+    evidence.fieldsOf(`${name}:meta`).includes(BULLMQ_SETTING);
+  return rows.flatMap((row) => {
+    const queue = [...row.name.matchAll(/:/g)].map(({ index }) => row.name.slice(0, index)).findLast(isQueue);
+    if (queue === undefined) return [row];
+    const key = row.name.slice(queue.length + 1);
+    const fields = row.value as Record<string, unknown>;
+    const { name = null, data = null, opts, pattern = null, every = null } = fields;
+    if (opts !== undefined && 'timestamp' in fields) return [{ ...row, name: `${queue}:job`, value: { name, data } }];
+    if (key.startsWith('repeat:') && 'name' in fields) return [{ ...row, value: { name, data, pattern, every } }];
+    if (key !== 'meta') return OWN_STATE.test(key) ? [] : [row];
+    const { [BULLMQ_SETTING]: _length, version: _version, ...settings } = fields;
+    return Object.keys(settings).length === 0 ? [] : [{ ...row, value: settings }];
+  });
+}

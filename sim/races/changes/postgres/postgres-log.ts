@@ -1,0 +1,79 @@
+// The change log of PostgreSQL. Each kind of data has a module in this folder. `catalogs.ts` notices all other writes.
+import type { DatabaseParams } from '../../../database/params.js';
+import { parseJson, uncompared, type Calls, type ChangeLog, type Row } from '../change-log.js';
+import { ServerError } from '../../../database/server/server.js';
+import { INSTALL_CATALOGS, readUncompared, startCatalogs } from './catalogs.js';
+import { COMPARE_COPIES, INSTALL_COPIES, READ_COPIES, UNDO_COPIES } from './copies.js';
+import { Notifications } from './notifications.js';
+import { installSequences, READ_SEQUENCES, sequenceRow, undoSequences, type Move } from './sequences.js';
+import { connect, query } from './session.js';
+import { INSTALL_TABLES, READ_TABLES, UNDO_TABLES } from './tables.js';
+
+const OTHER_DATABASES = `select datname from pg_database
+  where datallowconn and not datistemplate and datname <> current_database() order by 1`;
+const READ_ROWS = `${COMPARE_COPIES} ${READ_TABLES} union all ${READ_COPIES} order by 1, 2`;
+
+type ChangedRow = { name: string; shown: string; count: number; writtenMs: number | null };
+
+export class PostgresLog implements ChangeLog {
+  /** For each database of the server, the sequences that `undo` must reset. A database's session has its name. */
+  private readonly databases = new Map<string, readonly number[]>();
+  private readonly notifications = new Notifications();
+  /** The name of something that has changed and cannot be restored. */
+  private lasting: string | undefined;
+
+  constructor(private readonly params: DatabaseParams) {}
+
+  *start(skippedIds: number): Calls {
+    const { user, database } = this.params;
+    yield* this.install(database, skippedIds);
+    yield* this.notifications.start(user, database);
+    for (const { datname } of yield* query<{ datname: string }>(database, OTHER_DATABASES))
+      yield* this.install(datname, skippedIds);
+    for (const name of this.databases.keys()) yield* query(name, startCatalogs(name === database));
+  }
+
+  *read(): Calls<readonly Row[]> {
+    let rows = yield* this.notifications.take();
+    for (const database of this.databases.keys()) {
+      const prefix = database === this.params.database ? '' : `${database}.`;
+      const changes = yield* this.changesIn(database);
+      rows = rows.concat(changes.map((row) => ({ ...row, name: prefix + row.name.replaceAll('"', '') })));
+    }
+    return rows;
+  }
+
+  *undo(): Calls {
+    if (this.lasting !== undefined) throw new ServerError(`the change of ${this.lasting} cannot be undone`);
+    for (const [database, resetIds] of this.databases)
+      yield* query(database, UNDO_TABLES + UNDO_COPIES + undoSequences(resetIds));
+  }
+
+  private *install(database: string, skippedIds: number): Calls {
+    yield* connect(database, this.params.user, database);
+    const parts = [INSTALL_TABLES, INSTALL_CATALOGS, INSTALL_COPIES, installSequences(skippedIds)];
+    yield* query(database, `create schema orrery; ${parts.join('')}`);
+    this.databases.set(database, []);
+  }
+
+  private *changesIn(database: string): Calls<readonly Row[]> {
+    const changed = (yield* query<ChangedRow>(database, READ_ROWS)).map(({ name, shown, count, writtenMs }): Row => ({
+      kind: 'table',
+      name,
+      value: parseJson(shown),
+      count,
+      ...(writtenMs !== null && { writtenMs }),
+    }));
+    const moves = (yield* query<Move>(database, READ_SEQUENCES)).flatMap((move) => {
+      const row = sequenceRow(move, changed);
+      return row === undefined ? [] : { id: move.id, row };
+    });
+    this.databases.set(
+      database,
+      moves.map(({ id }) => id),
+    );
+    const others = yield* query<{ name: string }>(database, readUncompared(database === this.params.database));
+    this.lasting ??= others[0]?.name;
+    return [...changed, ...moves.map(({ row }) => row), ...others.map(({ name }) => uncompared(name))];
+  }
+}

@@ -1,0 +1,92 @@
+// Compares the entries of a Redis key before and after a trial.
+import { LIFETIME, uncompared, type Row } from '../change-log.js';
+import type { Entry } from './entries.js';
+import { decoded, membersOf, orderMembers } from './members.js';
+
+/** What is known about one key. Times are on the wall clock. */
+export interface KeyChange {
+  /** One entry for each numbered database that has the key. */
+  readonly before: readonly Entry[];
+  readonly after: readonly Entry[];
+  /** When `before` was read or restored. */
+  readonly savedMs: number;
+  readonly writtenMs: number;
+  readonly readMs: number;
+  /** See `Commands.edited`. */
+  readonly wasEdited: boolean;
+}
+
+/** A shorter lifetime depends too much on the timing of a trial. Only the fact that it expires is compared. */
+const COMPARED_LIFETIME_MS_MIN = 450_000;
+/** The server's clock is read a moment apart from the simulator's, because a write waits for the disk. */
+const CLOCK_ERROR_MS = 50;
+
+export function keyRows(change: KeyChange): readonly Row[] {
+  const { before, after, writtenMs, readMs, wasEdited } = change;
+  const rows = new Map<string, Row>();
+  const add = (entry: Entry, members: readonly object[], sign: -1 | 1): void => {
+    const { ttlMs } = entry;
+    const name = nameOf(entry);
+    for (const member of members) {
+      const value = { ...member, ...(ttlMs >= 0 && { '(expires)': true }) };
+      const id = JSON.stringify([name, value]);
+      const count = (rows.get(id)?.count ?? 0) + sign;
+      rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }) });
+    }
+  };
+  const unknown: Row[] = [];
+  for (const database of new Set([...before, ...after].map((entry) => entry.database))) {
+    const [old, current] = [before, after].map((entries) => entries.find((entry) => entry.database === database));
+    const [oldLifetimes, newLifetimes] = changedLifetimes(old, current, change);
+    // The members that have not changed cancel out.
+    for (const [entry, lifetimes, sign] of [[old, oldLifetimes, -1] as const, [current, newLifetimes, 1] as const]) {
+      if (entry === undefined) continue;
+      const members = membersOf(entry.type, entry.contents, readMs);
+      if (members === undefined && old?.dump !== current?.dump) unknown.push(uncompared(withoutIds(nameOf(entry))));
+      const expiring = entry.expiringFields.map(([field]) => ({ '(expiring field)': decoded(field) }));
+      add(entry, [...(members ?? []), ...expiring, ...lifetimes], sign);
+    }
+    if (current?.type === 'list') add(current, orderMembers(itemsOf(old), itemsOf(current), wasEdited), 1);
+  }
+  return [...[...rows.values()].filter(({ count }) => count !== 0), ...unknown];
+}
+
+/** The members for the lifetimes whose deadline has moved, before and after. A new lifetime counts from the last write. */
+function changedLifetimes(
+  old: Entry | undefined,
+  current: Entry | undefined,
+  { savedMs, writtenMs, readMs }: KeyChange,
+): readonly [readonly object[], readonly object[]] {
+  const [oldMs, newMs] = [lifetimesOf(old), lifetimesOf(current)];
+  const hasSameDeadline = (field: string | undefined): boolean =>
+    Math.abs(savedMs + (oldMs.get(field) ?? NaN) - readMs - (newMs.get(field) ?? NaN)) <= CLOCK_ERROR_MS;
+  const members = (lifetimesMs: typeof oldMs, passedMs: number): readonly object[] =>
+    [...lifetimesMs]
+      .filter(([field, ttlMs]) => !hasSameDeadline(field) && ttlMs + passedMs >= COMPARED_LIFETIME_MS_MIN)
+      .map(([field, ttlMs]) => ({
+        ...(field !== undefined && { field: decoded(field) }),
+        [LIFETIME]: Math.round((ttlMs + passedMs) / 1000),
+      }));
+  return [members(oldMs, 0), members(newMs, readMs - writtenMs)];
+}
+
+/** By field. The key's own lifetime has none. */
+function lifetimesOf(entry: Entry | undefined): ReadonlyMap<string | undefined, number> {
+  const ofFields = entry?.expiringFields.map(([field, , ttlMs]) => [field, ttlMs] as const) ?? [];
+  return new Map<string | undefined, number>(
+    entry && entry.ttlMs >= 0 ? [[undefined, entry.ttlMs], ...ofFields] : ofFields,
+  );
+}
+
+function itemsOf(entry: Entry | undefined): readonly string[] {
+  return entry?.type === 'list' ? (entry.contents as string[]) : [];
+}
+
+function nameOf({ key, database }: Entry): string {
+  return (database === 0 ? '' : `${database}:`) + decoded(key);
+}
+
+/** An entry of `accept` must also match the keys of other trials. */
+function withoutIds(name: string): string {
+  return name.replace(/[^:]+/g, (part) => (/\d/.test(part) ? '*' : part));
+}

@@ -1,0 +1,127 @@
+// Turns the value of a Redis key into *members*, so that keys can be compared like tables. A member is a row, such as one item
+// of a list. Keys and values arrive as Latin-1 strings, because they may be binary.
+import { Buffer, isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
+import { itemAt } from '../../../../runtime/collections/lists.js';
+
+type StreamEntry = readonly [id: string, fields: readonly string[]];
+type Pending = readonly [id: string, consumer: string, idleMs: number, deliveries: number];
+type Group = readonly [
+  name: string,
+  lastDeliveredId: string,
+  consumers: readonly string[],
+  pending: readonly Pending[],
+];
+type Stream = readonly [
+  entries: readonly StreamEntry[],
+  lastId: string,
+  groups: readonly Group[],
+  idempotence: readonly number[],
+];
+
+/** No run takes this long, so an id from an earlier time was chosen by the application. */
+const RUN_MS_MAX = 86_400_000;
+const HYPERLOGLOG = { headerBytes: 16, registers: 16_384, denseBits: 6 };
+
+/** Returns undefined for a type that is not known, such as that of a module. */
+export function membersOf(type: string, contents: unknown, nowMs: number): readonly object[] | undefined {
+  if (type === 'string' || type === 'ReJSON-RL') return [stringMember(contents as string)];
+  if (type === 'hash') return [Object.fromEntries(pairsOf(contents))];
+  if (type === 'zset') return pairsOf(contents).map(([value, score]) => ({ value, score }));
+  if (type === 'set' || type === 'list') return (contents as string[]).map((value) => ({ value: decoded(value) }));
+  return type === 'stream' ? streamMembers(contents as Stream, nowMs) : undefined;
+}
+
+/**
+ * Describes the order of a changed list. Items that were pushed to the same end have no order, as the rows of a table have none.
+ * The whole order counts if the list was edited in place, or if its earlier items have changed places.
+ */
+export function orderMembers(
+  before: readonly string[],
+  after: readonly string[],
+  wasEdited: boolean,
+): readonly object[] {
+  if (after.length < 2 || JSON.stringify(before) === JSON.stringify(after)) return [];
+  const kept = uniqueIn(before).intersection(uniqueIn(after));
+  const keptOf = (list: readonly string[]): string => JSON.stringify(list.filter((item) => kept.has(item)));
+  if (wasEdited || keptOf(before) !== keptOf(after)) return [{ '(order)': after.map(decoded) }];
+  const aheadIn = (list: readonly string[]): number => list.findIndex((item) => kept.has(item));
+  const addedAhead = aheadIn(after) - aheadIn(before);
+  return addedAhead === 0 ? [] : [{ '(added at the head)': addedAhead }];
+}
+
+export function decoded(text: string): string {
+  const bytes = Buffer.from(text, 'latin1');
+  return bytes.toString(isUtf8(bytes) ? 'utf8' : 'hex');
+}
+
+export function pairsOf(contents: unknown): readonly (readonly [string, string])[] {
+  const words = (contents as string[]).map(decoded);
+  return words.flatMap((word, index) => (index % 2 === 0 ? [[word, itemAt(words, index + 1)] as const] : []));
+}
+
+function uniqueIn(list: readonly string[]): ReadonlySet<string> {
+  const groups = Map.groupBy(list, (item) => item);
+  return new Set(list.filter((item) => groups.get(item)?.length === 1));
+}
+
+/** A HyperLogLog also stores its last count, and has two encodings. Only its registers are data. */
+function stringMember(text: string): object {
+  if (!/^HYLL[^]\0{3}[^]{9}/.test(text)) return { value: decoded(text) };
+  const body = Buffer.from(text.slice(HYPERLOGLOG.headerBytes), 'latin1');
+  const registers = text.charCodeAt(4) === 0 ? denseRegisters(body) : sparseRegisters(body);
+  return { '(HyperLogLog)': hash('sha256', registers).slice(0, 16) };
+}
+
+function denseRegisters(body: Buffer): Uint8Array {
+  return Uint8Array.from({ length: HYPERLOGLOG.registers }, (_, index) => {
+    const bit = index * HYPERLOGLOG.denseBits;
+    const word = (body[bit >> 3] ?? 0) | ((body[(bit >> 3) + 1] ?? 0) << 8);
+    return (word >> (bit & 7)) & 0x3f;
+  });
+}
+
+/** `00xxxxxx` and `01xxxxxx xxxxxxxx` are runs of zeros, and `1vvvvvxx` is a run of a value. Each number is stored less 1. */
+function sparseRegisters(body: Buffer): Uint8Array {
+  const registers = new Uint8Array(HYPERLOGLOG.registers);
+  let index = 0;
+  for (let at = 0; at < body.length; at++) {
+    const code = body.readUInt8(at);
+    if (code >= 0x80) registers.fill(((code >> 2) & 0x1f) + 1, index, (index += (code & 3) + 1));
+    else index += (code < 0x40 ? code : ((code & 0x3f) << 8) | (body[++at] ?? 0)) + 1;
+  }
+  return registers;
+}
+
+/** An id that Redis has generated only says when its entry was added, so entries are told apart by their fields. */
+function streamMembers([entries, lastId, groups, idempotence]: Stream, nowMs: number): readonly object[] {
+  const chosen = (id: string): object => {
+    const ageMs = nowMs - Number.parseInt(id);
+    return ageMs > -1000 && ageMs < RUN_MS_MAX ? {} : { '(id)': id };
+  };
+  const byId = new Map(entries.map(([id, fields]) => [id, { ...Object.fromEntries(pairsOf(fields)), ...chosen(id) }]));
+  const ofGroups = groups.flatMap(([name, lastDeliveredId, consumers, pending]) => {
+    const group = { '(group)': decoded(name) };
+    return [
+      group,
+      ...consumers.map((consumer) => ({ ...group, consumer: decoded(consumer) })),
+      ...entries.filter(([id]) => isLater(id, lastDeliveredId)).map(([id]) => ({ ...group, unread: byId.get(id) })),
+      ...pending.map(([id, consumer, , deliveries]) => ({
+        ...group,
+        pending: byId.get(id) ?? null,
+        consumer: decoded(consumer),
+        deliveries,
+      })),
+    ];
+  });
+  return [
+    ...byId.values(),
+    { '(last entry)': chosen(lastId), ...(idempotence.length > 0 && { idempotence }) },
+    ...ofGroups,
+  ];
+}
+
+function isLater(id: string, other: string): boolean {
+  const padded = (text: string): string => text.replace(/\d+/g, (number) => number.padStart(20, '0'));
+  return padded(id) > padded(other);
+}

@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { LIFETIME } from '../../changes/change-log.js';
+import { AcceptList } from './accept-list.js';
+import { Comparison } from './comparison.js';
+import { Noise } from './noise.js';
+
+/** Learns from the first two values, and returns whether the other two differ, also with saved noise. */
+function differ(column: string, values: readonly unknown[]): boolean {
+  const [first, second, a, b] = values.map((value) => [
+    { kind: 'key', name: 'k', value: { [column]: value }, count: 1 },
+  ]);
+  const noise = new Noise();
+  noise.learn(first, second, { isSameBoot: true });
+  const digests = [a, b].map((rows) => new Comparison(new Noise(noise.save(rows)), new AcceptList([])).digest(rows));
+  const hasDifferences = new Comparison(noise, new AcceptList([])).differences(a, b).length > 0;
+  expect(digests[0] !== digests[1]).toBe(hasDifferences);
+  return hasDifferences;
+}
+
+const UUIDS = [1, 2, 3, 4].map((n) => `${n}f81d4fa-7dec-41d0-a765-00a0c91e6bf${n}`);
+
+test.each([
+  ['order ID costs AMOUNT cents', ['10001', '10002', '10003', '10004']],
+  ['INV-ID-AMOUNT', ['8', '9', '10', '11']],
+  ['/orders/ID?cents=AMOUNT', UUIDS],
+  ['AMOUNT for https://shop/pay?token=ID&lang=en', ['aB3-x_9Zq', 'Zk29dmQ1x', '-a-b_c9Q-', 'Q0xx8_1pa']],
+  ['paid AMOUNT at ID', ['01:02.5', '01:04.25', '09:59.1', '10:00'].map((time) => `2025-01-15T09:${time}Z`)],
+  ['AMOUNT on Wed, 15 Jan 2025 ID GMT', ['09:01:02', '09:01:04', '09:02:00', '10:00:00']],
+])('compares the rest of a string with a generated part: %s', (pattern, ids) => {
+  const texts = (amounts: string[]) => ids.map((id, run) => pattern.replace('ID', id).replace('AMOUNT', amounts[run]));
+  expect(differ('value', texts(['500', '500', '500', '500']))).toBe(false);
+  expect(differ('value', texts(['500', '500', '700', '1000']))).toBe(true);
+});
+
+test.each([
+  ['one more hour', [3600, 3599, 3600, 7200], true],
+  ['a few seconds', [3600, 3599, 3600, 3570], false],
+  ['a random addition', [3700, 4500, 3600, 5400], false],
+  ['a fixed deadline that moves by a month', [2_592_000, 2_591_900, 2_591_000, 5_183_000], true],
+])('a lifetime that differs by %s', (_name, seconds, expected) => {
+  expect(differ(LIFETIME, seconds)).toBe(expected);
+});
