@@ -75,8 +75,8 @@ const SERVERS_OPTIONS = [
 ];
 
 /**
- * Finds races in unmodified Node.js servers without assertions. Each pair of `operations` runs concurrently, and must leave
- * the data that one of its serial orders leaves.
+ * Finds races in unmodified Node.js servers without assertions. Each pair of `operations` runs concurrently, and must give
+ * the data, responses and outside calls of one of its serial orders.
  */
 export function simulateServers<State = undefined>(
   name: string,

@@ -6,6 +6,11 @@ import type { PreparedRun } from './inputs/prepared-run.js';
 const OVERTIME_STEPS = 10_000;
 /** Long enough for a daily job. */
 export const OVERTIME_MAX_US = 25 * 3_600_000_000;
+/** A run follows sweeps for at most this long and this many steps after its planned end. An expiry is often one hour. */
+const SWEEPS_US = 65 * 60_000_000;
+const SWEEP_STEPS = 5_000;
+/** Following a sweep can take longer than the rest of the run, so only seeds 1, 6, 11 and so on do it. */
+const SEEDS_PER_SWEEP = 5;
 
 /**
  * Decides when the phases of a run end. Their lengths are fixed, unless the scenario has processes and omits them.
@@ -47,6 +52,14 @@ export class Phases {
     const { endUs } = this;
     this.endUs = Math.max(endUs, startingUs + this.healUs);
     return this.endUs > endUs;
+  }
+
+  /** Whether the run waits for a round of a sweep that is due at this time. */
+  followsSweep(dueUs: number, steps: number): boolean {
+    const { seed, plan, timing } = this.prepared;
+    // The runs of the search for races are compared with one another, so they must end in the same way.
+    if (seed % SEEDS_PER_SWEEP !== 1 || plan.processes?.order !== undefined) return false;
+    return dueUs <= timing.endUs + SWEEPS_US && steps - (this.overtime?.steps ?? steps) < SWEEP_STEPS;
   }
 
   /**

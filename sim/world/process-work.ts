@@ -138,7 +138,9 @@ export class ProcessWork {
     }
     this.timers = pending.flatMap(({ timers }) => timers);
     this.idleTimers = new Set(idle);
-    const awaited = this.timers.filter((timer) => !timer.isRoutine && !this.idleTimers.has(timer));
+    const awaited = this.timers.filter((timer) =>
+      timer.isRoutine ? timer.maySweep && phases.followsSweep(timer.dueUs, steps) : !this.idleTimers.has(timer),
+    );
     phases.waitFor(
       awaited.map(({ dueUs }) => dueUs),
       steps,

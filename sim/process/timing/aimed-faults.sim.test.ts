@@ -158,15 +158,24 @@ describe('the end of a run', () => {
     expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^periodic work/)));
   });
 
+  test.each([
+    ['setInterval(sweep, 60_000).unref()', 3_600_000],
+    ['setInterval(sweep, 1000)', 900_000],
+    ['(async () => { for (;;) sweep(await sleep(10_000)); })()', 900_000],
+  ])('follows %s to an expiry after %i ms', async (code, expiryMs) => {
+    const server = `serve(() => {}); const sweep = () => assert(performance.now() < ${expiryMs}, 'expired'); ${code};`;
+    expect(await failureOf(cluster({ server, client: `fetch('http://server');` }), 1)).toContain('expired');
+  });
+
   test('warns that a sweep may have more to do, and reaches it with healMs', async () => {
     const programs = {
-      server: `serve(() => {}); setInterval(() => assert(performance.now() < 900_000, 'expired'), 60_000).unref();`,
+      server: `serve(() => {}); setInterval(() => assert(performance.now() < 9_000_000, 'expired'), 60_000).unref();`,
       client: `fetch('http://server');`,
     };
     expect((await explore(cluster(programs, { faults: 'none' }), { seeds: 1 })).warnings).toEqual([
       expect.stringMatching(/^periodic work .*healMs.*: "setInterval\(60000\) on server"$/),
     ]);
-    expect(await failureOf(cluster(programs, { healMs: 1_000_000 }), 1)).toContain('expired');
+    expect(await failureOf(cluster(programs, { healMs: 10_000_000 }), 1)).toContain('expired');
   });
 });
 

@@ -10,6 +10,8 @@ import { callingPackageLines } from '../stacks/package-lines.js';
 const FIRINGS_MAX = { repeating: 2, single: 10, client: 200 };
 /** A first timer that is longer than this is taken for maintenance, and not for the backoff of a retry. */
 const BACKOFF_MAX_US = 300_000_000;
+/** A faster timer would use up the steps of a run long before anything expires. */
+const SWEEP_MIN_US = 500_000;
 
 /** Reports a node's timers as activities, and tells pending work from routine. Timers of similar length are one kind. */
 export class TimerHistory implements Device {
@@ -68,19 +70,18 @@ export class TimerHistory implements Device {
     const periodMs = Number((timer.delayUs / 1000).toPrecision(timer.scheduleCount > 1 ? 3 : 1));
     const { isRepeated = false, firedUs = Infinity } = this.calls.get(timer.cause) ?? {};
     const mayBeBackoff = !isRepeated && timer.scheduleCount <= 1 && timer.delayUs <= BACKOFF_MAX_US;
+    const [isOwn, isCall] = [this.ownKinds.has(scaleMs(timer)), timer.cause.startsWith('set')];
     // A package's interval that neither involves the user's code nor does I/O, such as the reaper of a connection pool.
-    const isHousekeeping = timer.scheduleCount > 1 && !this.ownKinds.has(scaleMs(timer)) && quietUs > 2 * timer.delayUs;
+    const isHousekeeping = timer.scheduleCount > 1 && !isOwn && quietUs > 2 * timer.delayUs;
     return {
       name: `${timer.cause} on ${node}`,
-      period:
-        timer.cause.startsWith('set') && !isHousekeeping
-          ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}`
-          : undefined,
+      period: isCall && !isHousekeeping ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}` : undefined,
       roundStartUs: mayBeBackoff ? -Infinity : Math.min(firedUs, dueUs - timer.delayUs),
       dueUs,
       isNew: count === 0 && timer.hasRef,
       hasFired: count > 0,
       isRoutine: count >= FIRINGS_MAX[use],
+      maySweep: !isClient && count > 0 && timer.delayUs >= SWEEP_MIN_US && isOwn && isCall,
     };
   }
 

@@ -119,6 +119,8 @@ export interface PendingTimer {
   readonly hasFired: boolean;
   /** Whether similar timers have fired so often that the run does not wait for this one. */
   readonly isRoutine: boolean;
+  /** Whether it repeats the user's code in a server so slowly that it may be a sweep, which acts only in a later round. */
+  readonly maySweep: boolean;
 }
 
 /** The services that the simulator provides to a machine. */
