@@ -7,7 +7,7 @@ import { isBefore, startOf, type Access, type Work } from '../../access/access.j
 import { changesData, conflicts, isWrite } from '../../access/conflicts.js';
 import { hostsOf } from '../../access/wire/exchange.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
-import type { TrialRun } from '../trials/trial.js';
+import { isRace, type TrialRun } from '../trials/trial.js';
 
 export interface Column {
   readonly title: string;
@@ -35,10 +35,6 @@ export function usesAny({ touches }: Access, tables: ReadonlySet<string>): boole
   return touches.some(({ name }) => tables.has(name));
 }
 
-export function isRace({ trial }: TrialRun): boolean {
-  return trial.interruption?.kind === 'hold' || trial.startsTogether === true;
-}
-
 /** For example `POST /webhook from bank`. Undefined unless the work is a nested request. */
 export function nestedNameOf({ label, connection }: Work): string | undefined {
   const sender = connection === undefined ? CLIENT : hostsOf(connection).client;
@@ -50,7 +46,7 @@ export function nestedNameOf({ label, connection }: Work): string | undefined {
 /** @param tables The tables in which the trial left wrong rows. */
 export function layoutOf(run: TrialRun, tables: ReadonlySet<string>, accesses: readonly Access[]): Layout {
   const columns = byOperation(run, accesses);
-  if (!isRace(run) || tables.size === 0) return { columns, notes: [] };
+  if (!isRace(run.trial) || tables.size === 0) return { columns, notes: [] };
   for (const [slot, own] of columns.entries()) {
     const callback = racingCallbackOf(own.accesses.filter((access) => usesAny(access, tables)));
     const ofCallback = own.accesses.filter(({ work }) => work === callback);

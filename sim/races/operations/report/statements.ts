@@ -7,9 +7,9 @@ import type { StatementTable } from '../../access/cause.js';
 import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
-import type { Polls, Trial, TrialRun } from '../trials/trial.js';
+import { isRace, type Polls, type Trial, type TrialRun } from '../trials/trial.js';
 import { required } from '../../../../runtime/assert.js';
-import { changesAny, isBackground, isRace, layoutOf, nestedNameOf, usesAny } from './columns.js';
+import { changesAny, isBackground, layoutOf, nestedNameOf, usesAny } from './columns.js';
 import { storedTable } from './stored-table.js';
 
 /** A trial, and the tables in which it left wrong rows. */
@@ -92,7 +92,9 @@ function select(
     // The inserts of duplicate rows need not conflict with anything.
     const races = (access: Access): boolean =>
       changesAny(access, tables) || rivals.conflictsWith(access) || isNestedOnWrongTable(access);
-    return own.filter((access) => rankOf(access) <= RANK.waiting || (isRace(run) ? races(access) : isWrite(access)));
+    return own.filter(
+      (access) => rankOf(access) <= RANK.waiting || (isRace(run.trial) ? races(access) : isWrite(access)),
+    );
   });
   const essential = candidates.filter((access) => rankOf(access) < RANK.other).length;
   // If the candidates do not all fit, and enough essential ones exist to show a race, show only the essential ones.
