@@ -33,7 +33,8 @@ export interface AttemptEvent extends AttemptEnd {
   readonly retryAt?: Date;
 }
 
-// All events of attempts share one type. Otherwise TypeScript could not infer the argument of a listener for several events.
+// The attempt events share one type. Otherwise TypeScript could not infer the argument of a listener for several of
+// them.
 export interface SchedulerEvents {
   /** A run or a workflow step has succeeded. */
   completed: [event: AttemptEvent];
@@ -53,14 +54,19 @@ export interface SchedulerEvents {
 export type AttemptDetails = Omit<AttemptEvent, keyof AttemptEnd>;
 
 const EVENTS = ['completed', 'retrying', 'failed'] as const;
-/** Details are kept for at most this many attempts, far more than a process has slots. The store has the others. */
+/**
+ * Details are kept in memory for at most this many attempts, far more than a process has slots. Older ones are read
+ * from the store.
+ */
 const DETAILS_MAX = 4_096;
 /**
- * Details are kept for only this many aborted attempts. If an attempt was cancelled, `stored` never removes them, and
- * its input and result can each take a megabyte.
+ * Details are kept for at most this many aborted attempts. `stored` never removes those of a cancelled attempt, and its
+ * input and its result can each take a megabyte.
  */
 const ABORTED_MAX = 16;
-/** A result waits at most this long for its event, because the response to a write can be lost. */
+/**
+ * `run.result()` waits at most this long for the run's event, because the store's response to the write can be lost.
+ */
 const REPORT_MS = 1_000;
 
 /**
@@ -77,7 +83,7 @@ export class AttemptEvents {
   readonly #aborted: AttemptEnd[] = [];
   /** Set while an event waits for a store read. Later events are chained to this promise, to keep their order. */
   #queue: Promise<void> | undefined;
-  /** The finished runs for which `afterEventOf` is waiting until `stored` is called, by run id. */
+  /** By run id: the finished runs whose `afterEventOf` is waiting for a call of `stored`. */
   readonly #awaited = new Map<string, { readonly stored: Promise<void>; resolve(): void }>();
 
   constructor(private readonly emitter: EventEmitter<SchedulerEvents>) {}
@@ -90,7 +96,8 @@ export class AttemptEvents {
       returned.then(
         (result) => this.#keep(context, { task, input, result }),
         (thrown: unknown) => {
-          // If the member refuses an amendment, the run has the reason.
+          // A request to amend the run (see `handler.ts`) is not the handler's error. If the cluster refuses it, the
+          // event takes its error from the run's record.
           if (ClassifiedFailure.resultIn(thrown)?.amendment === undefined)
             this.#keep(context, { task, input, error: errorOf(thrown) });
         },
@@ -112,7 +119,7 @@ export class AttemptEvents {
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
     const known = this.#take(end);
     this.#awaited.get(end.runId)?.resolve();
-    // A durable function stores its own cancellation, after its compensations.
+    // A cancelled run emits no event. Only a durable one gets here, because its attempt stores the cancellation.
     if (state === 'CANCELLED' || this.emitter.listenerCount(event) === 0) return;
     const emit = (details: AttemptDetails): void => this.emit(event, { ...end, ...details });
     if (known !== undefined && this.#queue === undefined) return emit(known);
@@ -175,7 +182,10 @@ export class AttemptEvents {
     return outcome === ('error' in kept.details ? 'failed' : 'succeeded') ? kept.details : undefined;
   }
 
-  /** The exit code is set even with a listener, because one that only logs would let a worker exit with 0. */
+  /**
+   * Emits `error` and sets the exit code. Without the code, a listener that only logs would let the process exit with
+   * 0.
+   */
   halted(reason: string): void {
     process.exitCode ||= 1;
     this.#notify(() =>

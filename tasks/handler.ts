@@ -29,7 +29,7 @@ import { inputOfWork, invalidInput, parseInput, parserOf, settledInput, VARIES }
 import type { SubmittingClient } from './requests.js';
 import { definitionOf, type TaskOptions } from './task-options.js';
 
-/** What a handler knows about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
+/** Tells a handler about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
 export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpoint> {
   /**
    * Aborted when the attempt times out, is cancelled, or loses its lease. The handler should then stop. A handler that
@@ -88,7 +88,10 @@ export function taskFunctionOf(handler: LoggingHandler<never, unknown, never>): 
   return (input, context) => handler(input as never, taskContextOf(context, handler) as HandlerContext<never>);
 }
 
-/** The public part of the executor's context. `handler` is noted, so that `inThread` can tell whether it is wrapped. */
+/**
+ * Builds a handler's context from the executor's. It also records `handler` there, so that `inThread` can tell whether
+ * it is the task's own handler or was called by one.
+ */
 export function taskContextOf(context: FunctionContext, handler: unknown): HandlerContext {
   context[HANDLER] = handler;
   const { idempotencyKey, fencingToken, attempt, nominalMs } = context;
@@ -106,22 +109,26 @@ export function taskContextOf(context: FunctionContext, handler: unknown): Handl
   return withSignal(fields, context);
 }
 
-/** A workflow keeps its other options for itself, and a step cannot have them. */
+/** The handler options that a workflow step can have. All others apply only to a whole run. */
 const OF_STEP: readonly string[] = ['retry', 'timeoutMs', 'heartbeatMs', 'leaseMs', 'limit'];
 
-/** The options in the form that the cluster stores. Throws `TaskRejected`. */
+/** Converts options to the form that the cluster stores. Throws `TaskRejected`. */
 function handlerOptionsOf(name: string, options: TaskOptions): HandlerOptions {
   return optionsOf(definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any'));
 }
 
-/** Wraps a handler, so that a run which lacks some of its options gets them before the first call, or fails. */
+/**
+ * Wraps a handler, so that its options also apply to runs that were submitted without them. Such a run is *amended*:
+ * instead of calling the handler, the wrapper asks the cluster to add the options and to start the run again. That
+ * costs no attempt. If an option cannot be added, the run fails.
+ */
 export function applyingOptions(name: string, options: TaskOptions, work: TaskFunction): TaskFunction {
   if (Object.keys(options).length === 0) return work;
   let declared: HandlerOptions | undefined;
   return (input, context) => {
     const run = context[WORK];
     if (run?.options === undefined) return work(input, context);
-    // An option that cannot apply fails the run, which would skip the compensations of a durable run that has started.
+    // Leave a durable run alone once it has started. A refused amendment would fail it without its compensations.
     if (run.durable?.isFirstStart === false) return work(input, context);
     declared ??= validOptionsOf(name, options);
     if (hasOptionsOf(run.options, declared)) return work(input, context);
@@ -139,6 +146,10 @@ function validOptionsOf(name: string, options: TaskOptions): HandlerOptions {
   }
 }
 
+/**
+ * Returns the handler's options (`all`) that the run lacks and should get. Throws if the run would have too many
+ * limits.
+ */
 function missingIn(work: WorkInput, all: HandlerOptions): HandlerOptions {
   const { taskId, options = {}, details, stepsBefore, failure, nominalMs } = work;
   const named = details?.options ?? [];
@@ -147,19 +158,23 @@ function missingIn(work: WorkInput, all: HandlerOptions): HandlerOptions {
     // A notification that fails must not start another one.
     ...(failure === undefined ? [] : ['onFailure']),
     ...(stepsBefore === undefined ? [] : Object.keys(all).filter((option) => !OF_STEP.includes(option))),
-    // The run exists, so its key has been looked up already.
+    // Dedupe and debounce options come too late, because the run already exists.
     ...OF_KEY,
   ];
   const run = { ...options, id: taskId, hasKey: named.includes('key') };
   const error = validateLimitCount(run, all, namespaceOf(taskId));
   if (error !== undefined) throw new PermanentFailure(`not started: ${error}`);
   const missing = missingOptions(run, optionsOf(all, [...omitted, 'orderKey']), namespaceOf(taskId));
-  // A step's workflow may have the order key, unless it is scheduled.
+  // Ask for a missing order key or debounce period. A step needs neither, because its workflow may have them, unless
+  // that workflow is scheduled.
   const order = stepsBefore === undefined || nominalMs !== 0 ? missingOrder(options, all) : undefined;
   return order === undefined ? missing : { ...missing, [order]: all[order] };
 }
 
-/** How often a declaration is sent while the cluster does not respond. After that, only amendments apply its options. */
+/**
+ * A declaration is sent at most this many times while the cluster does not respond. If it never arrives, each run is
+ * amended instead: see `applyingOptions`.
+ */
 const DECLARE_TRIES = 100;
 
 /** Tells the cluster the options of this process's handlers, so that it adds them to the runs of any producer. */
@@ -196,11 +211,14 @@ export class HandlerDeclarations {
     try {
       this.#unsent.push({ name, options: optionsOf(handlerOptionsOf(name, options), OF_OTHER_WORK) });
     } catch {
-      // Its submissions and its runs report an invalid option.
+      // An option is invalid, so nothing is declared. The task's submissions and runs report the error.
     }
   }
 
-  /** Never rejects. If the cluster refuses, as it does for a producer's token, workers amend the runs instead. */
+  /**
+   * Sends the new declarations, and never rejects. If the cluster refuses them, as it does for a producer's token,
+   * workers amend the runs instead.
+   */
   send(client: SubmittingClient, closing: AbortSignal): Promise<void> {
     return (this.#sent = this.#sent.then(() => this.#sendAll(client, closing)).catch(() => undefined));
   }
@@ -226,7 +244,8 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
   return async (input, context) => {
     const run = context[WORK];
     const stored = inputOfWork(run);
-    // A step's input is its workflow's, and a notification's input is not stored.
+    // Only a run with its own stored input can be amended. A step shares its workflow's input, and the input of a
+    // failure notification is not stored.
     const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
     const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
     const parsed = isAmendable
@@ -238,8 +257,11 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
 }
 
 /**
- * If the run was submitted without the schema, this first has the schema's defaults added to its input. If the output
- * varies, the run has been accepted already. So it gets the one attempt that cannot differ from an earlier one.
+ * Parses a run's input, and makes sure that every attempt gets the same output. If the stored input lacks the schema's
+ * defaults, because the producer had no schema, the run is first amended to include them.
+ *
+ * If a transform draws random values, no stored input can fix the output. It is too late to reject the submission, so
+ * the handler runs only while its idempotency key is unused (`isKeyNew`). A later attempt fails the run.
  */
 async function pinnedOutput(
   schema: StandardSchemaV1,
@@ -276,6 +298,7 @@ export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskF
     try {
       return await work(input, context);
     } catch (error) {
+      // A durable run that is suspended or paused has not finished, so it keeps its whole input.
       waits = 'seen' in (ClassifiedFailure.resultIn(error)?.durable ?? {});
       throw error;
     } finally {

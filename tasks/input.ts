@@ -36,15 +36,21 @@ export function splitSchema<Options>(given: Options): [schema: StandardSchemaV1 
   throw new TaskRejected('schema: is not a Standard Schema; use a schema from zod 3.24 or later, valibot or ArkType');
 }
 
-/** When a schema's defaults are drawn. A schedule and a child must be the same whenever they are defined. */
+/**
+ * Says when a schema's defaults, such as a random id, are filled in.
+ * - `now`: at submission. They are stored with the input.
+ * - `for-each-run`: when a run starts. Schedules and the children of durable runs use this, because their definitions
+ *   must be identical each time that the application creates them.
+ */
 export type Defaults = 'now' | 'for-each-run';
 
 export const VARIES =
   'schema: gives another output each time for the same input, so a retry would do different work; draw random values in a default, and not in a transform';
 
 /**
- * Like `storedInput`, but also checks the schema, and returns the input without the fields that the schema strips. It
- * checks the decoded input, which is what a worker will see. With `mustBeStable`, it rejects an output that can vary.
+ * Validates an input against its schema, and returns its stored form without the fields that the schema strips. The
+ * schema gets the input after encoding and decoding, as it will on a worker. Throws `TaskRejected` if the input is
+ * invalid. With `mustBeStable`, it also throws if the schema's output differs between parses.
  */
 export async function validInput(
   name: string,
@@ -122,9 +128,12 @@ function describe(issues: readonly StandardSchemaV1.Issue[]): string {
 }
 
 /*
- * A schema parses a run's input before each attempt. So the stored input must be one that it accepts, but need not be
- * the one that was given. `settledInput` finds an input with the same output that includes the schema's defaults, and lacks
- * the fields that the schema strips. Every candidate is parsed, so no transform is ever applied to its own output.
+ * The rest of this file *settles* an input. The schema parses the stored input before each attempt, and must give the
+ * same output each time. So `settledInput` adds the schema's defaults to the input, and removes the fields that it
+ * strips. For example, if `id` defaults to a random string, `{ to, junk }` is stored as `{ to, id: 'x7' }`.
+ *
+ * Storing the output itself would often be wrong, because the next parse would apply each transform again. So every
+ * candidate is parsed, and is used only if it gives the same output.
  */
 
 type Parse = (input: StoredValue) => Promise<StandardSchemaV1.Result<unknown>>;
@@ -133,21 +142,23 @@ type Fields = Record<string, unknown>;
 /** Sets the part at `path`. Without `value`, removes it. */
 type Edit = { readonly path: Path; readonly value?: unknown };
 
-/** What to do with the fields that the schema strips. A worker keeps them, because a newer schema may need them. */
+/** Whether to remove the fields that the schema strips. A worker keeps them, because a newer schema may need them. */
 type UnknownFields = 'drop' | 'keep';
 
 interface Settled {
   readonly issues?: undefined;
   readonly output: unknown;
-  /** Always gives `output`. Undefined if no input does, because a transform draws random values. */
+  /**
+   * An input that gives `output` at every parse. Undefined if there is none, because a transform draws random values.
+   */
   readonly pinned: StoredValue | undefined;
-  /** The given input without the stripped fields. It is the same at every call. */
+  /** The given input without the stripped fields, and without defaults. So it is the same at every call. */
   readonly stripped: StoredValue;
 }
 
-/** A transform that reads the clock must not be refused whenever the clock ticks between two parses. */
+/** Settling is tried this often, because a transform that reads the clock can differ between two parses by chance. */
 const TRIES = 3;
-/** Each field that must be tried on its own costs a parse. */
+/** `possibleDrops` tests at most this many fields one by one, because each test costs a parse. */
 const SINGLE_FIELDS_MAX = 100;
 
 export async function settledInput(
@@ -191,11 +202,15 @@ async function settle(
       return false;
     }
   };
-  for (const added of adds.length === 0 ? [adds] : [adds, []]) {
+  // First try the input with the fields that only the output has, which are usually defaults. If that changes the
+  // output, a transform has computed those fields, so try without them.
+  const withAndWithoutAdds = adds.length === 0 ? [adds] : [adds, []];
+  for (const added of withAndWithoutAdds) {
     const dropped = await possibleDrops(drops, (some) => givesOutput(() => edited([...added, ...some])));
     if (dropped !== undefined) return { output, pinned: edited([...added, ...dropped]), stripped: edited(dropped) };
   }
-  // The schema replaces a part that was given, as `catch` does.
+  // No edit of the input gives this output, so the schema may have replaced a given value, as zod's `catch` does. Try
+  // storing the output itself.
   const replaced = (): StoredValue => {
     const stored = encoded(output);
     if (unknownFields === 'drop') return stored;
@@ -205,7 +220,10 @@ async function settle(
   return { output, pinned: (await givesOutput(replaced)) ? replaced() : undefined, stripped: given };
 }
 
-/** The fields that the output does not depend on. Undefined if it differs even when all of them stay. */
+/**
+ * Returns the `drops` that leave the schema's output unchanged. Returns undefined if the output differs even when
+ * nothing is dropped.
+ */
 async function possibleDrops(
   drops: readonly Edit[],
   keepsOutput: (some: readonly Edit[]) => Promise<boolean>,
@@ -217,7 +235,7 @@ async function possibleDrops(
   return dropped;
 }
 
-/** The fields that only the input has, and those that only the output has. */
+/** Lists the edits that remove the fields which only the input has, and add those which only the output has. */
 function editsBetween(input: unknown, output: unknown, path: Path): readonly Edit[] {
   if (input === undefined || (input === null && path.length === 0))
     return output === undefined || output === null ? [] : [{ path, value: output }];
@@ -225,7 +243,7 @@ function editsBetween(input: unknown, output: unknown, path: Path): readonly Edi
     return input.flatMap((part, index) => editsBetween(part, output[index], [...path, String(index)]));
   if (!isPlainObject(input) || !isPlainObject(output)) return [];
   const parts = Object.keys(output).flatMap((name) => editsBetween(own(input, name), output[name], [...path, name]));
-  // A new object with private state may hold the fields that seem to be gone.
+  // A transform may have moved the missing fields into a new object with private state, so do not drop them.
   if (Object.keys(output).some((name) => own(input, name) === undefined && isOpaque(output[name]))) return parts;
   const gone = Object.keys(input).filter((name) => input[name] !== undefined && own(output, name) === undefined);
   return [...parts, ...gone.map((name) => ({ path: [...path, name] }))];
@@ -247,7 +265,10 @@ function encoded(value: unknown): StoredValue {
   return value === undefined ? ABSENT_INPUT : encodeValue(value, 'input', LIMITS.inputDepth, { notesUndefined: true });
 }
 
-/** Compares class instances by what the codec keeps of them. Values that it cannot store count as equal. */
+/**
+ * Deep equality. Class instances are compared by their stored form, and two values that cannot be stored count as
+ * equal.
+ */
 function isSame(left: unknown, right: unknown): boolean {
   if (Object.is(left, right)) return true;
   if (Array.isArray(left) && Array.isArray(right))

@@ -57,7 +57,7 @@ export async function* listRuns(
   const query = queryOf(filter);
   const lists: readonly Partial<SearchQuery>[] =
     filter.state === undefined ? [{ state: 'RUNNING' }, { state: 'PENDING' }, { before: NEWEST }] : [{}];
-  // A run may change its state while the list is read.
+  // A run can change its state between two lists, so remember the open runs and yield each only once.
   const listedOpen = new Set<string>();
   let hasReportedGaps = false;
   for (const list of lists) {

@@ -10,7 +10,7 @@ import { SchedulerUnavailable, TaskRejected } from './errors.js';
 import { storedInput } from './input.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
 
-/* How the library sends requests to the scheduler's API actor, and turns its replies into results or errors. */
+/* Sends the library's requests to the scheduler's API actor, and turns its replies into results or errors. */
 
 /** While the outcome of an idempotent request is unknown, a connection resends it for up to this many timeouts. */
 export const UNKNOWN_OUTCOME_TIMEOUTS = 3;
@@ -120,7 +120,10 @@ function rejectionReason(answer: SchedulerAnswer): string {
   return 'reason' in answer ? answer.reason : `unexpected response from the scheduler: ${answer.type}`;
 }
 
-/** Throws a `TaskRejected` that names the malformed field. Submissions call this only after they have failed. */
+/**
+ * Throws a `TaskRejected` that names the malformed field, if there is one. To save time, `sendSubmission` calls it only
+ * after a request has failed.
+ */
 function requireWellFormed(name: string, request: SchedulerRequest): void {
   const problem = schedulerRequests.check(request);
   if (problem !== undefined) throw new TaskRejected(`${name}: ${problem.replace(/^[\w-]+\.submit\.task\./, '')}`);

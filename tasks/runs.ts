@@ -173,7 +173,7 @@ export class Runs {
   }
 }
 
-/** Lets a step or a handler return a run. */
+/** The `toJSON` of a `Run`. It drops the methods, so that a step or a handler can return a run as its result. */
 function withoutMethods(this: object): object {
   return Object.fromEntries(Object.entries(this).filter(([, field]) => typeof field !== 'function'));
 }
@@ -182,7 +182,7 @@ function runOrStepIdOf(runId: string, step: string | undefined): string {
   return step === undefined ? runId : stepRunId(runId, step);
 }
 
-/** The reason for which a run failed, which is usually that of its last attempt. */
+/** Says why a run failed. That is usually the reason of its last attempt. */
 export function whyFailed({ history, createdMs, reason }: RunRecord): string {
   // A run without a creation time has left the history. Only a summary remains: a receipt, or the marker of a dedupe
   // key.

@@ -84,7 +84,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   readonly #relays: OutboxRelay[] = [];
   readonly #settings: SchedulerSettings;
   #backend: Backend | undefined;
-  /** Set before the backend, which can start attempts while it is starting. */
+  /** Set before `#backend`, because the backend can start attempts before its own start has resolved. */
   #log: Log | undefined;
   #starting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -218,8 +218,8 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     // The cluster adds a handler's options too, but may not have stored those of a new one yet.
     const options = { ...this.#declarations.optionsOf(name), ...own };
     if (isRemote(this.#settings)) return new Task(name, options, this.#submitter, schema);
-    // With the gossip coordinator, any process can claim a run, even one without the handler. Gossip rejects every
-    // `route`, so an empty one makes the submission fail instead.
+    // With the gossip coordinator, a process without the handler could claim the run, so the submission must fail. An
+    // empty `route` does that: gossip rejects every route, and the other coordinators accept this one.
     return new Task(name, { route: {}, ...options }, this.#submitter, schema);
   }
 
@@ -414,7 +414,10 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     await wait(0);
   }
 
-  /** Returns the backend. Throws before `start` and after `close`. `services` loses access when `close` starts. */
+  /**
+   * Returns the backend. Throws before `start` and after `close`. Callers that must stop as soon as `close` starts pass
+   * their own `isClosed`.
+   */
   #connected(isClosed = this.#isClosed): Backend {
     if (isClosed) throw new SchedulerUnavailable(CLOSED, false);
     if (this.#backend !== undefined) return this.#backend;

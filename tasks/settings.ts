@@ -122,14 +122,20 @@ export function isRemote(settings: object): settings is RemoteSettings {
   return url !== undefined && folder === undefined && config === undefined;
 }
 
-/** For a test that replaces the cluster, but uses the application's other settings. */
+/**
+ * Removes `url` and the settings that go with it, for a test that replaces the cluster but keeps the application's
+ * other settings.
+ */
 export function withoutRemoteSettings<Settings extends object>(
   settings: Settings,
 ): Omit<Settings, keyof RemoteSettings> {
   return Object.fromEntries(Object.entries(settings).filter(([name]) => !REMOTE_SETTINGS.includes(name))) as Settings;
 }
 
-/** Throws TypeError for a setting that would have no effect. `kind` says what the scheduler was given. */
+/**
+ * Throws TypeError for a setting that would have no effect. `kind`, such as "a url", names the type of scheduler in the
+ * message.
+ */
 export function requireKnownSettings(settings: object, known: readonly string[], kind: string): void {
   const unknown = validateOptionNames(settings, known);
   if (unknown !== undefined) throw new TypeError(unknown.replace('such option;', `such option with ${kind};`));

@@ -10,9 +10,9 @@ export interface Submitter {
   readonly client: () => Connection;
   readonly runs: Runs;
   readonly clock: Clock;
-  /** Set if `clock` is virtual. */
+  /** The real clock. It is set only if `clock` is virtual. */
   readonly realClock?: Clock;
-  /** Whether this process knows the name only as that of a workflow. */
+  /** Whether this process has a workflow with this name, and no handler. */
   readonly isWorkflow?: (name: string) => boolean;
 }
 

@@ -384,7 +384,7 @@ export function routedAs(task: TaskDefinition, { route, namespace }: SubmitOptio
   );
 }
 
-/** When a submitted run is due: now, or after the delay that `delayMs` or `at` gives. */
+/** Returns the schedule of a submitted run: now, or after the delay that `delayMs` or `at` gives. */
 export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Schedule {
   requireKnown(options, SUBMIT_OPTIONS);
   const { delayMs, at } = options;

@@ -44,7 +44,10 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     submitter: Submitter,
     schema?: StandardSchemaV1,
     private readonly fanOut?: FanOut,
-    /** What the task was registered as. Without it, the handler may have a schema that this object does not know. */
+    /**
+     * The kind of function that was registered. Undefined if the handler is elsewhere, and so may have an unknown
+     * schema.
+     */
     private readonly kind?: 'handler' | 'durable',
   ) {
     super(name, submitter, schema);
@@ -100,7 +103,9 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     );
   }
 
-  /** A durable function records its schema's output, so that output may vary. */
+  /**
+   * Only a handler needs the same schema output in every attempt. A durable function records the output in its journal.
+   */
   #validInput(input: Input, defaults: Defaults, isOpaque = false): Promise<StoredValue> {
     const mustBeStable = this.kind === 'handler';
     return validInput(this.name, this.schema, input, { isOpaque, defaults, mustBeStable });

@@ -36,8 +36,9 @@ const NO_TRANSACTION = 'has no transaction; pass the transaction object, or the 
  * Writes one outbox row per definition in the application's transaction. It sends nothing to the cluster: a relay
  * submits the rows after the commit.
  *
- * A rollback must undo the rows, so a client without a transaction, such as a pool, is refused. Where the library does
- * not say which it is, PostgreSQL does: two statements have the same transaction id only inside a transaction.
+ * A rollback must undo the rows, so a client without a transaction, such as a pool, is refused. If the client's library
+ * does not say whether it is in one, this compares the transaction ids of two statements. They are equal only inside a
+ * transaction.
  */
 export async function submitInTransaction<Result>(
   submitter: Submitter,
@@ -75,7 +76,7 @@ function requireDriver(name: string, client: DatabaseClient): Driver {
 function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
   // The cluster would put the task into the token's namespace, which changes the run id.
   const task = namespaceOf(given.id) === '' ? inNamespace(given, client.namespace) : given;
-  // The caller is gone by the time the cluster sees the row, so it must hear of a mistake now.
+  // Validate now, because the caller is gone by the time the relay submits the row.
   const error = findDefinitionFault(task, null);
   if (error !== undefined) throw new TaskRejected(`${task.id}: ${error}`);
   if (hasReusableKey(task)) {
@@ -88,7 +89,10 @@ function rowOf(client: SubmittingClient, given: TaskDefinition): NewRow {
   return { id, runId: runIdOfSubmission(task, id), task };
 }
 
-/** The application's database runs in real time. So on a virtual clock, a pause also ends when the real time has passed. */
+/**
+ * Returns the clock for waits on the application's database. That database runs in real time, so in a test a timer
+ * fires on the virtual or the real clock, whichever comes first.
+ */
 function databaseClockOf({ clock, realClock }: Submitter): Clock {
   if (realClock === undefined) return clock;
   return {
@@ -119,7 +123,10 @@ function relayedRun<Result>(submitter: Submitter, id: string): Run<Result> {
   };
 }
 
-/** Only the pauses count towards the timeout, so an outage of the cluster does not use it up. */
+/**
+ * Polls until the cluster knows the run. Only the pauses count towards the timeout, so an outage of the cluster does
+ * not use it up.
+ */
 async function awaitArrival(id: string, clock: Clock, isKnown: () => Promise<boolean>): Promise<void> {
   for (let waitedMs = 0; waitedMs < ARRIVAL_MS;) {
     if (await isKnown()) return;

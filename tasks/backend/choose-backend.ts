@@ -19,8 +19,8 @@ const REMOTE: BackendFactory = Object.freeze({
 });
 
 /**
- * The replacements from `withBackend`. They are kept outside the settings, so that they are not part of the public
- * type.
+ * The backend factories that `withBackend` has attached to settings objects. They are kept here and not in the
+ * settings, so that they are not part of the public type.
  */
 const factories = new WeakMap<object, BackendFactory>();
 

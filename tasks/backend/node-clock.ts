@@ -8,7 +8,10 @@ import {
 } from '../../runtime/node/real-time.js';
 import type { Clock } from '../clock.js';
 
-/** The clock of a scheduler: `time`, or else real time. Unlike `WEB_CLOCK`, its timers ignore fake timers. */
+/**
+ * Returns a scheduler's clock: the virtual `time` if it is given, or else real time. Unlike `WEB_CLOCK`, it ignores a
+ * test runner's fake timers.
+ */
 export function nodeClock(time?: VirtualTime): Clock {
   return {
     wallMs: () => time?.wallMs() ?? Date.now(),

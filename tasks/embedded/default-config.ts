@@ -8,9 +8,9 @@ import { DEFAULT_SLOTS, type SchedulerSettings } from '../settings.js';
 const MAX_SLOTS = 1024;
 
 /**
- * The configuration of a scheduler that has only a valid `folder`, `slots` and `log`, or undefined for any other
- * settings. It equals the result of `configOf`, but needs neither zod nor the YAML parser, which take a quarter of the
- * start-up time to load.
+ * A fast path for `configOf`, which needs zod and the YAML parser. Loading those takes a quarter of the start-up time.
+ * Returns the same configuration as `configOf` if the settings are only a valid `folder`, `slots` and `log`. Returns
+ * undefined for any other settings.
  */
 export function defaultConfigOf(settings: SchedulerSettings): NodeConfig | undefined {
   const {

@@ -104,8 +104,8 @@ export class EmbeddedBackend implements Backend {
     try {
       await drainRunner(this.#node.node, workerActorOf(this), graceMs);
       const untilMs = performance.now() + Math.min(graceMs, PENDING_REQUESTS_MS);
-      // The reply is not needed. The store reports the last results before it responds to this read, so the loop below,
-      // which waits for the read, also waits for those results.
+      // Callers of `run.result()` should still get the last results. The store reports those before it responds to a
+      // new read. So send a read, ignore its reply, and let the loop below wait for it.
       if (this.#results.isAwaited) void this.ask({ type: 'workers' });
       const hasPendingRequests = (): boolean => this.#client.waitingCount > 0 || this.#results.isReading;
       while (hasPendingRequests() && performance.now() < untilMs) await wait(5);
@@ -146,7 +146,7 @@ export class EmbeddedBackend implements Backend {
   #watchEnd(runId: string): Promise<RunRecord | null> {
     return new Promise((resolve, reject) =>
       this.#results.listen(runId, {
-        // Listeners get the run's event before `result()` resolves. A record that other callers get too is copied.
+        // The run's event is emitted before `result()` resolves. If several callers share the record, each gets a copy.
         ended: (run, isShared) => this.owner.events.afterEventOf(run, () => resolve(isShared ? copyPlain(run) : run)),
         failed: (_error, isFinal) => {
           if (isFinal) reject(closedBefore(runId));
@@ -155,7 +155,7 @@ export class EmbeddedBackend implements Backend {
     );
   }
 
-  /** Emits the record's event, if it has one. */
+  /** Turns an observation of the node into an event such as `completed`, if it says that an attempt has ended. */
   #observed(record: ObservedRecord): void {
     const { events } = this.owner;
     const snoozed = schedulerObservation(record, 'attempt-snoozed');

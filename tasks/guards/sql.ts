@@ -75,8 +75,9 @@ export class SqlGuard {
   }
 
   /**
-   * In any journal mode, SQLite refuses a checkpoint on a connection that holds a lock. The lock of the DELETE outlasts
-   * it only in a transaction. Trying BEGIN would be simpler, but better-sqlite3 refuses `all` for a statement without columns.
+   * Tests for an open transaction. The DELETE changes nothing but takes a lock, which only a transaction keeps
+   * afterwards. SQLite then refuses a checkpoint, in any journal mode. Trying BEGIN would be simpler, but
+   * better-sqlite3 refuses `all` for a statement without columns.
    */
   async #isOpenInSqlite(table: string): Promise<boolean> {
     await this.query(`DELETE FROM ${table} WHERE 0 RETURNING 1`, []);

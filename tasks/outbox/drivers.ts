@@ -22,7 +22,7 @@ export type DatabaseClient =
 export interface Driver {
   /** Runs a statement that has at most one parameter, and uses it once. */
   run(text: string, values: string[]): unknown;
-  /** Whether the object stands for an open transaction. Undefined if the library does not say. */
+  /** Whether the application's object is an open transaction. Undefined if its library does not say. */
   readonly isTransaction?: boolean;
 }
 

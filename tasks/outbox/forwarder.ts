@@ -12,8 +12,8 @@ import type { ClaimedRow, OutboxTable } from './table.js';
 
 type Epoch = { readonly outbox: string; readonly epoch: number };
 /**
- * What the cluster did with a row. `rejected` is a problem of the row, and `failed` one of the cluster or the
- * connection.
+ * The outcome of submitting one row. `outdated` means that the relay's epoch is too old. `rejected` means that the row
+ * is at fault, and `failed` that the cluster or the connection is.
  */
 type Outcome =
   | { readonly id: string; readonly kind: 'accepted' | 'outdated' }
@@ -28,7 +28,10 @@ type Outcome =
  * The cluster refuses a submission with an older epoch, because its marker may be gone. See docs/decisions/0049.
  */
 export class Forwarder {
-  /** Whether markers may be left that a sweep would remove. An earlier relay may have left some. */
+  /**
+   * True if the cluster may hold markers of deleted rows. It starts as true, because an earlier relay may have left
+   * some.
+   */
   needsSweep = true;
   #epoch: Epoch | undefined;
 
@@ -53,7 +56,7 @@ export class Forwarder {
     await this.table.delete(idsOf('accepted'));
     await this.table.unclaim(outdated);
     await this.table.postpone(outcomes.filter((one) => one.kind === 'rejected'));
-    // These rows stay claimed, so that a row that always fails does not hold up the others.
+    // Failed rows stay claimed, so that a row that always fails does not hold up the others.
     const failed = outcomes.find((one) => one.kind === 'failed');
     if (failed !== undefined) throw new Error(failed.error);
     return hasMore || outdated.length > 0;

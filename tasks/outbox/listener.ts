@@ -30,7 +30,7 @@ export class Listener {
 
   /** Connects in the background, if there is no connection. A failure is ignored, because the relay also polls. */
   connect(): void {
-    // The pool's only connection is needed for queries.
+    // A pool with a single connection needs it for queries, so do not listen on it.
     if (this.#client !== undefined || this.#isConnecting || this.pool.options?.max === 1) return;
     this.#isConnecting = true;
     void this.#listen()

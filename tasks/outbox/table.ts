@@ -23,7 +23,7 @@ CREATE TABLE IF NOT EXISTS orrery_outbox_id (
 INSERT INTO orrery_outbox_id DEFAULT VALUES ON CONFLICT DO NOTHING;`;
 
 const CLAIM_ROWS = tunableCount(128);
-/** A claim ends with the row that brings it to this size. */
+/** A batch of claimed rows ends with the row that brings it to this size. */
 const CLAIM_BYTES = 4_000_000;
 /** Other relays leave a claimed row alone for this long. That only saves work: the cluster detects duplicates. */
 const CLAIM_SECONDS = 10;
@@ -113,7 +113,7 @@ export class OutboxTable {
     return this.#read(selectResult(TRANSACTION_ID));
   }
 
-  /** The id that tells this table from those in other databases. */
+  /** Returns the outbox's id, which distinguishes it from the outboxes in other databases. */
   async id(): Promise<string> {
     const id = await this.#read<string | null>(selectResult('(SELECT id FROM orrery_outbox_id)'));
     if (id === null) throw new Error('the table orrery_outbox_id is empty; run the SQL in OUTBOX_TABLES');

@@ -22,7 +22,9 @@ interface Cached {
   readonly records: Plain[];
   readonly timer: NodeJS.Timeout;
   bytes: number;
-  /** The start of this worker's last append that has a timestamp. A read can only start where an append does. */
+  /**
+   * The index at which this worker's last append with a timestamp started. A read can only start where an append did.
+   */
   appendedAt?: number;
 }
 

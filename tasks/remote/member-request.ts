@@ -5,6 +5,7 @@ import { decodeOpaqueLine, type Refusal } from '../../service/control/wire.js';
 import type { Cluster } from './settings.js';
 import { isTlsError, type NetworkError, type Receiver, type SentRequest, type Transport } from './transport.js';
 
+/** Why a request to a member has failed. */
 export interface Failure {
   readonly error: string;
   readonly mayHaveHappened: boolean;
@@ -18,14 +19,14 @@ export interface Failure {
   readonly isTooLarge?: boolean;
   /** Set if a proxy asked for the request to be sent again later, as a rate limiter does. */
   readonly isDeclined?: boolean;
-  /** The address asked not to be used for this long. */
+  /** The delay from a `Retry-After` header. Nothing should be sent to the address for this long. */
   readonly retryAfterMs?: number | undefined;
 }
 
 export interface MessageListener {
   /** Returns false if this is not a message that a member would send. */
   message(message: object): boolean;
-  /** If present, this gets the body of a member's successful response, and is the only call. */
+  /** If present, it gets the raw body of a member's successful response. `message` and `end` are then not called. */
   download?(bytes: AsyncIterable<Uint8Array>, length: number): void;
   /** The last call. `failure` is set unless the response is complete. */
   end(failure?: Failure): void;
@@ -59,7 +60,10 @@ const REFUSALS: Readonly<Record<number, Refusal>> = Object.freeze({
 
 /** If a load balancer picks at random and one of three members is down, all 6 tries fail for one request in 729. */
 const RESENDS_MAX = 5;
-/** The addresses at which a request has used up its resends. Nothing is resent there until one responds with 200. */
+/**
+ * The addresses at which a request has used up its resends. No request is resent to such an address until it has
+ * responded with 200 again.
+ */
 const exhaustedAddresses = new WeakMap<Cluster, Set<number>>();
 
 /**

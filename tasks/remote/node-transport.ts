@@ -8,11 +8,14 @@ import { inCleanContext } from '../../service/process/async-context.js';
 import type { NetworkError, Receiver, SentRequest, Transport } from './transport.js';
 
 /**
- * A request is lost if the other side closes the idle connection at that moment, and some calls cannot be resent. Many
- * proxies close a connection after five seconds, so the client closes it first.
+ * The client closes a connection that has been idle for this long, before a proxy does, which is often after five
+ * seconds. A request that is sent while the proxy closes the connection is lost, and some calls cannot be resent.
  */
 const CALL_IDLE_MS = 4_000;
-/** A worker resends all its requests, and its heartbeats should not have to wait for a new connection. */
+/**
+ * A worker keeps idle connections longer. It can resend all its requests, and its heartbeats should not wait for a new
+ * connection.
+ */
 export const WORKER_IDLE_MS = 30_000;
 
 /** Uses `node:http`, which needs less than a third of the CPU time of `fetch`. Idle connections let the process exit. */
@@ -53,7 +56,10 @@ export class NodeTransport implements Transport {
     this.#secure.destroy();
   }
 
-  /** The agent's own timers may not have fired yet, if the event loop was blocked. */
+  /**
+   * Closes the connections that have been idle for too long. After a blocked event loop, the agent's own timers are
+   * late.
+   */
   #closeExpired({ freeSockets }: Agent): void {
     const nowMs = performance.now();
     for (const socket of Object.values(freeSockets).flatMap((sockets) => sockets ?? [])) {

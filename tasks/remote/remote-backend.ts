@@ -150,7 +150,10 @@ function detailsOf({ work: { executor, taskId }, result }: RemoteAttempt): Attem
   return { ...work, error: new Error(result?.error.split('\n', 1)[0]) };
 }
 
-/** Node ignores a `ca` without a certificate, and would trust the public authorities instead. */
+/**
+ * Returns `ca` as a string. Throws if it holds no certificate, because Node would silently trust the public authorities
+ * instead.
+ */
 function authorityOf({ ca }: RemoteSettings): string | undefined {
   const text = ca instanceof Uint8Array ? new TextDecoder().decode(ca) : ca;
   if (text === undefined || (typeof text === 'string' && text.includes('BEGIN CERTIFICATE'))) return text;

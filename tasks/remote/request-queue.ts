@@ -61,7 +61,10 @@ const BATCH_CALLS = 5_000;
 /** Below the default limit of nginx. If a proxy has a lower limit, batches stay smaller for `SMALL_BATCH_TICKS`. */
 const BATCH_BYTES = 1_000_000;
 const SMALL_BATCH_TICKS = 60_000 / TICK_MS;
-/** If only other servers have ever responded, the address is probably wrong. A call then fails after this long. */
+/**
+ * A call fails after this long if no member has ever responded, but another server has. The address is then probably
+ * wrong.
+ */
 const WRONG_ADDRESS_TICKS = 5_000 / TICK_MS;
 /** A member starts each response within 50 ms, so a longer gap has another cause: a proxy's buffer, or overload. */
 const GAP_TICKS = 300 / TICK_MS;
@@ -87,7 +90,10 @@ const LINGER_MS_MAX = 100;
 export class RequestQueue {
   readonly #requests: Lane = { queued: [], batches: new Set(), isFlushScheduled: false };
   readonly #watches: Lane = { queued: [], batches: new Set(), isFlushScheduled: false };
-  /** Calls that wait for the next tick. Those that have failed at every address could otherwise cause a busy loop. */
+  /**
+   * Calls that are queued again at the next tick. Without this pause, calls that fail at every address would cause a
+   * busy loop.
+   */
   #postponed: Call[] = [];
   readonly #failover: Failover;
   #failovers = 0;
@@ -105,8 +111,8 @@ export class RequestQueue {
   #batchBytes = BATCH_BYTES;
   #hasReachedMember = false;
   /**
-   * Whether a response has arrived in parts. Until then a proxy may be buffering each response until it ends, so watches
-   * are sent as long polls, which the member ends after a while.
+   * True once a response has arrived in parts, which shows that no proxy buffers it. Until then, watches are sent as
+   * long polls, which the member ends after a while so that a buffering proxy passes them on.
    */
   #isStreamed = false;
   #isClosed = false;
@@ -179,7 +185,7 @@ export class RequestQueue {
     else void this.clock.nextTurn().then(flush);
   }
 
-  /** Sends what it can. The end of a POST, the end of the backoff and each tick try again for the rest. */
+  /** Sends the queued calls that may go now. It is called again when a POST or the backoff ends, and at each tick. */
   #flush(lane: Lane): void {
     lane.isFlushScheduled = false;
     while (lane.queued.length > 0 && this.#stopBackoff === undefined) {
@@ -238,7 +244,7 @@ export class RequestQueue {
       return true;
     }
     const call = batch.calls.get(id);
-    // The call has timed out in this batch, and was moved on.
+    // The call has timed out and was taken out of this batch, so this response is too late.
     if (call === undefined) return true;
     batch.calls.delete(call.id);
     if (response.ok) {
@@ -393,9 +399,11 @@ export class RequestQueue {
   }
 
   /**
-   * Aborts old POSTs of watches and queues their calls again, so that they share one POST. It starts at the smallest
-   * batch that has a partner within `MERGE_RATIO`. Of batches with 1, 10, 30 and 500 calls, that is the one with 10, so
-   * all batches of up to 40 calls are merged. A large batch is thus not resent for each small one.
+   * Merges long-open POSTs of watches, to save connections: it aborts them and queues their calls again. Only batches
+   * of similar size are merged, so that a large batch is not resent for each small one.
+   *
+   * It finds the smallest batch whose next larger one is within `MERGE_RATIO`, and merges all batches up to that ratio
+   * times its size. For batches of 1, 10, 30 and 500 calls, it finds 10, and merges 1, 10 and 30.
    */
   #mergeWatches(): void {
     const old = [...this.#watches.batches]

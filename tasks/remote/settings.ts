@@ -22,7 +22,10 @@ export interface Cluster {
   readonly remedies: Remedies;
 }
 
-/** What an error message tells the user to do. The library has settings, and the command line has options. */
+/**
+ * The advice in error messages. It differs between the library, which has settings, and the command line, which has
+ * flags.
+ */
 export type Remedies = Readonly<Record<'token' | 'authority' | 'plaintext', string>>;
 
 const LIBRARY_REMEDIES: Remedies = Object.freeze({
@@ -35,7 +38,10 @@ const URLS_MAX = 64;
 const DEFAULT_TIMEOUT_MS = 20_000;
 const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/;
 
-/** Throws TypeError. No message quotes a token, or a URL that might be one or contain one. */
+/**
+ * Validates connection settings. Throws TypeError, whose message never quotes the token, or a URL that could contain
+ * one.
+ */
 export function clusterOf(settings: ConnectionSettings, remedies = LIBRARY_REMEDIES): Cluster {
   const { url, token: given, allowPlaintext = false, requestTimeoutMs = DEFAULT_TIMEOUT_MS } = settings;
   if (typeof allowPlaintext !== 'boolean')

@@ -90,7 +90,7 @@ export class WorkerSession implements RemoteWorkerPort {
   readonly #router: WorkRouter;
   readonly #requests = new Map<number, MemberRequest>();
   readonly #attempts = new Map<number, RemoteAttempt>();
-  /** An executor may get a copy of its input, so a durable attempt is also listed under `work.durable`. */
+  /** Finds an attempt's id from its input. An executor may get a copy of the input, so `work.durable` is a key too. */
   readonly #workIds = new WeakMap<WorkInput | DurableWork, number>();
   readonly #logs = new LogBuffer((chunks) => this.#sendLogs(chunks));
   /** The address of the latest request. Log lines are sent there too. */
@@ -289,7 +289,7 @@ export class WorkerSession implements RemoteWorkerPort {
     const attempt = this.#attempts.get(workId);
     if (attempt !== undefined) attempt.result ??= result;
     const report = (): void => finishWork(this, this.#worker, workId, result);
-    // The lines go first, so that the log is complete when the run has finished.
+    // Send the attempt's log lines before its result, so that the log is complete when the run has finished.
     if (attempt === undefined || !this.#logs.hasUnsent(attempt.work)) report();
     else void settledWithin(this.#logs.flush(), LOGS_MS).then(report);
   }

@@ -12,7 +12,7 @@ export interface LogOptions {
   readonly attempt?: number;
   /** Reads only this step of a workflow. */
   readonly step?: string;
-  /** Starts with the last this many lines, 1 to 10,000. */
+  /** Starts this many lines before the end of the log, 1 to 10,000. */
   readonly tail?: number;
   /** Called once for each member whose logs cannot be read. Lines that only this member has are missing. */
   readonly onGap?: (gap: { readonly member: string }) => void;

@@ -21,8 +21,8 @@ export type Position = Pick<Step, 'id' | 'after'> &
   Partial<Pick<Step, 'when' | 'if' | 'forEach' | 'shards' | 'broadcast' | 'plannedBy' | 'route'>>;
 
 /**
- * A workflow step, before it is converted to a stored definition. A workflow can be nested in several parents, so both
- * methods take `owner`. That is the path from the root workflow, and it prefixes the step's function names.
+ * A workflow step, before it is converted to a stored definition. Both methods take `owner`, the path from the root
+ * workflow, because a workflow can be nested in several parents. `owner` prefixes the step's function names.
  */
 export interface Part {
   functions(owner: string): readonly StepFunction[];
@@ -166,7 +166,10 @@ export function resultsOf(ids: readonly string[], context: FunctionContext): unk
   return Object.fromEntries(ids.map((id) => [id, resultOf(id, context)]));
 }
 
-/** The outcomes of these steps, by id. A result that was not kept throws only when it is read, so failure handlers still run. */
+/**
+ * Returns the outcomes of these steps, by id. If a result was not kept, only reading it throws, so an `onFailure` step
+ * can still run.
+ */
 export function endsOf(ids: readonly string[], { steps }: FunctionContext): unknown {
   const endOf = (end: FunctionContext['steps'][string]): unknown => {
     const { state, reason, notKept } = end;

@@ -6,7 +6,7 @@ import type { FunctionContext } from '../../service/executors/function/function-
 import { sourceOf } from '../../service/executors/function/lazy-signal.js';
 import type { HandlerContext } from '../handler.js';
 
-/** When a batch is complete. */
+/** The options of `batched`, which decide when a batch starts. */
 export interface BatchOptions {
   /**
    * The maximum number of inputs in a batch, 1 to 1,024. Each input occupies a slot, so the scheduler's `concurrency`
@@ -104,7 +104,7 @@ export function batched<Input, Element, Checkpoint = Plain>(
       watched.add(closing);
       closing.addEventListener('abort', () => startWithin(0));
     }
-    // The wait alone must not use up the attempt's time.
+    // If waiting `maxWaitMs` would time the attempt out, wait only for half of its limit.
     const { timeoutMs = Infinity, heartbeatMs = Infinity } = attempt?.[WORK] ?? {};
     const limitMs = Math.min(timeoutMs, heartbeatMs);
     const waitMs = maxWaitMs < limitMs ? maxWaitMs : limitMs / 2;

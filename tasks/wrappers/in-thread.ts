@@ -40,7 +40,7 @@ export function inThread<Work extends (...args: never[]) => unknown = (...args: 
     const context = args.pop() as Partial<CallContext> | undefined;
     if (context?.signal === undefined)
       throw new TypeError(`${name} runs in a thread; pass the attempt's context as its last argument`);
-    // Through `attempt`, the pool can tell the executor that the work has not started. That is true only if this is the
+    // `attempt` lets the pool report that the work never started, and so had no effect. Pass it only if this is the
     // task's own handler, because a function that wraps it may already have had an effect.
     const source = sourceOf(context) as FunctionContext | undefined;
     const attempt = source?.[HANDLER] === handler ? source : undefined;

@@ -17,7 +17,7 @@ interface Timeout extends NodeJS.Timeout {
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 /** A handler may poll the time with `setImmediate`. After this many immediates at one time, the clock stops waiting. */
 const IMMEDIATES_MAX = 10_000;
-/** Resources of these types are no sign of I/O that a handler waits for. */
+/** Creating an async resource of these types does not mean that a handler is waiting for I/O. */
 const NOT_IO: ReadonlySet<string> = new Set([
   ...['PROMISE', 'TickObject', 'Microtask'],
   // `console.log`, closing a connection, and synchronous calls of `randomBytes`.
@@ -39,7 +39,7 @@ const globals = new RedirectedGlobals(currentScope);
  * noticed. Code in any other async context is not affected.
  */
 export class HandlerScope {
-  /** How far the time that the running code reads is ahead of the clock. */
+  /** How far to shift the time that the running code reads. The trials of durable functions shift it after a crash. */
   skewMs = (): number => 0;
   readonly #timeouts = new Set<Timeout>();
   #immediates = { atMs: 0, count: 0 };
@@ -124,6 +124,7 @@ export class HandlerScope {
   }
 }
 
+/** Installs the process-wide hooks that notice timers and I/O. Returns the functions that remove them. */
 function instrument(): readonly Restore[] {
   const hook = createHook({ init: resourceCreated }).enable();
   // A request on an open connection, or to a running thread, creates no async resource.

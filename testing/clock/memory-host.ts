@@ -80,7 +80,10 @@ export class MemoryHost implements SchedulerHost {
     return promise;
   }
 
-  /** Starts a scheduler. An empty node has nothing to run, so it starts ahead of time and is ready exactly now. */
+  /**
+   * Starts a scheduler. A new node starts `FIRST_START_MS` early, so that it is ready at the test's `now`. That is
+   * safe, because it has no runs yet.
+   */
   async start(start: () => Promise<void>): Promise<void> {
     const { time, driver, scope } = this;
     scope.open();
@@ -104,7 +107,8 @@ export class MemoryHost implements SchedulerHost {
         functions.set(name, this.#noticingPauses(this.handlers.tracking(work)));
     };
     track();
-    // A long history must not make keys last longer than they do in production.
+    // Tests keep runs for a year. Delete a run when its dedupe key expires, or the key would last longer than in
+    // production.
     const history = { ...config.history, [KEYS_END_RUNS]: true };
     const node = await startHostedNode({ ...config, history }, { ...options, functions }, (runtime) =>
       startMemoryNode(runtime, this.#disk, `${this.seed}/${this.#generation}`),
@@ -116,7 +120,10 @@ export class MemoryHost implements SchedulerHost {
     return { ...node, functionsAdded };
   }
 
-  /** A request normally takes no virtual time. If one waits for a timer, the clock moves, so that it cannot hang. */
+  /**
+   * Creates a client that moves the clock while a request is pending. Most requests take no virtual time, but one that
+   * waits for a timer would otherwise hang.
+   */
   connect(node: RunningNode): NodeClient {
     const client = new SchedulerClient(node);
     const send = client.ask.bind(client);
@@ -129,7 +136,10 @@ export class MemoryHost implements SchedulerHost {
     return Object.assign(client, { ask, nextSubmissionId: submissionIds(`test${this.seed}-${this.#generation}-`) });
   }
 
-  /** In a test, advances the clock until the run has ended. In a handler or listener, only lets others advance it. */
+  /**
+   * Waits for a run's result. Called from a test, it advances the clock until the run has ended. Called from a handler
+   * or a listener, it only waits, and lets the test advance the clock.
+   */
   async awaitResult<Result>(runId: string, result: Promise<Result>): Promise<Result> {
     if (virtualTime() === this.time) {
       let isPending = true;

@@ -10,15 +10,15 @@ export type Restore = () => void;
 type FindClock = () => Pick<VirtualTime, 'wallMs'> | undefined;
 type Method = (this: never, ...args: never[]) => unknown;
 
-/** What a redirected global is for code without a virtual clock, and its descriptor before it was redirected. */
+/** A global's `value` for code without a virtual clock, and its descriptor `before` it was redirected. */
 interface Hidden {
   readonly value: unknown;
   readonly before: PropertyDescriptor | undefined;
 }
 
 /**
- * Gives code that has a virtual clock its own `Date` and `Temporal`, and hides fake timers from it. All other code sees the globals
- * unchanged, and can still install and remove fakes.
+ * Gives code that runs on a virtual clock its own `Date` and `Temporal`, and hides a test runner's fake timers from it.
+ * All other code sees the globals unchanged, and can still install and remove fakes.
  */
 export class RedirectedGlobals {
   readonly #replacements: Readonly<Record<string, unknown>>;
@@ -84,7 +84,10 @@ function restoreProperty(owner: object, name: string, before: PropertyDescriptor
   else Object.defineProperty(owner, name, before);
 }
 
-/** The result creates ordinary dates, so `instanceof Date` holds on both sides. */
+/**
+ * Returns a `Date` class that reads the virtual clock. It creates ordinary dates, so `instanceof Date` holds in
+ * handlers and in the test.
+ */
 function virtualDate(real: DateConstructor, findClock: FindClock): DateConstructor {
   const now = (): number => findClock()?.wallMs() ?? real.now();
   return new Proxy(real, {

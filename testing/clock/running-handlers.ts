@@ -19,8 +19,11 @@ export interface VirtualWait {
 }
 
 /**
- * Infers what one call of a handler is waiting for. A promise does not reveal that, so the handler's latest action
- * decides. A timer that was set before or together with real I/O is taken for the timeout of that I/O.
+ * Decides whether the virtual clock must stand still for one call of a handler. It must while the handler waits for
+ * real I/O, and must not while the handler waits for a virtual timer.
+ *
+ * A promise does not reveal what it waits for, so the handler's latest action decides. A timer that was set before or
+ * together with real I/O counts as the timeout of that I/O, and does not release the clock.
  */
 export class RunningHandler {
   /** The virtual waits that the handler has started since its last real I/O. */
@@ -102,6 +105,7 @@ export class RunningHandlers {
     }
   }
 
+  /** Whether the clock must stand still for any of the calls. */
   holdClock(): boolean {
     let isHeld = false;
     // Ask every call, so that their limits run concurrently.

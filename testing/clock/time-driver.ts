@@ -4,6 +4,7 @@ import type { HandlerScope } from './handler-scope.js';
 
 const HANDLER_POLL_MS = 1;
 
+/** One caller's request to move the clock. It ends at a time, or after a number of steps. */
 interface Goal {
   /** The monotonic time at which the goal ends. */
   readonly untilMs: number;
@@ -12,7 +13,10 @@ interface Goal {
   end(): void;
 }
 
-/** Moves a virtual clock from timer to timer while any caller waits for it. It stops at the earliest caller's goal. */
+/**
+ * Moves a virtual clock from timer to timer while any caller is waiting. The clock stops at each caller's goal,
+ * earliest first.
+ */
 export class TimeDriver {
   readonly #goals = new Set<Goal>();
   #isRunning = false;

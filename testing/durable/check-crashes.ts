@@ -30,6 +30,7 @@ export interface CrashTest<Input, Result> extends DurableTest<Input, Result> {
   readonly compare?: (outcome: TrialOutcome<NoInfer<Result>>, undisturbed: TrialOutcome<NoInfer<Result>>) => unknown;
 }
 
+/** With one worker that keeps its suspended functions in memory, a run never replays its journal. */
 const WITHOUT_REPLAY = { resumingWorkers: 1 };
 
 /** What `checkCrashes` or `checkDeploy` has tried. */
@@ -60,9 +61,11 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
   await requirePassing('checkCrashes', 'Without a crash or a replay:', first, test);
   const undisturbed = first.outcome;
   const problemsIn = async (trial: Trial<Result>): Promise<string[]> => {
-    // After a crash just before a patch is recorded, the run takes the old branch, which has another outcome.
+    // A crash just before `run.patched` is recorded sends the run down the old branch. Its outcome may then differ, so
+    // only a repeated effect is a problem.
     if (trial.problem === undefined && trial.tookOldBranch) return compare ? [] : repeats(trial.outcome, undisturbed);
-    // A crash is meant to fail a step that has a single attempt.
+    // A step with a single attempt is never repeated, so a crash during it fails it with an unknown outcome. That is
+    // correct, although the run then ends differently. So apply only `check`, and look for repeated effects.
     if (
       compare === undefined &&
       trial.records.some((one) => 'error' in one && one.error?.name === OUTCOME_UNKNOWN.name)
@@ -94,7 +97,8 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
     let trial = await runTrial(define, test, { crashes: [point] });
     let problems = await problemsIn(trial);
     if (problems.length === 0 && trial.readsTime && compare === undefined) {
-      // A step may return the time, so only a repeated effect is a mistake here.
+      // Repeat the crash with a later time in the steps, to find idempotency keys that depend on the time. A step may
+      // return the time, so only a repeated effect is a problem.
       trial = await runTrial(define, test, { crashes: [point], skewsSteps: true });
       problems = repeats(trial.outcome, undisturbed).map((problem) => `${problem} Its key depends on the time.`);
     }

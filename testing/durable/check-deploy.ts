@@ -70,7 +70,7 @@ export async function checkDeploy<Input, Result>(test: DeployTest<Input, Result>
     if (trial.problem === undefined && compare !== undefined) {
       problems.push(...(await problemsOf('compare', () => compare(outcome, old.outcome, current.outcome))));
     } else if (trial.problem === undefined && surprises(outcome, [old.outcome, current.outcome]).length > 0) {
-      // What a crash does to the old code by itself is not caused by the deploy.
+      // The crash alone may explain the difference. So also compare with the old code after the same crash.
       const crashed = await runTrial(from, test, { crashes: [point] });
       problems.push(...surprises(outcome, [old.outcome, current.outcome, crashed.outcome]));
     }
@@ -114,7 +114,8 @@ function isMixOf(value: unknown, sources: readonly unknown[]): boolean {
     typeof one === 'object' && one !== null && Object.keys(one).length > 0;
   const wholes = sources.filter(hasParts);
   if (!hasParts(value) || wholes.length === 0) return false;
-  // A new step can move the elements of a list, and can have a default in runs that skipped it.
+  // Compare only the fields that all sources have, because a run that skipped a new step may have a default there. An
+  // element of a list may come from any position, because a new step can shift it.
   const isShared = (name: string): boolean => wholes.every((whole) => name in whole);
   const partsAt = (name: string): unknown[] =>
     wholes.flatMap((whole) => (Array.isArray(value) ? Object.values(whole) : [whole[name]]));

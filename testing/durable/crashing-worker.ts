@@ -29,12 +29,16 @@ export interface WorkerPlan {
   readonly seed?: number;
   /** The virtual time that the next write, or the next start of an attempt, takes. */
   readonly delayMs?: () => number;
-  /** This many workers take turns, and each resumes the executions that it has suspended. With 0, every wake-up replays. */
+  /**
+   * The number of workers that take turns at a run. Each keeps the functions that it has suspended in memory, and
+   * resumes them without a replay. With the default of 0, every wake-up replays.
+   */
   readonly resumingWorkers?: number;
   /** How often a run that fails is retried from its failed step. */
   readonly retries?: number;
 }
 
+/** Receives the events of a `CrashingWorker`. The trial implements it. */
 export interface WorkerListener {
   /** A child is about to be created. It must have a handler. */
   requireHandler(task: TaskDefinition): void;
@@ -52,20 +56,26 @@ export type WrittenRecord = JournalRecord & { readonly writer: { readonly id: st
 /** The signal that is aborted when the worker of the running code crashes. */
 const workerOfCode = new AsyncLocalStorage<AbortSignal>();
 
-/** The promises of a crashed worker still run in this process, but a real worker could have no further effects. */
+/**
+ * Whether the running code belongs to a worker that has crashed. Its promises still run in this process, but their
+ * effects must be ignored.
+ */
 export function isCodeOfCrashedWorker(): boolean {
   return workerOfCode.getStore()?.aborted === true;
 }
 
 /**
- * Sits between the production worker and the functions of the run under test and its descendants. It can crash at any
- * write: it then drops its memory, and hands its attempts over. So the scheduler starts them again without a delay.
+ * Simulates worker crashes for the run under test and its descendants. It sits between the production worker and the
+ * application's functions, and can crash before or after any journal write. A crash drops the suspended functions and
+ * ends the running attempts as `handed-over`, so the scheduler starts them again without a delay.
  */
 export class CrashingWorker {
   /** What each write recorded, such as `the outcome of step "charge"`. */
   readonly writes: string[] = [];
   readonly records: WrittenRecord[] = [];
-  /** For each run under test, a name that is the same in every trial. An id can depend on the time. */
+  /**
+   * Maps the id of each run under test to a name that is the same in every trial. The id itself can depend on the time.
+   */
   readonly names = new Map<string, string>();
   crashCount = 0;
   /** Whether a call of `run.patched` has returned false. */
@@ -116,6 +126,7 @@ export class CrashingWorker {
     ]);
     ended.abort();
     await writing.done;
+    // A child with a plain handler has no journal, so storing its outcome counts as its one write.
     const isWrite = durable === undefined && failure?.durable === undefined && !lost.aborted;
     const number = isWrite ? this.#beforeWrite(`the outcome of child ${context.taskId}`) : 0;
     if (lost.aborted)
@@ -145,7 +156,7 @@ export class CrashingWorker {
     if (this.plan.crashes?.includes(point) === true) this.crash();
   }
 
-  /** Returns the number of the write. */
+  /** Counts a write, and crashes before it if the plan says so. Returns the number of the write. */
   #beforeWrite(description: string): number {
     this.listener.worked();
     const number = this.writes.push(description);
@@ -153,9 +164,14 @@ export class CrashingWorker {
     return number;
   }
 
+  /**
+   * Wraps a durable attempt, so that its writes go through `#append`, and its keys and random values are the same in
+   * every trial.
+   */
   #tested(attempt: DurableAttempt, lost: AbortSignal, writing: { done: Promise<void> }): TestedAttempt {
     const { work, host } = attempt;
     const { resumingWorkers = 0, retries } = this.plan;
+    // The scope ends with a number that grows each time the run continues as new.
     const continued = work.durable.scope.slice(work.durable.scope.lastIndexOf('.'));
     const name = this.names.get(work.executionId)! + (continued === '.0' ? '' : continued);
     const holder = `${this.#count(name) % (resumingWorkers || 1)} ${name}`;
@@ -173,7 +189,7 @@ export class CrashingWorker {
     return {
       ...attempt,
       host: { ...host, journal, warn },
-      // The journal of a retry has the real prefix.
+      // With retries, keep the real prefix of the idempotency keys, because the retry's journal holds that one.
       keyPrefix: retries === undefined ? name : undefined,
       randomness: this.#randomness(name),
       tookOldBranch: () => void (this.tookOldBranch = true),

@@ -1,5 +1,6 @@
 import { labelOf, NEWER_FORMAT, type JournalRecord } from '../../service/journal/records.js';
 
+/** Describes a journal write for a report, such as `the outcome of step "charge"`. */
 export function describeWrite(records: readonly JournalRecord[]): string {
   const record = records.find((one) => 'step' in one) ?? records[0]!;
   const more = records.length > 1 ? ` and ${records.length - 1} more` : '';

@@ -30,7 +30,7 @@ export interface TestSignal {
   readonly atMs?: number;
 }
 
-/** What happened in one trial. */
+/** The outcome of one trial, that is, one run of the durable function in a test. */
 export interface TrialOutcome<Result = unknown> {
   /** `PENDING` means that the run was still waiting or paused when the trial ended. */
   readonly state: 'SUCCEEDED' | 'FAILED' | 'CANCELLED' | 'PENDING';
@@ -64,7 +64,9 @@ export interface DurableTest<Input, Result> {
 
 const TEST_OPTIONS = ['input', 'signals', 'cancelAtMs', 'durationMs', 'now', 'check'];
 
-/** Throws TypeError. `functions` and `others` are the options that the tool adds. */
+/**
+ * Validates the options of a test. Throws TypeError. `functions` and `others` name the options that only this tool has.
+ */
 export function requireTest(tool: string, test: object, functions: readonly string[], others: readonly string[]): void {
   const refuse = (name: string, expected: string, value: unknown): never => {
     throw new TypeError(`${tool}: ${name} must be ${expected}, got ${inspect(value, { depth: 0 })}`);

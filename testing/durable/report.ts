@@ -8,7 +8,7 @@ import type { Trial } from './trial.js';
 export interface TrialFailure {
   /** The option that repeats only this trial. It is empty if the trial had no fault. */
   readonly repeat: { readonly point?: CrashPoint; readonly seed?: number };
-  /** What happened in the trial. */
+  /** Names the trial, for example by its crash point or its seed. */
   readonly title: string;
   readonly problems: readonly string[];
   readonly outcome: TrialOutcome;
@@ -75,7 +75,9 @@ export async function problemsOf(name: string, assertion: () => unknown): Promis
   }
 }
 
-/** Says why a trial fails by itself, without comparing it with another. */
+/**
+ * Returns the problems of a trial by itself: its own `problem` or `warning`, or else a failure of the test's `check`.
+ */
 export async function problemsOfTrial<Result>(
   { warning, problem = warning, outcome }: Trial<Result>,
   { check }: Pick<DurableTest<never, Result>, 'check'>,

@@ -35,7 +35,10 @@ export interface RaceReport<Result> {
 /** The time of each signal, followed by the time of the cancellation if the test has one. */
 type Times = readonly number[];
 
-/** A move can reveal new deadlines, so a seed makes several in a row. */
+/**
+ * A *move* changes the time of a signal or of the cancellation. It can reveal new deadlines, so a seed makes several
+ * moves in a row.
+ */
 const MOVES_PER_SEED = 3;
 const OFFSETS_MS = [0, 0, -1, 1];
 const DELAYS_MAX_MS = [0, 1, 5];
@@ -104,7 +107,10 @@ function trialAt<Input, Result>(test: RaceTest<Input, Result>, seed: number, tim
   );
 }
 
-/** Moves one event to an instant of the trial, and each other event with a chance of one in four. */
+/**
+ * Picks an instant of the trial: a deadline, a write or the time of an event. Moves one event (a signal or the
+ * cancellation) there, and each other event with a chance of one in four.
+ */
 function moved(times: Times, { records, startMs }: Trial, random: Random): Times {
   const deadlines = records.flatMap((record) => ('untilMs' in record ? record.untilMs - startMs : []));
   const writes = records.flatMap((record) => ('atMs' in record ? record.atMs - startMs : []));
@@ -116,7 +122,10 @@ function moved(times: Times, { records, startMs }: Trial, random: Random): Times
   );
 }
 
-/** Moves back each event that the failure does not depend on, and reports what is left. */
+/**
+ * Builds the error for a failing seed. It first simplifies the timing: each signal goes back to its given time, and the
+ * cancellation is removed, if the trial still fails then.
+ */
 async function failureOf<Input, Result>(
   test: RaceTest<Input, Result>,
   seed: number,

@@ -21,10 +21,10 @@ export interface Deployment {
   readonly owner: BackendOwner;
 }
 
-/** No run of a trial waits for a slot. */
+/** Enough slots that no run of a trial has to wait for one. */
 const SLOTS = 1_024;
 
-/** A trial has one worker, which stands for all workers. */
+/** A trial has a single worker, so that worker accepts every route. */
 class TrialHost extends MemoryHost {
   override startNode(...[config, options]: Parameters<MemoryHost['startNode']>): ReturnType<MemoryHost['startNode']> {
     return super.startNode({ ...config, labels: [ANY_ROUTE] }, options);
@@ -94,6 +94,10 @@ export class TrialNode {
       .finally(() => host.scope.close());
   }
 
+  /**
+   * Returns the backend for one version's scheduler. All versions share one node, and its events go to the current
+   * version.
+   */
   async #connect(owner: BackendOwner): Promise<Backend> {
     this.current ??= owner;
     const shared = Object.defineProperty({ ...owner, functions: this.#functions }, 'events', {

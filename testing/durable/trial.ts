@@ -33,13 +33,13 @@ import { TrialNode, type Deployment } from './trial-node.js';
 export interface TrialPlan<Input> extends WorkerPlan {
   /** The code that runs after the first crash. */
   readonly next?: DefineDurable<Input, unknown>;
-  /** After a crash, steps and handlers also read a later time. */
+  /** Shifts the time that steps and handlers read after a crash. The durable function's own time is always shifted. */
   readonly skewsSteps?: boolean;
 }
 
 export interface Trial<Result = unknown> extends Pick<CrashingWorker, 'writes' | 'records' | 'tookOldBranch'> {
   readonly outcome: TrialOutcome<Result>;
-  /** Why the trial fails, whatever the test's check says. */
+  /** Set if the trial fails regardless of the test's `check`, for example because the run pauses or never ends. */
   readonly problem: string | undefined;
   /** The first mistake in the function that the engine has reported. */
   readonly warning: string | undefined;
@@ -54,8 +54,9 @@ const TIMERS_MAX = 200_000;
 /** A run that waits for a time wakes up at least once in this period. */
 const PERIOD_MS = LIMITS.delayMs + 1;
 /**
- * A crash takes no time for the scheduler, so that signals and timeouts keep their order. But code that reads the time
- * must not get the same value again. Outside steps, every field from the month to the millisecond changes.
+ * How far each crash shifts the time that the application reads. Code that reads the time must not get the same value
+ * after a crash. The scheduler's clock is not shifted, so signals and timeouts keep their order. The shift for a
+ * durable function changes every field from the month to the millisecond.
  */
 const SKEW_MS = { function: 32 * 86_400_000 + 3_661_001, step: 1_001 };
 
@@ -85,7 +86,10 @@ class TrialRunner implements WorkerListener {
   #next: Deployment | undefined;
   /** The run under test, or its latest retry. */
   #runId = '';
-  /** No attempt starts until the run's id is known, and the messages that are due at once have been sent. */
+  /**
+   * Attempts wait for this promise. It resolves when the run's id is known, and the signals and the cancellation that
+   * are due immediately have been sent.
+   */
   #ready: Promise<unknown> | undefined;
   #openRuns = 0;
   #workLeft = WORK_MAX;
@@ -152,7 +156,10 @@ class TrialRunner implements WorkerListener {
     this.#waitFor(this.#node.ended(runId));
   }
 
-  /** A loop can write or continue as new forever without moving the clock. */
+  /**
+   * Ends the trial after `WORK_MAX` calls, because a loop can write or continue as new forever without moving the
+   * clock.
+   */
   worked(): void {
     if (this.#workLeft-- !== 0) return;
     this.#problem ??= `the run has not ended after ${WORK_MAX} writes and executions; let it sleep, and set a short durationMs`;
@@ -197,7 +204,10 @@ class TrialRunner implements WorkerListener {
     return this.plan.skewsSteps === true ? crashCount * SKEW_MS.step : 0;
   }
 
-  /** A missing handler is a mistake in the test, so the function must not be able to catch it. */
+  /**
+   * Returns the current version's function. If there is none, it fails the trial instead of throwing, because the
+   * durable function could catch an error.
+   */
   #functionOf(name: string): TaskFunction {
     const work = this.#node.current!.functions.get(name);
     if (work !== undefined) return work;
@@ -242,7 +252,10 @@ class TrialRunner implements WorkerListener {
     await this.#follow(await run.retry({ fromFailedStep: true }), retries - 1);
   }
 
-  /** Returns false if a run is still open at the end of the test's duration, or waits for something that never comes. */
+  /**
+   * Advances the clock until all runs have ended. Returns false if one is still open at the end of the test's duration,
+   * or waits for something that never comes.
+   */
   async #advance(): Promise<boolean> {
     const { driver, time } = this.#node.host;
     const endMs = Math.min(this.#startMs + (this.test.durationMs ?? Infinity), LATEST_MS);
@@ -294,7 +307,7 @@ function whyUnsuccessful(run: RunRecord, records: readonly WrittenRecord[]): str
   if (run.state === 'SUCCEEDED') return undefined;
   if (run.state === 'CANCELLED') return 'cancelled by the test';
   if (run.state !== 'FAILED') return waitOf(run)?.reason ?? 'running';
-  // The reason of the run also has the error of a failed compensation.
+  // After compensating, the run's reason may also hold a compensation's error. The `stopped` record has only the cause.
   const stopped = records.findLast(({ type, writer }) => type === 'stopped' && writer.id === run.executionId);
   return run.undo && stopped?.type === 'stopped' ? stopped.reason.split('\n', 1)[0] : reasonOf(run.history.at(-1)!);
 }

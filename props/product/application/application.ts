@@ -15,7 +15,10 @@ export const POSTPONE_MS = 1_200;
 /** Faults cannot use up this many attempts. */
 export const MANY_ATTEMPTS = 60;
 
-/** How often each fault point of the actors fires, in percent. */
+/**
+ * Maps each fault point to how often it fires, in percent. A fault point is a place in an actor that can fail on
+ * purpose.
+ */
 export type FaultPoints = Readonly<Record<string, number>>;
 
 /** The tasks and the deployment that one seed has drawn. Every process gets it as JSON. */
@@ -107,7 +110,7 @@ export interface WorkflowStep {
   readonly hasUndo: boolean;
 }
 
-/** What one handler, step or compensation does. If it succeeds, it has one side effect. */
+/** Describes one handler, step or compensation. If it succeeds, it has one side effect. */
 export interface Work {
   readonly ms: number;
   readonly lines: number;
@@ -145,7 +148,7 @@ export type Statement =
   /** These read the time and random values, time out, misuse the API, continue as new, or fail the run. */
   | { readonly kind: 'values' | 'overdue' | 'misuse' | 'continue' | 'continue-oversized' | 'throw' };
 
-/** What a run does. It travels in the run's input. */
+/** Describes what a run does. The run gets it as a part of its input. */
 export interface Program {
   readonly task: string;
   readonly input: ValueSpec;
@@ -184,13 +187,16 @@ export interface Job {
       };
 }
 
-/** In `plain`, the durable functions are still plain handlers. `patched` replaces a step of `original`. */
+/**
+ * A version of the application's code. In `plain`, the durable functions are still plain handlers. `patched` replaces a
+ * step of `original`.
+ */
 export type Release = 'plain' | 'original' | 'patched';
 
 /** What happens to a member's SQLite archive while the member is down. */
 export type ArchiveFate = 'kept' | 'deleted' | 'damaged';
 
-/** What the operator does while the jobs run. `programs/user/operator.ts` carries it out. */
+/** One action of the operator while the jobs run. `programs/user/operator.ts` carries it out. */
 export type Operation =
   | { readonly kind: 'deploy'; readonly release: Release; readonly graceMs: number }
   | { readonly kind: 'pause'; readonly task: string; readonly forMs: number }

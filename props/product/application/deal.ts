@@ -33,7 +33,7 @@ const CLUSTER_ROUND = 11;
 /** The exercises that any seed can run. */
 const UNRESTRICTED_EXERCISES: readonly Exercise[] = [...LIBRARY_EXERCISES, ...RACE_EXERCISES, ...FLOW_EXERCISES];
 
-/** One seed's share of its round. */
+/** The theme, features, probe and exercises that one seed was dealt. */
 export interface Hand extends Pick<Application, 'theme' | 'settings' | 'outlivesHistory'> {
   readonly features: readonly Feature[];
   readonly probe: Probe;
@@ -74,7 +74,7 @@ function dealEmbedded(dice: Dice): Hand[] {
     const needsConfig = !['crashes', 'deploys', 'pauses'].includes(hand.theme);
     return { ...hand, settings: needsConfig ? 'config' : (simplerSettings.pop() ?? 'config') };
   });
-  // A seed that outlives its history gets no exercises, because its check of pruning expects all runs to be old.
+  // A seed that waits until its history has expired gets no exercises. Its check of pruning expects all runs to be old.
   const exercising = hands.filter(({ outlivesHistory }) => !outlivesHistory);
   const withApi = exercising.filter(({ settings }) => settings === 'config');
   const withTinyPages = withApi.filter(({ hasTinyBatches }) => hasTinyBatches);

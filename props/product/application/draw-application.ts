@@ -62,7 +62,7 @@ function drawIsReplicated(dice: Dice, theme: Application['theme']): boolean {
   return dice.oneIn(theme === 'restart' ? 2 : 16);
 }
 
-/** With a proxy, the first application always goes through it. */
+/** Returns the applications that bypass the proxy. If the seed has a proxy, the first application always uses it. */
 function drawDirectApps(dice: Dice, theme: Application['theme'], apps: readonly string[]): readonly string[] {
   const hasProxy = theme === 'proxy' || dice.oneIn(theme === 'membership' ? 2 : 5);
   return hasProxy ? dice.pick([[], apps.slice(1)]) : apps;

@@ -31,7 +31,7 @@ const LONG_LOGS = [
 /** The indexes in `Application.tasks` of the tasks that generated functions call as children. */
 const HANDLER_TASK = 0;
 const DURABLE_TASK = 1;
-/** After this many draws, any job will do: the application's tasks may rule a feature out. */
+/** After this many draws, a job is used even without the wanted feature, which the application's tasks may rule out. */
 const DRAWS_MAX = 100;
 
 /** Draws a job that uses one of the seed's features. */
@@ -161,7 +161,9 @@ class ProgramDrawer {
     private readonly dice: Dice,
     private readonly application: Application,
     private readonly story: Job['story'],
-    /** A run can wait without a timeout only if the user is sure to learn its id. */
+    /**
+     * Whether the user is sure to learn the run's id, and so can signal it. Only then may it wait without a timeout.
+     */
     private readonly isReachable: boolean,
     private readonly repairs: number,
   ) {}
@@ -247,7 +249,10 @@ class ProgramDrawer {
     return body;
   }
 
-  /** A retry is refused unless everything from the first compensated step on is compensated too. */
+  /**
+   * Draws statements that end with a failure that a repair fixes. If a step before it has a compensation, the failing
+   * statement gets one too, because the retry would otherwise be refused.
+   */
   #broken(depth: number): Statement[] {
     const failing = this.#failing(depth, 'broken');
     if (this.dice.oneIn(2)) return [failing];
@@ -265,7 +270,7 @@ class ProgramDrawer {
     return this.#failing(depth, failure);
   }
 
-  /** Picks one of the functions below, and calls it. A child has no signals, so it sleeps where its parent would wait. */
+  /** Draws one statement that succeeds. Nobody signals a child, so a child sleeps where its parent would wait. */
   #statement(depth: number): Statement {
     const { dice } = this;
     const sleep = (): Statement => ({ kind: 'sleep', ms: dice.pick([-5, 100, 600, 2_000]), isAbsolute: dice.oneIn(3) });

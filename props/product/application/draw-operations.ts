@@ -10,7 +10,7 @@ export function drawOperations(
   jobs: readonly Job[],
 ): Operation[] {
   const { theme, features, cluster } = application;
-  // A cart closes 500 ms after its last item, so the middle choice races with that.
+  // A cart's run ends 500 ms after its last item (`programs/host/durable.ts`), so the middle gap races with that end.
   const gapsMs = dice.list(2, 6, () => dice.pick([0, dice.between(480, 530), 900]));
   const operations: (Operation | undefined)[] = [
     ...drawForTheme(dice, application),

@@ -24,10 +24,10 @@ export interface Expected {
   readonly effects: readonly string[];
 }
 
-/** Stands for a result that cannot be stored. `describe` prints it as `NOT_KEPT`. */
+/** The model's value for a result that cannot be stored. `describe` prints it as `NOT_KEPT`. */
 const PLACEHOLDER = { notKept: '' };
 
-/** `message` is what a durable function records when it catches the failure. */
+/** A failure in the model. Its `message` is the result of a `try` statement that catches it. */
 class Failure extends Error {}
 
 /** Interprets a job's program as the run `path`. With `isRepaired`, its `broken` work succeeds. */
@@ -112,7 +112,10 @@ class Model {
     }
   }
 
-  /** Returns the body's result, or the message of its failure. A failed body's effects are uncertain, and forgotten. */
+  /**
+   * Returns the body's result, or the message of its failure. A failed body may or may not have had its effects, so
+   * they are not expected.
+   */
   #try(body: Statement, path: string): unknown {
     const { length } = this.effects;
     try {

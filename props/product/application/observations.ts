@@ -1,4 +1,4 @@
-// What the application and its users report. The properties see nothing from inside the scheduler.
+// The observations that the application and its users report. The properties see nothing from inside the scheduler.
 import { observe } from '../../../sim/process/observe.js';
 import { describe } from './values.js';
 import type { Work } from './application.js';
@@ -48,7 +48,10 @@ export type ProductObservation =
   | { type: 'clock-read'; wallMs: number }
   | { type: 'user-finished'; unfinished: readonly string[] };
 
-/** `rejected` and `unavailable` promise that nothing has happened. `unexpected` is an undocumented error. */
+/**
+ * How a call failed. `rejected` and `unavailable` promise that it had no effect, and `unknown` does not. `unexpected`
+ * is an undocumented error.
+ */
 export type Failure = 'rejected' | 'unavailable' | 'unknown' | 'unexpected';
 
 /** The `failure` of a call that succeeded. Replies and observations are JSON, which has no undefined. */
@@ -59,7 +62,7 @@ export const report: (observation: ProductObservation) => void = observe;
 export const reportLog: Log = (level, message, fields = {}) =>
   report({ type: 'logged', level, message, runId: String(fields['execution'] ?? ''), fields: JSON.stringify(fields) });
 
-/** Reports a value that is not what the manual promises. */
+/** Reports a `mismatch` unless the two values are equal. That violates the property `values-arrive-intact`. */
 export function compare(subject: string, actual: unknown, expected: unknown): void {
   const got = describe(actual);
   const wanted = describe(expected);

@@ -1,7 +1,7 @@
-// What a seed can concentrate on.
+// The features, themes and exercises that a seed can be dealt (`deal.ts`).
 import type { OperatingExercise } from './operating-exercises.js';
 
-/** What the jobs use. */
+/** The parts of the library that a seed's jobs can concentrate on. */
 export const FEATURES = [
   'handlers',
   'bursts',
@@ -21,7 +21,7 @@ export const FEATURES = [
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
-/** What happens around the jobs. It decides which nodes the seed needs. */
+/** A theme is the kind of disturbance that happens while the jobs run. It decides which nodes the seed needs. */
 export const EMBEDDED_THEMES = [
   'crashes',
   'deploys',

@@ -1,4 +1,5 @@
-// What the processes of `product-capacity` share. The scenario tries to overfill a tiny store.
+// The constants and the plan that all processes of `product-capacity` share. That scenario tries to overfill a tiny
+// store.
 import { required } from '../../required.js';
 
 /** The ways in which an application can add its bytes to the store. */
@@ -24,7 +25,7 @@ export const WRITERS = [
 ] as const;
 export type Writer = (typeof WRITERS)[number];
 
-/** What a seed has drawn. With `isRemote`, a remote worker runs the tasks. */
+/** The choices of one seed. With `isRemote`, a remote worker runs the tasks. */
 export type Plan = { readonly writers: readonly Writer[]; readonly slots: number; readonly isRemote: boolean };
 
 export const CAPACITY_BYTES = 600_000;

@@ -11,7 +11,7 @@ import { itemAt } from '../../required.js';
 import { Dice } from '../application/dice.js';
 import { CAPACITY_BYTES, VALUE_BYTES, WRITERS, type Plan } from './plan.js';
 
-/** The size of the largest run, and the most results that one attempt has in flight. */
+/** An upper bound on the size of one run, and on the results that one attempt has in flight. */
 const RUN_BYTES = 3 * VALUE_BYTES;
 /** The errors with which these writers' runs must end. All other runs must succeed. */
 const EXPECTED_ERRORS: Readonly<Record<string, RegExp>> = {
@@ -57,7 +57,7 @@ function storeIsBounded({ nodes }: Setup): Monitor {
   );
 }
 
-/** Only a crash may repeat a step. Waiting for room must not. */
+/** Checks that no step runs twice before the first crash. Waiting for room in the store must not repeat a step. */
 function resultsAreStored(): Monitor {
   const keys = new Set<unknown>();
   const hosts = new Set<string>();

@@ -93,7 +93,10 @@ export function registerWorkflow(
     .step('right', ['read'], slow, MANY_ATTEMPTS);
 }
 
-/** Its result is too large for the workflow's record, so the step's own run must stay until the compensation. */
+/**
+ * A saga whose second step fails. The result of `book` is too large for the workflow's record, so the step's own run
+ * must stay in the store until its compensation.
+ */
 export function registerSaga(scheduler: Scheduler): Workflow<null, { book: string; pay: never }, never, null> {
   const undo = (_input: null, ticket?: string): void => observe({ type: 'compensated', length: ticket?.length ?? 0 });
   const decline = (): Promise<never> => Promise.reject(new Error('declined'));

@@ -33,7 +33,7 @@ const scheduler = new Scheduler({ ...CONNECTION, concurrency: 0, log() {} });
 const workflow = registerWorkflow(scheduler);
 const saga = registerSaga(scheduler);
 const sink = scheduler.task('sink');
-/** What the user is still waiting for. */
+/** The work that the user is still waiting for. */
 const unfinished = new Set<string>();
 /** The runs that have asked for their signal. */
 const asked = new Set<string>();

@@ -1,4 +1,4 @@
-// What all processes of a seed share: the generated application, and the token and ports that they use.
+// The values that all processes of a seed share: the generated application, and the token and ports that they use.
 import { required } from '../../required.js';
 import type { Application } from '../application/application.js';
 

@@ -111,7 +111,7 @@ export class History {
     return this.all('phase').some((one) => one.phase === phase);
   }
 
-  /** When a phase started. A phase that never started is later than everything. */
+  /** Returns the time at which a phase started, or Infinity if it never did. */
   phaseMs(phase: Stamped<'phase'>['phase']): number {
     return this.all('phase').find((one) => one.phase === phase)?.atMs ?? Infinity;
   }

@@ -19,7 +19,7 @@ type Listed = ValueOf<'list'>['runs'][number];
 const LOG_LENGTH = 900_000;
 /** The cluster time lags by the delay of the clock readings. */
 const CLOCK_ERROR_MS = 1_000;
-/** What an idle store keeps: dedupe keys, schedules and the cluster's own records. */
+/** The most that an idle store may hold: dedupe keys, schedules and the cluster's own records. */
 const IDLE_STORE_BYTES = 60_000;
 
 function auditedLists(history: History): ValueOf<'list'>[] {

@@ -1,4 +1,4 @@
-// A call that does not succeed needs a reason, like any other outcome.
+// Checks that each call that did not succeed had a reason. Each exported function yields a message for each violation.
 import type { History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
 

@@ -23,6 +23,7 @@ interface InjectedFault {
 const SYNC_DELAYS_MS = Object.freeze([50, 300, 1000, 3000]);
 const CLOCK_OFFSETS_MS = Object.freeze([-3_600_000, -60_000, -2000, 2000, 60_000, 3_600_000]);
 
+/** The faults of `orrery chaos`. Each function injects one kind into a real node, and returns how to undo it. */
 export const FAULTS: Readonly<Record<FaultKind, (target: Target) => InjectedFault | Promise<InjectedFault>>> =
   Object.freeze({
     async kill({ cluster, node }) {

@@ -23,7 +23,7 @@ export class LiveChecker {
   readonly #setup: Setup;
   readonly #checker: Judge;
   readonly #violated = new Set<string>();
-  /** The revision from which each base of the fencing tokens applies. */
+  /** Maps each base of the fencing tokens to the revision from which it applies. See `#withoutTokenBase`. */
   readonly #bases = new Map<number, number>();
 
   /** @param fail Called immediately on the first violation of each property. */
@@ -60,7 +60,10 @@ export class LiveChecker {
     this.#reportViolations();
   }
 
-  /** Properties compare fencing tokens with revisions. On etcd, tokens have a base, which each start of a node raises. */
+  /**
+   * Subtracts the base from a record's fencing token, because the properties compare tokens with revisions. Only on
+   * etcd do tokens have a base, which each start of a node raises.
+   */
   #withoutTokenBase(record: ObservedRecord): ObservedRecord {
     const read = schedulerObservation(record, 'token-base-read');
     if (read !== undefined) this.#bases.set(read.revisionBase, read.baseRevision);

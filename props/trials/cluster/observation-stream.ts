@@ -30,9 +30,9 @@ export class ObservationStream {
   }
 
   /**
-   * Reads new records from all journals and passes them to the listeners in timestamp order. Records written during
-   * this call are held back until the next call. The journals are read one by one, so the cause of such a record may
-   * not have been read yet. Older records are safe, because a node writes a record before it sends the resulting
+   * Reads new records from all journals, and passes them to the listeners in timestamp order. Records that were written
+   * during this call wait for the next one: the journals are read one by one, so their causes may not have been read
+   * yet. The cause of an older record has been read, because a node writes a record before it sends the resulting
    * messages.
    */
   deliver(): void {

@@ -23,6 +23,7 @@ const PAUSE_MS = 200;
  */
 const IN_FLIGHT_MAX = 192;
 
+/** The load that an `OpenLoop` offers to the cluster. */
 export interface Offer {
   readonly perSecond: number;
   /** The tasks to submit, in round-robin order. */

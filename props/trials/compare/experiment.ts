@@ -34,11 +34,11 @@ export function leadInMs(seed: number): number {
 export type Figures = Readonly<Record<string, readonly number[]>>;
 
 /**
- * Measures how a cluster reacts when its leader is partitioned. "Leader" here means the node that runs the dispatcher
- * (the actor that assigns runs to workers). The gossip coordinator has no dispatcher, so there it means the node that
- * runs the planner (the actor that fires schedules). Adds two measurements to those of `schedulerFigures`. `takeOverMs`
- * is the time from the start of the partition until another member becomes the leader. `standstillMs` is the longest
- * period during the partition in which no other member completed a task.
+ * Measures how a cluster reacts when its leader is partitioned. The leader is the node that runs the dispatcher. Gossip
+ * has no dispatcher, so there it is the node that runs the planner. Two measurements are added to those of
+ * `schedulerFigures`:
+ * - `takeOverMs`: the time from the start of the partition until another member becomes the leader.
+ * - `standstillMs`: the longest period during the partition in which no other member completed a task.
  */
 export class PartitionGauge {
   /**

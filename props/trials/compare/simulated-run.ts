@@ -12,6 +12,7 @@ import { EXPERIMENT, leadInMs, PartitionGauge } from './experiment.js';
 const START_MS = 8000;
 const calendar = createCalendar();
 
+/** Runs the experiment of `experiment.ts` in the simulator. */
 export function simulatedRun(coordinator: ComparedCoordinator, seed: number): RunResult {
   const { members, task, perSecond, partitionMs, afterwardsMs } = EXPERIMENT;
   const scenario = SCHEDULER_SCENARIOS[coordinator];

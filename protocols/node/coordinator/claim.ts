@@ -5,7 +5,7 @@ import { CoordinationError } from './coordination-error.js';
 import { askOnce, newRequestId } from './requests.js';
 import { LinkedController, repeat } from '../../../runtime/node/requests/signals.js';
 
-/** What a function receives while it holds a lock or leads an election. */
+/** The argument of the function that runs while it holds a *right*: a lock, or the leadership of an election. */
 export interface Held {
   /** The fencing token. It is greater than the token of every earlier holder of this name, except with gossip. */
   readonly token: number;
@@ -39,7 +39,10 @@ export class Claim {
   readonly waiting: RequestOptions;
   /** Set once the right is lost. */
   loss: CoordinationError | undefined;
-  /** When the claim is lost, by `performance.now()`, unless its lease is renewed first. Undefined without a lease. */
+  /**
+   * The time, by `performance.now()`, at which the claim is lost unless its lease is renewed. Undefined without a
+   * lease.
+   */
   deadlineMs: number | undefined;
   readonly #wanted: LinkedController;
   readonly #ended: LinkedController;
@@ -78,7 +81,10 @@ export class Claim {
     );
   }
 
-  /** Notices a loss that nothing reports: the key was deleted, or the coordinator actor restarted and forgot us. */
+  /**
+   * Checks the guard periodically, to notice losses that no message reports: the key was deleted, or the coordinator
+   * actor has restarted and forgotten the claim.
+   */
   keepChecking(guard: readonly Compare[]): void {
     repeat(this.ttlMs / 4, this.ended, () => {
       if (this.loss !== undefined) return;
@@ -96,7 +102,10 @@ export class Claim {
     this.#releases.push(release);
   }
 
-  /** Gives everything back, newest first. It never rejects, because whatever remains expires with its lease. */
+  /**
+   * Undoes everything that `onRelease` has registered, newest first. It never rejects, because whatever remains expires
+   * with its lease.
+   */
   release(): Promise<void> {
     this.#released ??= this.#release();
     return this.#released;

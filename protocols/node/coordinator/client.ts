@@ -104,8 +104,9 @@ class Client implements CoordinatorClient {
   readonly lead: CoordinatorClient['lead'] = async (election, work, options = {}) => {
     checkString('election', election);
     const acquire = async (claim: Claim): Promise<Right> => {
-      // An election alone deposes a leader after the next one has started, and says nothing to one that is cut off.
-      // So only the holder of a lock campaigns, and the lock's deadline ends its leadership in time.
+      // Take a lock first, and campaign only while holding it. An election alone is not exclusive: it deposes a leader
+      // only after the next one has started, and cannot notify one that is cut off. The lock's deadline ends the
+      // leadership in time.
       const lock = (await this.#canLock(claim)) ? await acquireLock(claim, queueOf('lead', election)) : undefined;
       const { token, guard } = await winElection(claim, election);
       return { token, guard: [...guard, ...(lock?.guard ?? [])] };
@@ -172,7 +173,10 @@ class Client implements CoordinatorClient {
     throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, isInDoubt);
   }
 
-  /** A lock needs one order of revisions for all nodes. Gossip has none, and is recognised by refusing `keysOnly`. */
+  /**
+   * Whether the coordinator supports locks, which need one order of revisions for all nodes. Only gossip has none, and
+   * only gossip refuses a read with `keysOnly`.
+   */
   async #canLock({ what, waiting }: Claim): Promise<boolean> {
     const read = { type: 'read', operations: [{ kind: 'get', key: OWN_PREFIX, keysOnly: true }] } as const;
     this.#hasOneOrder ??= await ask(this.#node, what, read, waiting).then(

@@ -66,7 +66,7 @@ class Candidate {
   #receive(questionId: number, message: CoordinatorAnswer | DeadLetterAnswer): void {
     if (this.#resignations.has(questionId)) return this.#resignationEnded(questionId, message.type === 'dead-letter');
     if (message.type === 'elected') {
-      // Only the new token can end a leadership that was won while the resignation was on its way.
+      // The candidate has won while its resignation was in flight. Ending that leadership needs the new token.
       if (this.#campaigning.signal.aborted) return this.#resign(message.token);
       // Each repeated campaign is answered too, with the same token for as long as the leadership lasts.
       if (this.#token === undefined) this.elected({ token: message.token, guard: [message.guard] });

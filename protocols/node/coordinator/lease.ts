@@ -2,11 +2,17 @@ import type { Claim } from './claim.js';
 import { ask, askOnce, isLeaseGone, newRequestId } from './requests.js';
 import { repeat } from '../../../runtime/node/requests/signals.js';
 
-/** The holder gives up this share of the TTL before the store does, to allow for clock drift and to let work stop. */
+/**
+ * The holder considers its lease lost this share of the TTL before the store does. That allows for clock drift, and
+ * gives the work time to stop.
+ */
 const MARGIN = 0.1;
 /** A lease is renewed after this share of its TTL. */
 const RENEW_AFTER = 1 / 4;
-/** Renewals overlap at this share of the TTL, because one that went to a dead leader fails only after seconds. */
+/**
+ * While a renewal is unanswered, another is sent after each such share of the TTL. A renewal that went to a dead leader
+ * fails only after seconds.
+ */
 export const RENEW_AGAIN_AFTER = 1 / 16;
 const REVOKE_MAX_MS = 5000;
 
@@ -16,7 +22,7 @@ const REVOKE_MAX_MS = 5000;
  */
 export async function keepLease(claim: Claim): Promise<string> {
   const { node, what, ttlMs } = claim;
-  // A reply may belong to any attempt, so only the time of the first one is safe.
+  // Count from before the first try. The request may be resent, and the reply can belong to any of the tries.
   let renewedMs = performance.now();
   const extend = deadlineKeeper(claim);
   extend(renewedMs);

@@ -24,7 +24,8 @@ export async function acquireLock(claim: Claim, prefix: string): Promise<Right> 
     throw error;
   });
   const { createRevision: token } = await reachFront(claim, prefix, key);
-  // After an outage the lease may be about to run out, and the work would be aborted as soon as it starts.
+  // Wait for a renewal if little of the lease is left, as after an outage. The work would otherwise be aborted as soon
+  // as it starts.
   const leftMs = (): number => required(claim.deadlineMs, "the lease's deadline") - performance.now();
   while (leftMs() < ttlMs / 4) await sleep(ttlMs * RENEW_AGAIN_AFTER, signal);
   return { token, guard: [{ key, target: 'create', operator: '=', operand: token }] };

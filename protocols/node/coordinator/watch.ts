@@ -14,7 +14,10 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Once this much is waiting for the consumer, the watch pauses, and later resumes from the store's history. */
+/**
+ * The watch pauses when this many events or bytes are waiting for the consumer. It later resumes from the store's
+ * history.
+ */
 const BUFFERED_EVENTS_MAX = 10_000;
 const BUFFERED_BYTES_MAX = 16 * 1024 * 1024;
 /** The request is repeated this often, in case the coordinator actor has restarted and forgotten the watch. */

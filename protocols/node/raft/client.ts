@@ -128,8 +128,9 @@ class Member {
       throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
-    // The group remembers only recent request ids. So the leader refuses a command whose `after`, the last applied
-    // index when it was sent, is too old. Once an attempt may have happened, `after` must not move on.
+    // `after` is the last applied index when the command is first sent. The group remembers only recent request ids, so
+    // it refuses a command whose `after` is too old to rule out a duplicate. Once a try may have taken effect, `after`
+    // must therefore stay the same.
     let after = 0;
     const outcome = await retry(name, options, (attempt, mayHaveHappened) => {
       if (!mayHaveHappened) after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
@@ -197,13 +198,19 @@ class Member {
     return this.node.stateOf(this.actor, ({ parameters }: RaftState) => parameters.members) ?? [];
   }
 
-  /** Reads first, because a change that is based on a stale view could turn a voter back into a learner. */
+  /**
+   * Returns the status after a linearizable read. A change that is based on a stale view could turn a voter back into a
+   * learner.
+   */
   async #currentStatus(attempt: AttemptOptions): Promise<GroupStatus> {
     await this.#ask({ type: 'read', query: null }, attempt).catch(withoutEffect);
     return this.status();
   }
 
-  /** A node with other founders may have a log of its own, which Raft could mistake for this group's. */
+  /**
+   * Throws unless the new node was started with this group's founders. Otherwise it may have a log of its own, which
+   * Raft could mistake for this group's.
+   */
   async #checkFounders(added: string, attempt: AttemptOptions): Promise<void> {
     const { members } = await this.node
       .ask(`${added}/${this.actor}`, { type: 'get-founders' }, attempt)
@@ -227,7 +234,7 @@ class Member {
     throw new RequestError('unavailable', this.#explain(reply), reply.error === 'unknown');
   }
 
-  /** Raft's own text is written for clients that can try another member. */
+  /** Rewords Raft's error, whose own text is written for clients that can try another member. */
   #explain({ reason, detail }: Exclude<Reply, { result: unknown }>): string {
     const self = this.node.node;
     if (this.node.signal.aborted) return detail;

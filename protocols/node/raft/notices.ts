@@ -6,7 +6,7 @@ import { RequestError } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { copyPlain } from '../../../runtime/schema/data.js';
 
-/** The most that one stream holds for a consumer that is busy. */
+/** A stream ends with an error if more than this is waiting for its consumer. */
 const BUFFERED_BYTES_MAX = 64 * 1024 * 1024;
 /** The memory that a buffered notice needs in addition to its contents. */
 const BYTES_PER_NOTICE = 100;

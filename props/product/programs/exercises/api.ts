@@ -58,7 +58,10 @@ export function remoteScheduler(settings: Partial<SchedulerSettings>): Scheduler
   } as SchedulerSettings);
 }
 
-/** Sends a request as the command line does, to `/control/v1/`. `base` is the `/api/v1/` URL of another scheduler. */
+/**
+ * Sends a request to `/control/v1/`, as the command line does. To reach another scheduler, pass its `/api/v1/` URL as
+ * `base`.
+ */
 export function control(verb: string, fields: object, base = ''): Promise<unknown> {
   return api(`POST ${base}../../control/v1/${verb}`, { id: 1, verb, ...fields });
 }

@@ -1,5 +1,5 @@
-// What all exercises share. An exercise is a script that uses one feature of a scheduler. An expectation that fails
-// does not throw: it reports `exercise-failed`, which violates the property `exercises-pass`.
+// The helpers that all exercises share. An exercise is a script that uses one feature of a scheduler. An expectation
+// that fails does not throw: it reports `exercise-failed`, which violates the property `exercises-pass`.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { TaskFailed, type Run, type Scheduler, type Task, type TaskOptions } from '../../../../tasks/index.js';

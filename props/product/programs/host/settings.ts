@@ -17,9 +17,12 @@ export const CONNECTION = {
   allowPlaintext: true,
   ...(cluster && { requestTimeoutMs: cluster.requestTimeoutMs }),
 };
-/** A member that has been away needs a snapshot, and its watches cannot resume. */
+/** Keeps the Raft log short, so that a member that has been away needs a snapshot, and its watches cannot resume. */
 const SHORT_LOG = { compactAfterEntries: 100, keepEntries: 5 };
-/** By `HostState.archiveLimit`. Without limits of its own, the archive keeps runs as long as the store does. */
+/**
+ * The archive's settings for each `HostState.archiveLimit`. `age` sets no limits, so the archive keeps runs only as
+ * long as the store does.
+ */
 const ARCHIVE_LIMITS = {
   usual: { successDays: 7, failureDays: 30 },
   age: {},

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import type { ArchiveFate, FaultPoints, Release } from '../../application/application.js';
 import { application } from '../environment.js';
 
-/** What the operator has set up on this machine. It survives crashes. */
+/** The operator's settings for this machine. They are kept in a file, so they survive crashes. */
 export interface HostState {
   readonly release: Release;
   /** How often each job has been repaired. */

@@ -126,7 +126,10 @@ const writes = new Set<Promise<unknown>>();
 /** The latest backup and restore. */
 let maintenance: Promise<void> | undefined;
 
-/** A caller that stays away between a backup and its restore, so that the restore loses nothing that it was told. */
+/**
+ * A user whose calls wait between a backup and its restore. So the restore loses nothing that was confirmed to this
+ * user.
+ */
 export class Customer extends Caller {
   protected override async send(call: CallName, args: unknown): Promise<Reply> {
     const maintenanceBefore = maintenance;

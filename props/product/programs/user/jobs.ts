@@ -1,4 +1,4 @@
-// What a user does with one job.
+// Plays a job's story as a user: submits its runs, and then awaits, signals, cancels or retries them.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reusesKeys, taskOf, type Job } from '../../application/application.js';
 import type { Failure } from '../../application/observations.js';
@@ -6,7 +6,10 @@ import { application } from '../environment.js';
 import { Customer, waitUntil, type ValueOf } from './hosts.js';
 import { copyOf } from '../../application/path.js';
 
-/** The library promises that these failures had no effect. If that is false, a repeated call doubles an effect. */
+/**
+ * The library promises that these failures had no effect, so the user repeats the call. If the promise is false, an
+ * effect happens twice, and a property fails.
+ */
 const WITHOUT_EFFECT: readonly Failure[] = ['unavailable', 'rejected'];
 export const TRANSIENT: readonly Failure[] = ['unavailable', 'unknown'];
 
@@ -73,7 +76,7 @@ function untilCancellation(user: Customer, runId: string, afterMs: number | unde
   return afterMs === undefined ? user.once('result', runId) : sleep(afterMs);
 }
 
-/** After a refusal it reads the state, which `onlyEndedRunsRefuse` checks. */
+/** Cancels a run. If that is refused, it reads the run's state for the check `onlyEndedRunsRefuse`. */
 async function cancel(user: Customer, runId: string, force: boolean): Promise<void> {
   if (!(await user.insist('cancel', runId, force))) await user.insist('state', runId);
 }

@@ -16,7 +16,10 @@ import { RACE_EXERCISES, type Exercise } from '../../application/themes.js';
 
 /** The user gives up if no run has ended for this long. */
 const STALL_MS = 60_000;
-/** The shortened hour of `replacements/history-limits.ts`, and time to clean up. */
+/**
+ * Long enough for the store to drop all runs: the shortened hour of `replacements/history-limits.ts`, and time to clean
+ * up.
+ */
 const HISTORY_MS = 4 * 60_000;
 /** A store that needs space can forget a run this long after its end. */
 const RECEIPT_MS = 62_000;

@@ -1,4 +1,4 @@
-// What an operator does while the jobs run.
+// Carries out the operator's actions while the jobs run, such as deploys, restarts and restores.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { recoveryMsOf, type FaultPoints, type Operation, type Release } from '../../application/application.js';
 import { compare, report } from '../../application/observations.js';
@@ -7,7 +7,9 @@ import type { HostState } from '../host/state.js';
 import { Caller, Customer, waitUntil, withoutCustomers } from './hosts.js';
 import { describe } from '../../application/values.js';
 
-/** In place of a grace period: the hosts reload their configuration, and do not restart. */
+/**
+ * Pass this to `configure` instead of a grace period, to make the hosts reload their configuration without a restart.
+ */
 const RELOAD = null;
 
 const operator = new Caller('operator');
@@ -168,7 +170,8 @@ async function backUpAndRestore(cancelsFirst: boolean): Promise<void> {
     backup = body as string;
     return status === 200 && !lacksHistory ? undefined : 'a complete backup';
   });
-  // This is the mistake that the restore reverts. It is forced, because a restore cannot revert a compensation.
+  // Cancel some pending runs by mistake, for the restore to revert. Force that, because a restore cannot revert a
+  // compensation.
   const { runs } = await operator.insist('list', { state: 'PENDING' });
   // Tasks 0 and 1 may be children, whose parents would notice the cancellation.
   const cancellable = application.tasks.slice(2).filter(({ kind }) => kind !== 'workflow');

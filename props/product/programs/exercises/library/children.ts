@@ -92,7 +92,7 @@ async function cancelledFamily(scheduler: Scheduler): Promise<void> {
   ledger.expectCalls('-a');
 }
 
-/** The parent shares a limit with its children, so it cannot run to cancel them. */
+/** A parent can be cancelled although it gets no slot, because its children hold the limit that it shares with them. */
 async function starvedParent(scheduler: Scheduler): Promise<void> {
   const options = { limit: { key: 'starved', concurrency: 1 } };
   const { task, started } = recordingTask(scheduler, 'greedy-child', options);

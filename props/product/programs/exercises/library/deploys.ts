@@ -14,7 +14,10 @@ import { Ledger } from './ledger.js';
 const CHANGES = ['renamed', 'removed', 'kind', 'handler', 'schema'] as const;
 type Version = 'old' | 'patched' | 'deprecated';
 
-/** Returns the branch that it takes before and after a wait. With the input `interrupted`, the old step hangs. */
+/**
+ * Registers a function that returns the branches that it takes before and after a wait. With the input `interrupted`,
+ * the old version's step hangs.
+ */
 function registerPatch(scheduler: Scheduler, version: Version): void {
   scheduler.durable('patch', async (input: string, run) => {
     const branch = (): Promise<string> => {
@@ -31,7 +34,10 @@ function registerPatch(scheduler: Scheduler, version: Version): void {
   });
 }
 
-/** In the version `patched`, the code does not match the journal. */
+/**
+ * Registers a function for one of `CHANGES`, named by the ledger. In the version `patched`, it has that change, and no
+ * longer matches its journal.
+ */
 function registerChange(scheduler: Scheduler, version: Version, ledger: Ledger): void {
   const change = version === 'patched' && ledger.name;
   if (change === 'handler') return void scheduler.handle(ledger.name, () => 'handler');

@@ -3,13 +3,13 @@
 import type { DurableContext, Scheduler, Task } from '../../../../../tasks/index.js';
 import { Ledger, type Keyed, type Round } from './ledger.js';
 
-/** What the function of a case can use. */
+/** The helpers that the durable function of a case can use. */
 export interface Script {
   readonly run: DurableContext;
   readonly ledger: Ledger;
   /** Runs a step that calls the ledger. */
   readonly step: (call: string, name?: string) => Promise<void>;
-  /** The same, with a compensation. */
+  /** Like `step`, but the step has a compensation. */
   readonly book: (call: string) => Promise<void>;
   /** Returns the options that give a step or child a compensation. */
   readonly undoing: (call: string) => { undo: (result: unknown, context: Keyed) => void };

@@ -69,7 +69,8 @@ export const durableCompensations = durableCases({
     },
     rounds: [{ calls: '-b -b -a -a', end: 'FAILED' }],
   },
-  // When `a` fails, the run lets its running step finish, and compensates it. So is the step in its backoff.
+  // When `a` fails, the run lets the step `slow` finish, and compensates it. It also compensates the step that is
+  // waiting for a retry.
   unfinishedSteps: {
     main: ({ run, ledger, step, undoing }) =>
       Promise.all([

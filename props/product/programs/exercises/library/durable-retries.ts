@@ -19,7 +19,7 @@ function changing({ run, ledger }: Script, first: unknown, later: unknown): Prom
   return run.step('choose', () => (ledger.round === 1 ? first : later), { undo: () => undefined });
 }
 
-/** A retry keeps the steps before the cut, and repeats the failed and the compensated ones. */
+/** A retry keeps the steps that succeeded, and repeats the failed and the compensated ones. */
 export const stepRetries = durableCases({
   keptValues: {
     signal: 'go',
@@ -80,7 +80,7 @@ export const stepRetries = durableCases({
   },
 });
 
-/** A retry is refused if a call after the cut was not undone. */
+/** A retry is refused if a call that was not compensated follows the first step that it would repeat. */
 export const unsafeRetries = durableCases({
   collectedErrors: {
     main: ({ step }) => eachItem(step),

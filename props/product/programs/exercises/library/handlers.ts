@@ -1,4 +1,4 @@
-// What an attempt passes on: to the next attempt, to its batch, and to a failure notification.
+// Exercises of the values that an attempt passes on: checkpoints, batches and failure notifications.
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   batched,

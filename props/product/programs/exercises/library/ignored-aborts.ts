@@ -8,7 +8,7 @@ import { Ledger, type Round } from './ledger.js';
 const TIMEOUT_MS = 200;
 const GRACE_MS = 800;
 const TWICE = { timeoutMs: TIMEOUT_MS, retry: { maxAttempts: 2, initialMs: 10 } };
-/** The step may have had its effect after its compensation, so a retry compensates it again. */
+/** The stuck step may still have its effect after its compensation, so a retry compensates it again. */
 const ROUNDS: Round[] = [
   { calls: 'a -stuck? -a', end: 'FAILED' },
   { isPlainRetry: true, calls: '-stuck?', end: 'FAILED' },

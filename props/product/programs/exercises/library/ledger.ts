@@ -22,7 +22,7 @@ export function endOf(run: Run<unknown>): Promise<string> {
   return outcomeOf(run.result().then(() => 'SUCCEEDED'));
 }
 
-/** A run, or its retry from the failed step. */
+/** One round of a case: the first run, or a retry of the previous round's run from its failed step. */
 export interface Round {
   /** The calls that fail. */
   readonly broken?: readonly string[];
@@ -38,7 +38,7 @@ export interface Round {
   readonly options?: RetryRunOptions;
 }
 
-/** Stands for a service that steps call. */
+/** A fake service that steps call. It records the calls, and fails those that are listed in `broken`. */
 export class Ledger {
   round = 0;
   broken: readonly string[] = [];

@@ -1,4 +1,5 @@
-// Durable runs that need several appends, pages or groups of signals. They would not fit in a seed's small store.
+// Durable runs that are large enough to need several appends, pages or groups of signals. They get their own scheduler,
+// because a seed's store may be too small.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { collect } from '../../host/probes.js';

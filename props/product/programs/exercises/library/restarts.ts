@@ -177,7 +177,10 @@ async function restartedWork(stop: Stop): Promise<void> {
 export const closedWork = (): Promise<void> => restartedWork('close');
 export const crashedWork = (): Promise<void> => restartedWork('crash');
 
-/** The scheduler is down during ticks 0 to 2, and returns at tick 4. A result is a tick's number if it ran. */
+/**
+ * The scheduler is down during ticks 0 to 2, and returns at tick 4. Each row has a schedule's options, and the expected
+ * outcome of each tick. A number is a tick that ran.
+ */
 const MISFIRES: readonly [options: ScheduleOptions, results: unknown[]][] = [
   [{}, ['coalesced', 'coalesced', 2]],
   [{ misfire: 'run-all' }, [0, 1, 2]],

@@ -1,11 +1,13 @@
-// What a schedule does to the runs that it has created.
+// Exercises of how a change to a schedule, or its overlap policy, affects the runs that it has already created.
 import { Snooze, type Scheduler } from '../../../../../tasks/index.js';
 import { required } from '../../../../required.js';
 import { expect, expectMs, expectSoon, fail, Gate, LEAP_DAY, outcomeOf, untilAborted } from '../expect.js';
 import { typed } from './ledger.js';
 import { tickResults, Ticks } from './ticks.js';
 
-/** A run that waits for a retry or snoozes has started, so it survives its schedule. */
+/**
+ * Pausing or removing a schedule does not cancel a run that has started, even while it waits for a retry or snoozes.
+ */
 async function startedRuns(scheduler: Scheduler, change: 'pause' | 'remove'): Promise<void> {
   const ticks = new Ticks();
   const id = `started-${change}`;
@@ -156,7 +158,7 @@ async function jitter(scheduler: Scheduler): Promise<void> {
   expect('the ticks with a long jitter', await tickResults(scheduler, 'jitter'), [0, 1]);
 }
 
-/** Manual and retried runs count, and a cancelled run neither counts nor resets the count. */
+/** A schedule's count of consecutive failures includes manual and retried runs. A cancelled run leaves it unchanged. */
 async function failureCounts(scheduler: Scheduler): Promise<void> {
   const id = 'counted';
   const { schedules } = scheduler;

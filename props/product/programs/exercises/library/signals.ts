@@ -1,4 +1,4 @@
-// When a durable run reads a signal, and which run gets it.
+// Exercises of signals: when a durable run reads one, and which run gets it.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';
@@ -18,7 +18,10 @@ import { endOf, typed } from './ledger.js';
 
 const KEY = { key: 'one' };
 
-/** The runs resume after both their deadlines and their messages. The one that came first must win. */
+/**
+ * The task is paused until both the deadline has passed and the signal or child has arrived. When a run resumes, the
+ * one that came first must win.
+ */
 async function overdueWaits(scheduler: Scheduler): Promise<void> {
   const child = scheduler.durable('overdue-child', (ms: number, run) => run.sleep('work', { ms }).then(() => 'child'));
   const task = scheduler.durable('overdue', async (childMs: number | null, run) => {

@@ -1,4 +1,4 @@
-// What a durable run records of a step's error, and how its steps are retried.
+// Exercises of failing steps: which parts of an error a durable run records, and how it retries the step.
 import { RetryLater, Snooze, type Scheduler, type StepFailed } from '../../../../../tasks/index.js';
 import { expect, expectGaps, fail, ONCE, outcomeOf } from '../expect.js';
 

@@ -1,4 +1,4 @@
-// What happens to a submission: debouncing, keys, schemas, and the conversion of its input for storage.
+// Exercises of submissions: debouncing, keys, schemas, and the conversion of an input for storage.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler } from '../../../../../tasks/index.js';

@@ -1,4 +1,4 @@
-// Which steps of a workflow run, and what they receive.
+// Exercises of which steps of a workflow run, and which values they receive.
 import type { PlannedStep, Scheduler } from '../../../../../tasks/index.js';
 import { required } from '../../../../required.js';
 import { expect, expectMention, fail, ONCE } from '../expect.js';

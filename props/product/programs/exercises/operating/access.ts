@@ -1,4 +1,4 @@
-// What a token allows, and what stops when it is revoked.
+// Exercises of tokens: which requests a token allows, and which work stops when it is revoked.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateToken, hashOf, writeTokenList } from '../../../../../service/http/access/token-list.js';
 import type { Scheduler } from '../../../../../tasks/index.js';

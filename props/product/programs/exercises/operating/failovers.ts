@@ -1,4 +1,5 @@
-// What a new dispatcher must know, and what a stopping worker leaves behind.
+// Exercises of restarts and failovers: limits must survive a new dispatcher, and a stopping worker must give its
+// attempts back.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';

@@ -1,4 +1,4 @@
-// Which waiting run starts next, and which run a submission with a key gets.
+// Exercises of which waiting run starts next, and which run a submission with a key gets.
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, SubmitOptions, TaskOptions } from '../../../../../tasks/index.js';

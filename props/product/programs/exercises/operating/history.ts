@@ -1,4 +1,5 @@
-// What retention, the archive and a backup keep. An hour of history lasts a minute (`replacements/history-limits.ts`).
+// Exercises of the data that retention, the archive and a backup keep. An hour of history lasts a minute here
+// (`replacements/history-limits.ts`).
 import { rmSync, writeFileSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';

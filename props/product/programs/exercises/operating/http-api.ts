@@ -1,4 +1,4 @@
-// What an operator does through the HTTP API.
+// Exercises of an operator's work through the HTTP API.
 import { createInterface } from 'node:readline';
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-// What limits, quotas, breakers and pauses cover, and what they leave alone.
+// Exercises of limits, quotas, breakers and pauses: which runs they apply to, and which they leave alone.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PermanentFailure, Snooze, type Scheduler, type SubmitOptions } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';

@@ -1,4 +1,4 @@
-// How a remote producer's calls end when requests or responses are lost.
+// Exercises of a remote producer whose requests or responses are lost.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SchedulerUnavailable, type Scheduler } from '../../../../../tasks/index.js';
 import { Client } from '../../../../../tasks/remote/exports.js';
@@ -11,7 +11,7 @@ import { ScriptedProxy, type Fate } from './scripted-proxy.js';
 const TIMEOUT_MS = 2_000;
 const BUSY: Fate = { status: 503, headers: { 'retry-after': '1' } };
 
-/** What a script works with. The producer reaches the members only through the proxy. */
+/** The setup of one script. The producer reaches the members only through the proxy. */
 interface Stage {
   readonly scheduler: Scheduler;
   readonly proxy: ScriptedProxy;
@@ -20,7 +20,7 @@ interface Stage {
   readonly name: string;
 }
 
-/** What a call's outcome promises about its effect, or the name of any other error. */
+/** Describes how a call ended: `done`, `not done` or `unknown`, or else the name of its error. */
 function verdictOf(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => 'done',

@@ -1,4 +1,4 @@
-// Which version a run gets, and when a version is rolled back.
+// Exercises of rollouts: which version a run gets, and when a version is rolled back.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Scheduler, TaskOptions } from '../../../../../tasks/index.js';
 import { itemAt } from '../../../../required.js';

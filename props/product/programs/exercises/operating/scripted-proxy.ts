@@ -8,8 +8,8 @@ import { API_PORT } from '../../environment.js';
 import { api, MEMBER } from '../api.js';
 
 /**
- * What the proxy does with a request. `ignore` never responds, `repeat` forwards the request twice, and `buffer` sends
- * the response only when it is complete.
+ * The proxy's treatment of one request. `ignore` never responds, `repeat` forwards the request twice, and `buffer`
+ * sends the response only when it is complete.
  */
 export type Fate =
   | 'pass'
