@@ -3,6 +3,7 @@ import type { Context } from './context.js';
 import type { Message, Plain, PlainOf } from '../schema/data.js';
 import type { WorkResult } from '../ports.js';
 import type { MessageOf, MessageSet } from '../schema/schema.js';
+import { validateDefinition } from './validate-actors.js';
 
 /** The data that an actor had stored before a restart. It is passed to `recover`. */
 export interface Durable {
@@ -155,6 +156,8 @@ export interface Actor<State, M extends Message, Params> extends ActorDefinition
  *
  * The state and message types are inferred from `messageSet` and from the return value of `init`. Only the parameter of
  * `init` needs a type annotation. That parameter must be plain data, and its type may be an interface.
+ *
+ * @throws TypeError for an unknown field or signal, or a handler of a message that `messageSet` lacks.
  */
 export function actor<
   S extends MessageSet,
@@ -167,6 +170,8 @@ export function actor<
     readonly init: (params: Params) => State;
   },
 ): Actor<State, MessageOf<S>, Params> {
+  const problem = validateDefinition(messageSet, behaviour);
+  if (problem !== undefined) throw new TypeError(`actor(${messageSet.name}): ${problem}`);
   return {
     ...behaviour,
     messages: messageSet as unknown as MessageSet<MessageOf<S>>,

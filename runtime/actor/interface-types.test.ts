@@ -109,7 +109,7 @@ export const keeper = actor(house, {
       context.setTimer('t', 1, { type: 'knock' });
     },
     // @ts-expect-error: none of the sets has it
-    knock() {},
+    knock: undefined,
   },
 });
 

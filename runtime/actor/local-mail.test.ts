@@ -64,7 +64,7 @@ describe('local mail', () => {
 
   it('reports unhandled messages, with a hint about handlers for undeclared types', () => {
     const on = { go: () => undefined, opne: () => undefined };
-    const definition = actor(Mail, { init: () => null, on });
+    const definition = { messages: Mail, init: () => null, on }; // actor() would refuse it.
     const bench = new HandDrivenNode([{ name: 'a', definition, params: null }]);
     const lost: DeadLetter[] = [];
     bench.node.ports.deadLetter = (letter) => void lost.push(letter);

@@ -15,7 +15,7 @@ const counter = actor(Counter, {
       context.setTimer('t', 1, { type: 'tick' });
     },
     // @ts-expect-error: no such message was declared
-    subtract() {},
+    subtract: undefined,
   },
 });
 

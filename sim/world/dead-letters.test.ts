@@ -125,7 +125,7 @@ describe('undeliverable messages', () => {
     [['add'], ''],
   ])('are reported as mistakes if a handler name is misspelt: %j', (handled, detail) => {
     const on = Object.fromEntries(handled.map((type) => [type, () => undefined]));
-    const misspelt = actor(Counter, { init: () => ({}), on });
+    const misspelt = { messages: Counter, init: () => ({}), on }; // actor() would refuse it.
     const programs = {
       one: (node: string) => [{ name: 'counter', definition: node === 'n1' ? counter : misspelt, params: null }],
     };

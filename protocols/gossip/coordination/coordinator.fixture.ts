@@ -2,9 +2,11 @@ import { actor, type Durable } from '../../../runtime/actor/actor.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
 import type { Observation } from '../../../runtime/actor/observation.js';
-import { messages, t } from '../../../runtime/schema/schema.js';
+import { combineMessages, messages, t } from '../../../runtime/schema/schema.js';
+import { coordinatorAnswers } from '../../coordinator/messages.js';
 import { gossipCoordinator } from '../coordinator.js';
 import { presentEra, type Era } from '../registers/freshness.js';
+import { registerAnswers } from '../registers/messages.js';
 import type { Register } from '../registers/register.js';
 import type { CoordinatorState } from './state.js';
 
@@ -17,9 +19,14 @@ const TYPES_WITH_ERA: readonly string[] = ['registers', 'sync-request', 'sync-di
 
 export type Answer = Message & Record<string, unknown>;
 
+const answers = combineMessages('answers', coordinatorAnswers, registerAnswers);
+
 /** Forwards the test's requests and records the responses. */
 const client = actor(
-  { ...messages('client', { say: { message: t.plain }, end: {} }), check: () => undefined },
+  {
+    ...combineMessages('client', messages('client', { say: { message: t.plain }, end: {} }), answers),
+    check: () => undefined,
+  },
   {
     init: () => ({ heard: [] as Answer[] }),
     on: {
@@ -27,35 +34,11 @@ const client = actor(
         context.send(`${context.node}/coordinator`, message as unknown as Message);
       },
       end: (context) => context.stop(context.self),
-      // Every response type of the coordinator.
       ...Object.fromEntries(
-        [
-          'txn-done',
-          'read-done',
-          'failed',
-          'watch-started',
-          'watch-events',
-          'watch-ended',
-          'members',
-          'elected',
-          'deposed',
-          'resigned',
-        ]
-          .concat([
-            'lease-granted',
-            'lease-kept',
-            'lease-revoked',
-            'register-found',
-            'register-done',
-            'register-conflict',
-            'register-failed',
-            'siblings-found',
-            'siblings-done',
-          ])
-          .map((type) => [
-            type,
-            (_: unknown, state: { heard: Answer[] }, message: Answer) => void state.heard.push(message),
-          ]),
+        [...answers.types].map((type) => [
+          type,
+          (_: unknown, state: { heard: Answer[] }, message: Answer) => void state.heard.push(message),
+        ]),
       ),
     },
   },

@@ -1,7 +1,7 @@
 import { actor } from '../../../runtime/actor/actor.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
-import { messages, t } from '../../../runtime/schema/schema.js';
+import { combineMessages, messages, t } from '../../../runtime/schema/schema.js';
 import { coordinatorAnswers, type CoordinatorAnswer, type CoordinatorRequest } from '../../coordinator/index.js';
 import { replicatedStore } from '../../replicated-store/index.js';
 import type { Store, StoreCommand } from '../../store/index.js';
@@ -18,7 +18,10 @@ type AnswerOf<T extends CoordinatorAnswer['type']> = Extract<CoordinatorAnswer, 
 
 /** Forwards the test's requests and records the responses. */
 const client = actor(
-  { ...messages('client', { say: { message: t.plain }, end: {} }), check: () => undefined },
+  {
+    ...combineMessages('client', messages('client', { say: { message: t.plain }, end: {} }), coordinatorAnswers),
+    check: () => undefined,
+  },
   {
     init: () => ({ heard: [] as Answer[] }),
     on: {
