@@ -28,14 +28,14 @@ async function loadRelease() {
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 
-/** A machine that is correct on the release too. With `withDate`, that release's snapshots would damage it. */
-const ledger = (withDate: boolean) => ({
+/** A machine that is correct on the release too. */
+const ledger = () => ({
   init: () => ({
     entries: new Map(),
     tags: new Set(),
     big: 1n,
     $object: [undefined],
-    at: withDate ? new Date(7) : [7],
+    at: [7],
   }),
   apply(state, { id }) {
     state.entries.set(id, { id, bytes: Uint8Array.of(state.entries.size) });
@@ -49,67 +49,61 @@ const ledger = (withDate: boolean) => ({
   ],
 });
 
-it.skipIf(!hasRelease).each([false, true])(
-  "a user's machine is upgraded node by node and rolled back (with a Date: %s)",
-  async (withDate) => {
-    const builds = { old: await loadRelease(), new: { startNode, raftMember } };
-    const folder = temporaryFolder();
-    const peers = {};
-    for (const id of MEMBERS) peers[id] = { host: '127.0.0.1', port: await freePort() };
-    const nodes = new Map();
-    const seen = new Set();
-    const start = async (id, name) => {
-      const compactAfterEntries = withDate && name === 'old' ? 10_000 : 4;
-      const fast = { electionTimeoutMs: { min: 300, max: 600 }, heartbeatMs: 30, forwardTimeoutMs: 500 };
-      const member = builds[name].raftMember(ledger(withDate), {
-        members: MEMBERS,
-        compactAfterEntries,
-        keepEntries: 0,
-        ...fast,
+it.skipIf(!hasRelease)("a user's machine is upgraded node by node and rolled back", async () => {
+  const builds = { old: await loadRelease(), new: { startNode, raftMember } };
+  const folder = temporaryFolder();
+  const peers = {};
+  for (const id of MEMBERS) peers[id] = { host: '127.0.0.1', port: await freePort() };
+  const nodes = new Map();
+  const seen = new Set();
+  const start = async (id, name) => {
+    const fast = { electionTimeoutMs: { min: 300, max: 600 }, heartbeatMs: 30, forwardTimeoutMs: 500 };
+    const member = builds[name].raftMember(ledger(), {
+      members: MEMBERS,
+      compactAfterEntries: 4,
+      keepEntries: 0,
+      ...fast,
+    });
+    const node = await builds[name].startNode({
+      ...{ node: id, cluster: 'mixed', listen: peers[id], peers, dataDirectory: join(folder, id), actors: [member] },
+      limits: { minBackoffMs: 5, maxBackoffMs: 50, maxQueuedMs: 1 },
+      observed: ({ observation }) => seen.add(`${name} ${observation.type}`),
+      event: () => undefined,
+      halted: (reason) => seen.add(`halted: ${reason}`),
+    });
+    nodes.set(id, node);
+    onTestFinished(() => node.stop());
+  };
+  const insist = async (id, message) => {
+    let reply;
+    const attempt = () =>
+      new Promise((done) => {
+        nodes
+          .get(id)
+          .connect((_question, answer) => done((reply = answer).type))
+          .ask('raft', message);
       });
-      const node = await builds[name].startNode({
-        ...{ node: id, cluster: 'mixed', listen: peers[id], peers, dataDirectory: join(folder, id), actors: [member] },
-        limits: { minBackoffMs: 5, maxBackoffMs: 50, maxQueuedMs: 1 },
-        observed: ({ observation }) => seen.add(`${name} ${observation.type}`),
-        event: () => undefined,
-        halted: (reason) => seen.add(`halted: ${reason}`),
-      });
-      nodes.set(id, node);
-      onTestFinished(() => node.stop());
-    };
-    const insist = async (id, message) => {
-      let reply;
-      const attempt = () =>
-        new Promise((done) => {
-          nodes
-            .get(id)
-            .connect((_question, answer) => done((reply = answer).type))
-            .ask('raft', message);
-        });
-      await expect.poll(attempt).toMatch(/^(proposed|read-done)$/);
-      return reply.result;
-    };
-    let count = 0;
-    for (const id of MEMBERS) await start(id, 'old');
-    for (const id of MEMBERS) await insist(id, { type: 'read', query: null });
+    await expect.poll(attempt).toMatch(/^(proposed|read-done)$/);
+    return reply.result;
+  };
+  let count = 0;
+  for (const id of MEMBERS) await start(id, 'old');
+  for (const id of MEMBERS) await insist(id, { type: 'read', query: null });
 
-    for (const name of ['new', 'old']) {
-      for (const [place, id] of MEMBERS.entries()) {
-        await nodes.get(id).stop();
-        // The member misses enough to need a snapshot.
-        for (let n = 0; n < 9; n++) {
-          const propose = { type: 'propose', requestId: `r${count}`, command: { id: count } };
-          expect(await insist(MEMBERS[(place + 1) % 3], propose)).toBe(++count);
-        }
-        await start(id, name);
-        const expected = [Array.from({ length: count }, (_, n) => [n, n]), 3, '1 7'];
-        for (const reader of MEMBERS) expect(await insist(reader, { type: 'read', query: null })).toEqual(expected);
+  for (const name of ['new', 'old']) {
+    for (const [place, id] of MEMBERS.entries()) {
+      await nodes.get(id).stop();
+      // The member misses enough to need a snapshot.
+      for (let n = 0; n < 9; n++) {
+        const propose = { type: 'propose', requestId: `r${count}`, command: { id: count } };
+        expect(await insist(MEMBERS[(place + 1) % 3], propose)).toBe(++count);
       }
+      await start(id, name);
+      const expected = [Array.from({ length: count }, (_, n) => [n, n]), 3, '1 7'];
+      for (const reader of MEMBERS) expect(await insist(reader, { type: 'read', query: null })).toEqual(expected);
     }
-    const snapshots = withDate
-      ? ['new raft-snapshot-failed']
-      : ['new raft-snapshot-installed', 'old raft-snapshot-installed'];
-    expect([...seen]).toEqual(expect.arrayContaining(snapshots));
-    expect([...seen].filter((event) => event.startsWith('halted'))).toEqual([]);
-  },
-);
+  }
+  const snapshots = ['new raft-snapshot-installed', 'old raft-snapshot-installed'];
+  expect([...seen]).toEqual(expect.arrayContaining(snapshots));
+  expect([...seen].filter((event) => event.startsWith('halted'))).toEqual([]);
+});

@@ -12,6 +12,7 @@ const definition = actor(messages('keep-only', {}), {
   start(context, { term }) {
     if (term === undefined) throw new Error(`${dataDirectory} holds no Raft member`);
     context.storage.append({ term, requestId: '', command: null, configuration: configurationOf([node]) });
+    context.storage.delete('lost-data'); // A backup that the old group refused can found the new one.
     context.observe({ type: 'kept-only' });
   },
   on: {},

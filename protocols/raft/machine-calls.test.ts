@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemberUnderTest } from './member.fixture.js';
+import { stateMachine } from './state-machine/state-machine.js';
 
 /** The leader of a group of one. `propose` and `read` return the reply. */
 function leaderOf(machine, options = {}) {
@@ -80,35 +81,71 @@ it('pack shares neither its argument nor its result with the log', () => {
 });
 
 describe('a snapshot that cannot be stored', () => {
+  const keeping = (kept) => ({ apply: (state) => ((state.kept = kept), { result: null }) });
   const inParts = (overrides) => ({
     toImage: () => ({ items: [] }),
     inParts: { begin: () => ({ image: { items: [] }, list: 'items', length: 1 }), end: () => undefined, ...overrides },
   });
 
   it.each([
-    ['a Date in the state', { init: () => ({ at: new Date(0) }) }, 262_144, 'state.at: an instance of Date'],
-    ['a Date in a large state', { init: () => ({ at: new Date(0) }) }, 1, 'state.at: an instance of Date'],
+    ['a Date in the state', keeping(new Date(0)), 262_144, 'state.kept: an instance of Date'],
+    ['a Date in a large state', keeping(new Date(0)), 1, 'state.kept: an instance of Date'],
+    ['a shared object', keeping(Array(2).fill({})), 262_144, 'state.kept[1]: this object is also'],
     ['a Map from toImage', { toImage: () => [new Map()] }, 262_144, 'toImage(): result[0]: an instance of Map'],
     ['a toImage that throws', { toImage: fail }, 262_144, 'JSON'],
     ['a begin that throws', inParts({ begin: fail }), 1, 'JSON'],
     ['a Date among the parts', inParts({ next: () => [new Date(0)] }), 1, 'inParts.next(): result[0]'],
-  ])('keeps the log and warns: %s', (_name, machine, snapshotStepBytes, warning) => {
+  ])('halts the member: %s', (_name, machine, snapshotStepBytes, problem) => {
     const member = leaderOf(machine, { compactAfterEntries: 3, keepEntries: 0, snapshotStepBytes });
-    for (let n = 0; n < 40; n++) {
-      expect(member.propose(n).type).toBe('proposed');
+    for (let n = 0; n < 10; n++) {
+      member.propose(n);
       member.advance(5);
     }
-    expect(member.state).toMatchObject({ snapshot: undefined, log: { firstIndex: 1 } });
-    expect(member.observed('raft-snapshot-failed').length).toBeGreaterThan(1);
-    expect(member.driven.warnings).toEqual([expect.stringContaining(warning)]);
+    expect([member.driven.node.status, member.driven.errors]).toEqual(['halted', [expect.stringContaining(problem)]]);
   });
 });
 
-it('a snapshot warns about an object that two Maps share', () => {
-  const user = {};
-  const init = () => ({ byId: new Map([[1, user]]), byName: new Map([['ann', user]]) });
-  const member = leaderOf({ init }, { compactAfterEntries: 2 });
-  member.propose(1);
-  expect(member.state.snapshot).toBeDefined();
-  expect(member.driven.warnings).toEqual([expect.stringMatching(/can diverge.*state.byName.ann/)]);
+it("a stateMachine's member halts at the first check of a state that cannot be stored", () => {
+  const machine = stateMachine({ init: () => ({}), commands: { keep: (state) => void (state.kept = /x/) } });
+  const member = new MemberUnderTest(['n1'], undefined, {}, false, machine).lead([]);
+  for (let n = 0; n < 100; n++) {
+    member.ask(n + 1, { type: 'propose', requestId: 'keep', command: { name: 'keep' } });
+    member.sync();
+    member.advance(20);
+  }
+  expect(member.driven.errors).toEqual([expect.stringContaining('state.kept: an instance of RegExp')]);
+});
+
+it.each([
+  [{ init: () => ({ at: new URL('file:///') }) }, {}, 'state.at: an instance of URL'],
+  [{ toimage: () => null }, {}, 'did you mean toImage'],
+  [{}, { heartBeatMs: 5 }, 'did you mean "heartbeatMs"'],
+])('raftMember refuses %o with %o', (machine, options, problem) => {
+  expect(() => leaderOf(machine, options)).toThrow(problem);
+});
+
+describe('a request id that comes again with another command', () => {
+  const counting = { init: () => ({ n: 0 }), apply: (state) => ({ result: ++state.n }) };
+  const invalid = { type: 'propose-failed', error: 'invalid', detail: expect.stringContaining('another input') };
+
+  it('is rejected, also after a restart from a snapshot', () => {
+    const member = leaderOf(counting, { compactAfterEntries: 2, keepEntries: 0 });
+    expect(member.propose({ a: 1, b: 2 }, 'id').result).toBe(1);
+    expect(member.propose({ a: 2, b: 2 }, 'id')).toMatchObject(invalid);
+    const restarted = member.crashed();
+    restarted.ask(1, { type: 'propose', requestId: 'id', command: 7 });
+    restarted.ask(2, { type: 'propose', requestId: 'id', command: { b: 2, a: 1 } });
+    restarted.sync();
+    expect([restarted.answerTo(1), restarted.answerTo(2)]).toMatchObject([invalid, { result: 1 }]);
+  });
+
+  it('does not wait for the result of the first', () => {
+    const member = leaderOf(counting);
+    for (const [index, command] of ['a', 'b', 'a'].entries())
+      member.ask(index + 1, { type: 'propose', requestId: 'id', command });
+    member.sync();
+    member.sync();
+    const answers = [1, 2, 3].map((id) => member.answerTo(id));
+    expect(answers).toMatchObject([{ result: 1 }, { error: 'unavailable' }, { result: 1 }]);
+  });
 });

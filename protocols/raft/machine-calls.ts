@@ -1,4 +1,5 @@
 import { warn } from '../../runtime/actor/turn.js';
+import { nearest } from '../../runtime/parsing/did-you-mean.js';
 import {
   copyPlain,
   isPlain,
@@ -9,7 +10,8 @@ import {
   type Plain,
 } from '../../runtime/schema/data.js';
 import { assertStorable } from '../../runtime/schema/lost-contents.js';
-import { imageOfState } from '../../runtime/schema/state-image.js';
+import { fingerprintOf } from '../../runtime/schema/plain-value.js';
+import { stateToPlain } from '../../runtime/schema/state-image.js';
 import type { AnyStateMachine, Applied, ImageInParts } from './machine.js';
 
 /*
@@ -73,14 +75,9 @@ export function summaryOf({ context, state, machine }: MachineTurn): Plain {
   return null;
 }
 
-/** Returns the state as plain data. Throws if a part of it would lose its contents. */
-export function imageOf(machine: AnyStateMachine, state: unknown, context?: object): Plain {
-  if (machine.toImage === undefined) {
-    const { image, warning } = imageOfState(state);
-    if (warning !== undefined && context !== undefined)
-      warn(context, 'image', `replicas can diverge after a snapshot: ${warning}; define toImage and ofImage`);
-    return image;
-  }
+/** Returns the state as plain data. Throws if a part of it would not come back as it is. */
+export function imageOf(machine: AnyStateMachine, state: unknown): Plain {
+  if (machine.toImage === undefined) return stateToPlain(state);
   const image = machine.toImage(state);
   return isOwnMachine(machine) ? image : storable(image, 'toImage(): result');
 }
@@ -119,4 +116,34 @@ function attempt(method: string, call: () => unknown): Converted {
   } catch (error) {
     return { ok: false, reason: `${method}() threw: ${messageOfThrown(error)}` };
   }
+}
+
+/** `toImage` throws this if the state may not be stored yet. Any other exception halts the member. */
+export class SnapshotPostponed extends Error {}
+
+const METHODS = Object.freeze(['init', 'apply', 'query', 'pack', 'toImage', 'ofImage', 'inParts', 'summary']);
+
+/** Throws TypeError for a misspelt method, and for a first state that no snapshot could store. */
+export function checkMachine(machine: AnyStateMachine): void {
+  if (isOwnMachine(machine)) return;
+  const absent = METHODS.filter((method) => !(method in machine));
+  // A machine may have fields of its own, so only a near miss is an error.
+  for (const name of Object.keys(machine).filter((field) => !METHODS.includes(field))) {
+    const meant = nearest(name, absent);
+    if (meant !== undefined) throw new TypeError(`a state machine has no method ${name}; did you mean ${meant}?`);
+  }
+  if (machine.toImage === undefined) imageOf(machine, machine.init());
+}
+
+/** A machine's method that returns the part of a command that stays the same in every retry. */
+export const INPUT_OF = Symbol('input of a command');
+
+/**
+ * Returns undefined if the machine's commands are not compared. Orrery's own machines generate their request ids, and
+ * `pack` can turn one command into different entries.
+ */
+export function inputHashOf(machine: AnyStateMachine, command: Plain): string | undefined {
+  if (isOwnMachine(machine) || machine.pack !== undefined) return undefined;
+  const inputOf = (machine as { readonly [INPUT_OF]?: (command: Plain) => Plain })[INPUT_OF];
+  return fingerprintOf(inputOf === undefined ? command : inputOf(command));
 }

@@ -90,6 +90,10 @@ const peerMessages = {
   introduce: { disk: t.string },
   /** The reply to `introduce`: the disk id that the sender has durably recorded for the receiver. */
   introduced: { disk: t.string },
+  /** The receiver has acknowledged entry `index` to the leader of `term`. It halts if its log lacks that entry. */
+  'you-accepted': { term: t.int, index: t.int },
+  /** The receiver has been the leader of `term`. It halts if its disk is older than that. */
+  'you-led': { term: t.int },
 };
 
 /** Requests from clients and local actors. Send them to any member with `ask`. */
@@ -97,8 +101,9 @@ const clientMessages = {
   /**
    * Proposes a command. Reply: `proposed` or `propose-failed`.
    *
-   * `requestId` must never be reused. A duplicate takes effect once and gets the original result. A follower forwards
-   * the proposal once to the leader it knows. If `direct` is set, the follower rejects the proposal instead.
+   * `requestId` must never be reused. A duplicate takes effect once and gets the original result. Another command with
+   * the same id fails with `invalid`. A follower forwards the proposal once to the leader it knows. If `direct` is
+   * set, the follower rejects the proposal instead.
    *
    * `session` places the proposal in a client session: `id` is the session, `number` is the proposal's sequence number,
    * and the client has received all results up to `acknowledged`. `requestId` must then come from `sessionRequestId`,

@@ -1,4 +1,5 @@
 import { isNodeId, type NodeId } from '../../runtime/actor/address.js';
+import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
 
 /** The parameters of a Raft member. All times are in milliseconds on the node's monotonic clock. */
@@ -146,6 +147,8 @@ export function witnessesOf(parameters: RaftParameters): readonly NodeId[] {
   return (parameters['witnesses'] ?? []) as readonly NodeId[];
 }
 
+const NAMES = Object.freeze(['members', ...Object.keys(RAFT_DEFAULTS), 'sleepsWhenIdle', 'witnesses']);
+
 export const MEMBERS_MAX = 15;
 
 /** Fills in the defaults. Throws a RangeError that names an invalid parameter and its allowed values. */
@@ -153,7 +156,7 @@ export function raftParameters(
   given: Partial<RaftParameters> & { readonly members: readonly NodeId[] },
 ): RaftParameters {
   const parameters: RaftParameters = { ...RAFT_DEFAULTS, ...given } as RaftParameters;
-  const problem = findValidationError(parameters);
+  const problem = validateOptionNames(given, NAMES) ?? findValidationError(parameters);
   if (problem !== undefined) throw new RangeError(`raft parameters: ${problem}`);
   return parameters;
 }

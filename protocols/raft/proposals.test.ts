@@ -76,7 +76,7 @@ describe('a request', () => {
 
   it('that was applied locally is answered without the leader', () => {
     const member = following();
-    member.ask(1, propose('r1-0'));
+    member.ask(1, propose('r1-0', member.state.log.entries[0].command));
     expect(member.answerTo(1)).toEqual({ type: 'proposed', requestId: 'r1-0', index: 1, result: 0 });
     expect(forwarded(member)).toEqual([]);
     member.ask(2, propose('another', { some: 'command' }));

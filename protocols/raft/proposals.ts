@@ -4,8 +4,8 @@ import { assert } from '../../runtime/assert.js';
 import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
 import { digestedBytes } from './log/digest.js';
 import { appendEntries } from './log/durability.js';
-import { lastIndex, type LogEntry } from './log/log.js';
-import { packCommand } from './machine-calls.js';
+import { entryAt, lastIndex, type LogEntry } from './log/log.js';
+import { inputHashOf, packCommand } from './machine-calls.js';
 import type { RaftMessageOf } from './messages.js';
 import { mayForward, refusalOfUnknown } from './identity/identity.js';
 import { answerOf } from './replication/commit.js';
@@ -118,7 +118,10 @@ export function admitProposal(turn: RaftTurn, message: Request, bytes: number, r
   }
   const known = findKnown(state, message);
   const waiting = state.proposals.get(requestId);
-  if (known !== undefined) context.answer(replyTo, answerOf(turn, requestId, known));
+  const isRepeated = known !== undefined || waiting !== undefined;
+  const reuse = isRepeated && message.type === 'propose' ? findReuse(turn, message) : undefined;
+  if (reuse !== undefined) failProposal(turn, replyTo, requestId, reuse);
+  else if (known !== undefined) context.answer(replyTo, answerOf(turn, requestId, known));
   else if (state.role !== 'leader') forward(turn, message, bytes, replyTo);
   else if (waiting !== undefined) joinWaiting(turn, waiting, requestId, replyTo);
   else {
@@ -148,6 +151,33 @@ function findKnown({ replica, applied }: RaftState, message: Request): Applied |
   const known = findOutcome(replica.sessions, { kind: 'propose', ...message.session }, applied);
   if (known === undefined) return undefined;
   return 'first' in known ? known.first : known.refusal;
+}
+
+/**
+ * Rejects a proposal whose request id belongs to another command. Only the response depends on this check. A duplicate
+ * has no effect either way, so members that lack the check, or lack a hash, still reach the same state.
+ */
+function findReuse(
+  turn: RaftTurn,
+  { requestId, command }: RaftMessageOf<'propose'>,
+): Pick<ProposeFailed, 'error' | 'detail'> | undefined {
+  const { machine, state } = turn;
+  const applied = state.replica.requests.get(requestId);
+  const firstHash = applied === undefined ? pendingHashOf(turn, requestId) : applied.inputHash;
+  if (firstHash === undefined || firstHash === inputHashOf(machine, command)) return undefined;
+  const reuse = `requestId ${JSON.stringify(requestId)} belongs to a command with another input`;
+  // The first command may still be lost, and the id is then free again.
+  if (applied === undefined) return { error: 'unavailable', detail: `${reuse}, which is in flight` };
+  return { error: 'invalid', detail: `${reuse}, which has run; retry with the same input, or use a new requestId` };
+}
+
+function pendingHashOf({ machine, state }: RaftTurn, requestId: string): string | undefined {
+  if (!state.proposals.has(requestId)) return undefined;
+  for (let index = state.applied + 1; index <= lastIndex(state.log); index++) {
+    const entry = entryAt(state.log, index);
+    if (entry.requestId === requestId) return inputHashOf(machine, entry.command);
+  }
+  return undefined;
 }
 
 /** Returns the reason why the leader cannot accept the request now, if any. A rejected request has no effect. */

@@ -9,10 +9,18 @@ import { hasRecentLeader, onPreVote, onRequestPreVote, onRequestVote, onVote } f
 import { observeConfiguration } from './configuration/active.js';
 import { observeRecovery, recordFounders, recoverState } from './log/recovery.js';
 import { onChangeConfiguration } from './configuration/membership.js';
-import { introduce, onIntroduce, onIntroduced, onIntroductionsDue } from './identity/identity.js';
+import {
+  haltAfterLoss,
+  introduce,
+  onIntroduce,
+  onIntroduced,
+  onIntroductionsDue,
+  onYouAccepted,
+  onYouLed,
+} from './identity/identity.js';
 import { advanceDurableIndex } from './log/durability.js';
 import type { AnyStateMachine } from './machine.js';
-import { summaryOf } from './machine-calls.js';
+import { checkMachine, summaryOf } from './machine-calls.js';
 import { raftMessages, type RaftAnswer, type RaftMessage } from './messages.js';
 import { narrateDurable, narrateReceipt, narrateStart, narrateTurn } from './narration/narration.js';
 import { raftParameters, type RaftParameters } from './parameters.js';
@@ -39,6 +47,7 @@ import { statusOf } from './status.js';
  * `ask`; see `messages.ts` and README.md.
  */
 export function raft(machine: AnyStateMachine): Actor<RaftState, RaftMessage, RaftParameters> {
+  checkMachine(machine);
   const member = raftActor(machine);
   return extensionOf(machine)?.extend(member) ?? member;
 }
@@ -70,6 +79,8 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       'append-rejected': (context, state, message) => onAppendRejected(turnFor(context, state, message), message),
       introduce: (context, state, message) => onIntroduce(turnOf(context, state), message),
       introduced: (context, state, message) => onIntroduced(turnOf(context, state), message),
+      'you-accepted': (context, state, message) => onYouAccepted(turnOf(context, state), message),
+      'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),
       'introductions-due': (context, state) => onIntroductionsDue(turnOf(context, state)),
       'snapshot-due': (context, state) => onSnapshotDue(turnOf(context, state)),
       'election-due': (context, state) => onElectionDue(turnOf(context, state)),
@@ -91,6 +102,7 @@ function raftActor(machine: AnyStateMachine): RaftActor {
     signals: {
       durable(context, state, lsn) {
         const turn = turnOf(context, state);
+        haltAfterLoss(turn, lsn);
         narrateDurable(context, state, lsn);
         if (advanceDurableIndex(turn, lsn)) afterProgress(turn);
       },
@@ -101,6 +113,7 @@ function raftActor(machine: AnyStateMachine): RaftActor {
 
 function start(turn: RaftTurn, given: RaftParameters): void {
   identify(turn.context, turn.state);
+  haltAfterLoss(turn);
   narrateStart(turn.context, turn.state);
   turn.state.hasTopPriority = hasTopPriority(turn.state);
   observeRecovery(turn);

@@ -150,7 +150,8 @@ export interface Context<M extends Message = Message> {
 
   /**
    * Stores the whole state, which may contain plain data, Maps and Sets. After a restart, an actor without `recover`
-   * resumes from the last saved state. Throws TypeError if a part would lose its contents, as a Date does.
+   * resumes from the last saved state. Throws TypeError if a part would not come back as it is: a Date, a class
+   * instance, or an object that is in the state twice and is not frozen.
    */
   save(state: unknown): void;
   /** This actor's durable storage. All writes of one handler call form one atomic record. */

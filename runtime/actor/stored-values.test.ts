@@ -14,6 +14,10 @@ function run(handlers, options = {}) {
   return driven;
 }
 
+class Account {
+  cents = 0;
+}
+
 const WRITES = {
   put: (context, value) => context.storage.put('cell', value),
   append: (context, value) => context.storage.append(value),
@@ -24,6 +28,7 @@ const WRITES = {
 describe.each(Object.keys(WRITES))('storage.%s', (name) => {
   it.each([
     [{ at: new Date(0) }, '.at: an instance of Date would lose its contents'],
+    [[new Account()], '[0]: an instance of Account would lose its methods'],
     [[new Map([[1, 2]])], '[0]: an instance of Map would lose its contents'],
     [JSON.parse('{"__proto__":1}'), '"__proto__" cannot be stored as a field name'],
     [{ '\ud800': 1 }, 'cannot be stored as a field name'],
@@ -56,10 +61,14 @@ it('a prepared snapshot holds the value as it was when it was prepared', () => {
   expect(driven.storage.prepared.get('a').value).toEqual({ items: [1] });
 });
 
-it('save warns once about an object that comes back as two', () => {
-  const user = {};
-  const save = (context) => context.save({ first: user, second: user });
-  expect(run([save, save]).warnings).toEqual([expect.stringContaining('save(): state.second: this object is also')]);
+const shared = {};
+it.each([
+  [{ first: shared, second: shared }, 'state.second: this object is also elsewhere in the state'],
+  [{ account: new Account() }, 'state.account: an instance of Account would lose its methods'],
+  [{ list: Object.assign([], { total: 0 }) }, 'state.list: the named fields of an array'],
+])('save refuses %o, which would come back changed', (state, message) => {
+  const driven = run([(context) => context.save(state)]);
+  expect([driven.errors, driven.storage.records]).toEqual([[expect.stringContaining(message)], []]);
 });
 
 it('a restarted actor gets the params that it first started with', () => {

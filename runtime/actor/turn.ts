@@ -20,7 +20,7 @@ import type { Delivery } from './mailbox.js';
 import { findUnrecordable, type Observation } from './observation.js';
 import type { Calendar, NodePorts, Random } from '../ports.js';
 import { assertStorable } from '../schema/lost-contents.js';
-import { imageOfState } from '../schema/state-image.js';
+import { stateToPlain } from '../schema/state-image.js';
 import type { PreparedState } from '../storage/prepared-state.js';
 import type { NodeStorage, StorageWrite } from '../storage/storage.js';
 
@@ -309,9 +309,7 @@ export class Turn implements Context<Message>, ActorStorage {
 
   save(state: unknown): void {
     const { path: actor, definition } = this.current();
-    const { image, warning } = imageOfState(state);
-    if (warning !== undefined) this[WARN]('save', `save(): ${warning}`);
-    this.write({ kind: 'put', actor, cell: SAVED_STATE, value: image });
+    this.write({ kind: 'put', actor, cell: SAVED_STATE, value: stateToPlain(state) });
     const version = versionOf(definition);
     if (version > 1) this.write({ kind: 'put', actor, cell: SAVED_VERSION, value: version });
   }

@@ -1,8 +1,8 @@
 import { className, isFieldName } from './data.js';
 
 /**
- * Returns why storage would lose the contents of this value, or undefined. It does not look at the value's fields.
- * Storage keeps only an object's own enumerable fields, and a Date or a Map has none.
+ * Returns why storage would lose a part of this value, or undefined. It does not look at the value's fields.
+ * Storage keeps only an object's own enumerable fields. A Date or a Map has none, and no instance keeps its class.
  */
 export function whyLost(value: unknown): string | undefined {
   if (typeof value === 'function' || typeof value === 'symbol') return `a ${typeof value} cannot be stored`;
@@ -14,7 +14,7 @@ export function whyLost(value: unknown): string | undefined {
   const tag = builtInTagOf(value);
   const isHollow = (hasMembers || tag !== 'Object') && Object.keys(value).length === 0;
   const hasHiddenContents = tag === 'Error' || tag === 'Map' || tag === 'Set' || tag === 'Date';
-  return isHollow || hasHiddenContents ? `${className(prototype)} would lose its contents` : undefined;
+  return `${className(prototype)} would lose its ${isHollow || hasHiddenContents ? 'contents' : 'methods'}`;
 }
 
 /** The built-in class of an object, such as `Map` or `Object`. Unlike `instanceof`, it works across realms. */
@@ -35,7 +35,7 @@ export function isInstance(value: unknown): boolean {
 
 /**
  * Throws TypeError if storage would lose a part of the value. It accepts more than plain data, because storage also
- * keeps undefined, NaN, BigInt and the fields of a class instance.
+ * keeps undefined, NaN and BigInt.
  */
 export function assertStorable(value: unknown, path: string): void {
   const why = whyLost(value);

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RecordCodec } from '../storage/format/record-codec.js';
 import { isPlain } from './data.js';
-import { imageOfState, stateFromPlain, stateToPlain } from './state-image.js';
+import { stateFromPlain, stateToPlain } from './state-image.js';
 import { anyValue, plainValue } from '../../props/values.fixture.js';
 
 const codec = new RecordCodec();
@@ -85,8 +85,8 @@ describe('a saved state', () => {
 
   it('has the image of release 0.4.0 for everything that came back there', () => {
     const others = { $object: 1, nan: NaN, big: 5n, holes: [undefined] };
-    const state = { ...others, point: new Point(), ints: Int8Array.of(1) };
-    const image = { ...others, point: { x: 1 }, ints: { $array: 'Int8Array', items: [1] } };
+    const state = { ...others, ints: Int8Array.of(1) };
+    const image = { ...others, ints: { $array: 'Int8Array', items: [1] } };
     expect(stateToPlain(state)).toStrictEqual(image);
   });
 
@@ -120,10 +120,10 @@ describe('a saved state', () => {
     expect(image).toEqual(Uint8Array.of(1));
   });
 
-  it('warns about an object that comes back as two, unless it is frozen, and about a class instance', () => {
+  it('refuses an object that would come back as two, unless it is frozen, and a class instance', () => {
     const indexed = (user) => ({ byId: new Map([[1, user]]), byName: new Map([['ann', user]]) });
-    expect(imageOfState(indexed({})).warning).toMatch(/^state.byName.ann: .* two separate copies/);
-    expect(imageOfState(indexed(Object.freeze({}))).warning).toBeUndefined();
-    expect(imageOfState([new Point()]).warning).toMatch(/^state\[0]: an instance of Point comes back without methods/);
+    expect(() => stateToPlain(indexed({}))).toThrow(/^state.byName.ann: .* come back as two/);
+    expect(() => stateToPlain(indexed(Object.freeze({})))).not.toThrow();
+    expect(() => stateToPlain([new Point()])).toThrow(/^state\[0]: an instance of Point would lose its methods/);
   });
 });

@@ -1,5 +1,5 @@
-import { className, isFieldName, type Plain, type PlainObject } from './data.js';
-import { isInstance, whyLost } from './lost-contents.js';
+import { isFieldName, type Plain, type PlainObject } from './data.js';
+import { whyLost } from './lost-contents.js';
 
 /*
  * A state's image is plain data. A Map becomes `{ $map: entries }`, a Set `{ $set: items }`, and a typed array
@@ -17,28 +17,15 @@ const TYPED_ARRAYS = Object.freeze({
 });
 type TypedArrayName = keyof typeof TYPED_ARRAYS;
 
-/** A state as plain data. `warning` describes the first part that comes back with its contents, but not as it was. */
-export interface StateImage {
-  readonly image: Plain;
-  readonly warning: string | undefined;
-}
-
-/** Converts a state to plain data. Throws TypeError, with the path, if a part would lose its contents. */
-export function imageOfState(state: unknown): StateImage {
-  const writer = new ImageWriter();
-  return { image: writer.imageOf(state), warning: writer.warning };
-}
-
 /**
- * Converts an actor's state to plain data. The state may also contain Maps, Sets and typed arrays. Throws TypeError if
- * a part would lose its contents, as a Date does.
+ * Converts an actor's state to plain data. The state may also contain Maps, Sets and typed arrays. Throws TypeError, with
+ * the path, if a part would not come back as it is: a Date, a class instance, or an object that is in the state twice.
  */
-export function stateToPlain(value: unknown): Plain {
-  return imageOfState(value).image;
+export function stateToPlain(state: unknown): Plain {
+  return new ImageWriter().imageOf(state);
 }
 
 class ImageWriter {
-  warning: string | undefined;
   readonly #seen = new Set<object>();
   readonly #ancestors: object[] = [];
   readonly #path: unknown[] = [];
@@ -52,7 +39,10 @@ class ImageWriter {
     if (this.#seen.add(value).size === size) {
       if (this.#ancestors.includes(value)) this.#refuse('a cycle cannot be stored');
       if (!Object.isFrozen(value))
-        this.#warn('this object is also elsewhere in the state, and comes back as two separate copies');
+        this.#refuse(
+          'this object is also elsewhere in the state, and would come back as two',
+          'store its id or a copy here, or freeze it',
+        );
     }
     this.#ancestors.push(value);
     const image = this.#contentsOf(value);
@@ -64,7 +54,7 @@ class ImageWriter {
     // `slice` would not copy a Buffer.
     if (value instanceof Uint8Array) return new Uint8Array(value);
     if (Array.isArray(value)) {
-      if (Object.keys(value).length > value.length) this.#warn('this array comes back without its named fields');
+      if (Object.keys(value).length > value.length) this.#refuse('the named fields of an array cannot be stored');
       return value.map((item, index) => this.#at(index, item));
     }
     if (value instanceof Map)
@@ -75,10 +65,7 @@ class ImageWriter {
       if (!Object.hasOwn(TYPED_ARRAYS, name)) this.#refuse(`a ${name} cannot be stored`);
       return { $array: name, items: Array.from(value as unknown as ArrayLike<number>) };
     }
-    if (isInstance(value)) {
-      this.#refuse(whyLost(value));
-      this.#warn(`${className(Object.getPrototypeOf(value) as object)} comes back without methods and private fields`);
-    }
+    this.#refuse(whyLost(value));
     const fields = Object.entries(value).filter(([, field]) => field !== undefined);
     if (fields.some(([name]) => name === '$map' || name === '$set' || name === '$array' || !isFieldName(name)))
       return { $array: 'Object', items: fields.map(([name, field]) => [this.#at(name, name), this.#at(name, field)]) };
@@ -94,13 +81,8 @@ class ImageWriter {
     return image;
   }
 
-  #warn(problem: string): void {
-    this.warning ??= `${describePath('state', this.#path)}: ${problem}`;
-  }
-
-  #refuse(problem: string | undefined): void {
+  #refuse(problem: string | undefined, remedy = 'a state can hold plain data, Maps and Sets'): void {
     if (problem === undefined) return;
-    const remedy = 'a state can hold plain data, Maps and Sets';
     throw new TypeError(`${describePath('state', this.#path)}: ${problem}; ${remedy}`);
   }
 }

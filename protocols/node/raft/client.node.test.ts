@@ -71,6 +71,15 @@ describe('a call', () => {
     for (const { group } of members) expect(await group.kept(undefined, PATIENT)).toStrictEqual(value);
   });
 
+  it('is rejected if its request id was used with another input', async () => {
+    const { group } = await startOne();
+    const keep = (value) => group.keep(value, { requestId: 'same', ...PATIENT });
+    const first = { at: new Date(1), tags: ['a'] };
+    await keep(first);
+    await expect(keep({ ...first, at: new Date(2) })).rejects.toMatchObject(failure('invalid', false, 'another input'));
+    expect(await keep({ tags: ['a'], at: new Date(1) })).toEqual(first);
+  });
+
   it('rejects with what the command or query threw, and the member goes on', async () => {
     const { group } = await startOne();
     const cause = { name: 'RangeError', code: 'TAKEN' };
@@ -193,6 +202,15 @@ describe('notices', () => {
   });
 });
 
+it('does not start a member whose `members` was edited', async () => {
+  const start = await cluster(['n1', 'n2'], {}, 1);
+  const first = await start('n1');
+  await first.group.add(1, PATIENT);
+  await first.node.stop();
+  await expect(start('n1', counter, { members: ['n1', 'n2'] })).rejects.toThrow('set members to [n1]');
+  expect(await (await start('n1')).group.total(undefined, PATIENT)).toBe(1);
+});
+
 it('adds and removes members', async () => {
   const start = await cluster(['n1', 'n2'], {}, 1);
   const first = await start('n1');
@@ -230,19 +248,14 @@ it('does not remove a member that the quorum needs', async () => {
 });
 
 describe('new code', () => {
-  it('upgrades the group once a command has removed what could not be stored', async () => {
+  it('runs a log whose state could not be stored, once the command is corrected', async () => {
     const start = await cluster(['n1'], { electionTimeoutMs: { min: 100, max: 200 } });
-    const commands = { spoil: (state, isSpoilt) => void (state.kept = isSpoilt ? /x/ : null) };
-    const before = await start('n1', stateMachine({ ...definition, commands }));
-    await before.group.spoil(true, PATIENT);
+    const keeping = (kept) => stateMachine({ ...definition, commands: { spoil: (state) => void (state.kept = kept) } });
+    const before = await start('n1', keeping(/x/));
+    await before.group.spoil(undefined, PATIENT);
+    await expect.poll(() => before.node.signal.reason?.message).toContain('state.kept: an instance of RegExp');
     await before.node.stop();
-    const { group, warnings } = await start(
-      'n1',
-      stateMachine({ ...definition, commands: { ...commands, one: () => 1 } }),
-    );
-    await expect.poll(() => warnings).toEqual([expect.stringContaining('cannot be upgraded: state.kept')]);
-    await group.spoil(false, PATIENT);
-    expect(await group.one(undefined, PATIENT)).toBe(1);
+    expect(await (await start('n1', keeping('x'))).group.kept(undefined, PATIENT)).toBe('x');
   });
 
   it('can use a new command only once every member has it, under the same request id', async () => {

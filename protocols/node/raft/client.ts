@@ -15,7 +15,7 @@ import { streamNotices } from './notices.js';
 export interface CommandOptions extends RequestOptions {
   /**
    * Calls of one command with the same id take effect once and get the same result, on any member, within the last
-   * 10,000 commands. At most 200 characters. Default: a random id.
+   * 10,000 commands. A call with another input is rejected as `invalid`. At most 200 characters. Default: a random id.
    */
   readonly requestId?: string | undefined;
 }

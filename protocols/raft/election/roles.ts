@@ -110,6 +110,7 @@ export function becomeLeader(turn: RaftTurn): void {
   assert(state.votedFor === state.self, 'the leader must have voted for itself');
   state.role = 'leader';
   state.leader = state.self;
+  state.identity.ledTermMax = state.term;
   concludeTransfer(turn, state.self);
   state.votes.clear();
   Object.assign(state.reads, { round: 0, confirmingRound: 0, leaseUntilMs: -Infinity, isLeaseBarred: false });
@@ -155,6 +156,7 @@ export function follow(turn: RaftTurn, leader: NodeId, round: number): void {
   }
   if (state.leader === leader && state.role === 'follower') return;
   state.leader = leader;
+  state.identity.lastLeader = { node: leader, term: state.term };
   concludeTransfer(turn, leader);
   if (state.role === 'follower') notifyStatus(turn);
   else becomeFollower(turn);

@@ -16,10 +16,25 @@ export interface Identity {
   readonly knownBy: Set<NodeId>;
   /** The first disk id announced by each peer. A recorded id never changes. */
   readonly acquaintances: Map<NodeId, string>;
+  /** This member cannot have led a later term, unless it has lost data. */
+  ledTermMax: number;
+  /** The leader that this member last followed. */
+  lastLeader: { readonly node: NodeId; readonly term: number } | undefined;
+  /** What this member has lost, and the write that records it. */
+  loss: { readonly text: string; readonly lsn: number } | undefined;
 }
 
 export function newIdentity(): Identity {
-  return { disk: '', isKnown: false, isDisowned: false, knownBy: new Set(), acquaintances: new Map() };
+  return {
+    disk: '',
+    isKnown: false,
+    isDisowned: false,
+    knownBy: new Set(),
+    acquaintances: new Map(),
+    ledTermMax: 0,
+    lastLeader: undefined,
+    loss: undefined,
+  };
 }
 
 /*

@@ -1,10 +1,13 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
+import { warn } from '../../../runtime/actor/turn.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { recordPendingWrite } from '../log/durability.js';
+import { lastIndex } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { witnessesOf } from '../parameters.js';
+import type { Progress } from '../replication/progress.js';
 import { originOf, type Identity } from './identity-state.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
 
@@ -253,3 +256,71 @@ export function unknownDiskFlag({ identity }: RaftState): { readonly unknown?: t
 
 const KNOWN = Object.freeze({});
 const UNKNOWN = Object.freeze({ unknown: true as const });
+
+/*
+ * A backup has the id of the disk that it was copied from, but lacks that disk's later votes and entries. A member that ran
+ * on it could help to elect a leader without committed entries. So a leader reminds a member of what it should have, and
+ * the member halts if its disk lacks that. The member decides, because a message may be too old to say anything about it.
+ */
+
+/** This storage key says what the member has lost. It keeps a supervisor from restarting the member into the group. */
+const LOST_DATA_CELL = 'lost-data';
+
+export function recoverLoss({ identity, term }: RaftState, cells: ReadonlyMap<string, Plain>): void {
+  const text = cells.get(LOST_DATA_CELL);
+  if (typeof text === 'string') identity.loss = { text, lsn: 0 };
+  identity.ledTermMax = term;
+}
+
+/** Leader: reminds the sender of a rejection if its log should have matched further. */
+export function remindOfLostData(
+  { context, state }: RaftTurn,
+  peer: NodeId,
+  progress: Progress,
+  { round, hintIndex, hintTerm, unknown }: RaftMessageOf<'append-rejected'>,
+): void {
+  if (unknown === true) return;
+  const { lastLeader } = state.identity;
+  // The rejected append was sent after the acknowledgement had arrived, so reordering cannot explain the rejection.
+  if (round > progress.matchRound && hintIndex < progress.match) {
+    progress.counted = Math.min(progress.counted, state.commit);
+    warn(context, `lost-${peer}`, `${peer} has lost log entries that it had acknowledged; ${remedyFor(peer)}`);
+    context.send(memberAddress(state, peer), { type: 'you-accepted', term: state.term, index: progress.match });
+  } else if (lastLeader?.node === peer && hintTerm < lastLeader.term) {
+    context.send(memberAddress(state, peer), { type: 'you-led', term: lastLeader.term });
+  }
+}
+
+export function onYouAccepted(turn: RaftTurn, { term, index }: RaftMessageOf<'you-accepted'>): void {
+  const { state } = turn;
+  const endIndex = lastIndex(state.log);
+  // The leader of a later term may have truncated the entry.
+  if (term === state.term && endIndex < index)
+    recordLoss(turn, `it acknowledged log entry ${index}, but its log ends at ${endIndex}`);
+}
+
+export function onYouLed(turn: RaftTurn, { term }: RaftMessageOf<'you-led'>): void {
+  if (term > turn.state.identity.ledTermMax) recordLoss(turn, `it led term ${term}, which its disk does not show`);
+}
+
+function recordLoss(turn: RaftTurn, loss: string): void {
+  const { context, state } = turn;
+  const { identity } = state;
+  if (sendingMember(context, state) === '' || !identity.isKnown) return;
+  // The member must not vote while it waits for the write.
+  Object.assign(identity, { isKnown: false, isDisowned: true });
+  context.storage.put(LOST_DATA_CELL, loss);
+  identity.loss = { text: loss, lsn: context.storage.pendingLsn() };
+  recordPendingWrite(turn);
+}
+
+/** Throws if a loss of data has been recorded by the write `durableLsn`, or in an earlier incarnation. */
+export function haltAfterLoss({ state: { identity, self } }: RaftTurn, durableLsn = 0): void {
+  if (identity.loss === undefined || identity.loss.lsn > durableLsn) return;
+  const cause = 'its data directory is a backup, or its disk does not honour syncs';
+  throw new Error(`${self} has lost data: ${identity.loss.text}. Probably ${cause}; ${remedyFor(self)}`);
+}
+
+function remedyFor(node: NodeId): string {
+  return `put back its newest data directory, or remove ${node} from the group and add a node with a new id`;
+}

@@ -4,7 +4,7 @@ import { activateConfigurations, replaceConfigurations } from '../configuration/
 import { wholeOf } from '../snapshots/image-in-parts.js';
 import { withoutBase } from '../snapshots/log-replacement.js';
 import { HARD_STATE_CELL } from './durability.js';
-import { recoverIdentity } from '../identity/identity.js';
+import { recoverIdentity, recoverLoss } from '../identity/identity.js';
 import { isIntact, replicaOf } from '../snapshots/snapshot.js';
 import type { StoredSnapshot } from '../snapshots/types.js';
 import { appendEntry, lastIndex, lastTerm, resetLog, type LogEntry } from './log.js';
@@ -13,7 +13,6 @@ import { observeRaft } from '../observations.js';
 import type { RaftParameters } from '../parameters.js';
 import { initialState, type RaftState, type RaftTurn } from '../state.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { warn } from '../../../runtime/actor/turn.js';
 import { membersOf } from '../configuration/configuration.js';
 
 const OBSERVED_ENTRIES_MAX = 128;
@@ -51,6 +50,7 @@ export function recoverState(durable: Durable, parameters: RaftParameters, machi
   );
   state.durableIndex = lastIndex(state.log);
   recoverIdentity(state.identity, durable.cells, hasRaftState);
+  recoverLoss(state, durable.cells);
   return state;
 }
 
@@ -111,18 +111,16 @@ export function storedFounders({ cells }: Durable): readonly NodeId[] | undefine
   return cells.get(FOUNDERS_CELL) as readonly NodeId[] | undefined;
 }
 
-/** Stores the initial members, or warns if the stored ones override the `given` parameters. */
+/** Stores the initial members, or throws if the `given` ones are neither the stored nor the current members. */
 export function recordFounders({ context, state }: RaftTurn, given: RaftParameters): void {
   const { members } = state.parameters;
   if (!state.areFoundersStored) context.storage.put(FOUNDERS_CELL, members);
   state.areFoundersStored = true;
   const current = membersOf(state.configuration);
   if (areSame(given.members, members) || areSame(given.members, current)) return;
-  warn(
-    context,
-    'members',
-    `members: [${given.members.join(', ')}] is ignored, because this group was founded by [${members.join(', ')}] and ` +
-      `now has [${current.join(', ')}]; restore the founders' list, and use addMember() or change-configuration`,
+  throw new RangeError(
+    `members: this group was founded by [${members.join(', ')}], but ${state.self} was started with [${given.members.join(', ')}]; ` +
+      `set members to [${members.join(', ')}], and change the membership with addMember(), removeMember() or change-configuration`,
   );
 }
 

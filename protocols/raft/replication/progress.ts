@@ -8,7 +8,7 @@ import type { OutgoingSnapshot } from '../snapshots/types.js';
  */
 export interface Progress {
   /**
-   * matchIndex: the follower's log durably matches up to here. It decreases only if the follower loses data.
+   * matchIndex: the follower's log durably matches up to here. It never decreases.
    * Invariant: `match < next`.
    */
   match: number;

@@ -76,11 +76,11 @@ describe('a follower that rejects an entry that it has acknowledged', () => {
     leader.advance(sentAfterMs);
     const { term, round } = leader.last('n2', 'append-entries');
     leader.from('n2', { type: 'append-rejected', term, round, prevIndex: 1, hintIndex: 0, hintTerm: 0 });
-    return [leader.taken('n2', 'append-entries'), leader.driven.warnings];
+    return [leader.taken('n2', 'append-entries'), leader.taken('n2', 'you-accepted'), leader.driven.warnings];
   };
 
-  it('gets the entry again, with a warning', () => {
-    expect(afterRejection(20)).toMatchObject([[{ prevIndex: 0 }], [expect.stringContaining('n2 has lost')]]);
+  it('is told so, and does not get the entry again', () => {
+    expect(afterRejection(20)).toMatchObject([[], [{ index: 1 }], [expect.stringContaining('n2 has lost')]]);
   });
 
   it('no longer counts towards the commit of that entry', () => {
@@ -96,7 +96,7 @@ describe('a follower that rejects an entry that it has acknowledged', () => {
   });
 
   it('is ignored if the rejection may be older than the acknowledgement', () => {
-    expect(afterRejection(0)).toEqual([[], []]);
+    expect(afterRejection(0)).toEqual([[], [], []]);
   });
 });
 

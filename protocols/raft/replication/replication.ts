@@ -1,5 +1,4 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { warn } from '../../../runtime/actor/turn.js';
 import { assert } from '../../../runtime/assert.js';
 import { commitUpTo } from './commit.js';
 import { appendEntries, truncateEntries } from '../log/durability.js';
@@ -8,7 +7,7 @@ import { NO_ROUND, type RaftMessageOf } from '../messages.js';
 import { isQuorum } from '../configuration/configuration.js';
 import { recordRoundSent } from '../reads/lease.js';
 import { answerAppliedReads, confirmRound } from '../reads/reads.js';
-import { unknownDiskFlag } from '../identity/identity.js';
+import { remindOfLostData, unknownDiskFlag } from '../identity/identity.js';
 import { HEARTBEAT_TIMER } from '../election/election-timer.js';
 import { continueTransfer, yieldToPriority } from '../election/transfer.js';
 import { becomeFollower, follow, isStaleRound, observeTerm } from '../election/roles.js';
@@ -178,13 +177,7 @@ export function onAppendRejected(turn: RaftTurn, message: RaftMessageOf<'append-
   const { peer, progress } = found;
   const { log } = turn.state;
   const { prevIndex, hintIndex, hintTerm } = message;
-  // The rejected append was sent after the acknowledgement had arrived, so reordering cannot explain the rejection.
-  if (message.round > progress.matchRound && hintIndex < progress.match && message.unknown !== true) {
-    const warning = `${peer} has lost log entries that it had acknowledged, and gets them again. This can lose committed data: never put a backup into a running group, and check that the disk honours syncs`;
-    warn(turn.context, `lost-${peer}`, warning);
-    progress.match = 0;
-    progress.counted = Math.min(progress.counted, turn.state.commit);
-  }
+  remindOfLostData(turn, peer, progress, message);
   const most = Math.min(hintIndex, prevIndex - 1);
   // If the hint precedes the start of the log, the follower needs the snapshot.
   const agreeIndex = most < log.firstIndex - 1 ? most : lastIndexOfTermAtMost(log, most, hintTerm);

@@ -21,6 +21,8 @@ type Proposal = Extract<SessionOperation, { kind: 'propose' }>;
 export interface Applied {
   readonly index: number;
   readonly result: Plain;
+  /** Tells a retry from another command with the same request id. Sessions and Orrery's own machines have none. */
+  readonly inputHash?: string;
 }
 
 /**

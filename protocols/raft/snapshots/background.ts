@@ -2,7 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import { Digest } from '../log/digest.js';
 import { imagePartsOf } from '../machine-calls.js';
 import type { RaftTurn } from '../state.js';
-import { failSnapshot, imageWithoutMachine, makeSnapshot, sessionOf, unlessUnstorable, UNNAMED } from './snapshot.js';
+import { failSnapshot, imageWithoutMachine, sessionOf, snapshotUnlessPostponed, UNNAMED } from './snapshot.js';
 import { startImage, continueImage, type ImageWriting } from './image-writing.js';
 import { firstToKeep, replaceLog, storedAt, withoutBase } from './log-replacement.js';
 import type { Snapshot, BackgroundSnapshot, StoredSnapshot } from './types.js';
@@ -39,7 +39,7 @@ export function startBackgroundSnapshot(turn: RaftTurn, head: BackgroundSnapshot
   const { replica } = state;
   const inParts = imagePartsOf(machine);
   if (inParts === undefined) {
-    const snapshot = unlessUnstorable(turn, head.index, () => makeSnapshot(machine, replica, head, context));
+    const snapshot = snapshotUnlessPostponed(turn, head);
     if (snapshot === undefined) return;
     const taking: BackgroundSnapshot = {
       head,
@@ -51,9 +51,7 @@ export function startBackgroundSnapshot(turn: RaftTurn, head: BackgroundSnapshot
     state.taking = taking;
     return prepare(turn, taking, snapshot);
   }
-  const begun = unlessUnstorable(turn, head.index, () => inParts.begin(replica.machine));
-  if (begun === undefined) return inParts.end(replica.machine);
-  const { image, list, length } = begun;
+  const { image, list, length } = inParts.begin(replica.machine);
   const writing = startImage(image, { name: list, length }, imageWithoutMachine(replica));
   state.taking = { head, writing, joining: undefined, stored: undefined, dueMs: context.nowMs() + PAUSE_MS };
   context.setTimer(TIMER, PAUSE_MS, { type: 'snapshot-due' });
@@ -78,12 +76,10 @@ export function onSnapshotDue(turn: RaftTurn): void {
   if (joining === undefined) {
     const untilMs = sinceMs + Math.max(STEP_MS, (sinceMs - taking.dueMs) * STEP_PER_DELAY);
     const isTimeOver = (): boolean => context.nowMs() >= untilMs;
-    const isComplete = unlessUnstorable(turn, taking.head.index, () =>
-      continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes, isTimeOver),
-    );
-    if (isComplete !== false) machine.inParts?.end(state.replica.machine);
-    if (isComplete === undefined) return;
-    if (isComplete) taking.joining = startJoining(writing.size);
+    if (continueImage(writing, machine, state.replica.machine, state.parameters.snapshotStepBytes, isTimeOver)) {
+      machine.inParts?.end(state.replica.machine);
+      taking.joining = startJoining(writing.size);
+    }
   } else if (joinPieces(writing, joining)) {
     return prepare(turn, taking, snapshotOf(taking, joining));
   }

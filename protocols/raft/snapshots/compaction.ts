@@ -1,7 +1,7 @@
 import { assert } from '../../../runtime/assert.js';
 import { prefixHashAt, termAt } from '../log/log.js';
 import type { RaftState, RaftTurn } from '../state.js';
-import { makeSnapshot, unlessUnstorable } from './snapshot.js';
+import { snapshotUnlessPostponed } from './snapshot.js';
 import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
 import { estimatedStateBytes, isFull } from './state-size.js';
 import { startBackgroundSnapshot } from './background.js';
@@ -20,7 +20,7 @@ export function compactWhenDue(turn: RaftTurn): void {
 
 /** Takes a snapshot at the applied index. A large one is written in the background, unless the actor is stopping. */
 export function takeSnapshot(turn: RaftTurn, { inOneTurn = false } = {}): void {
-  const { context, state } = turn;
+  const { state } = turn;
   const { applied } = state;
   const { index, configuration } = configurationAt(state, applied);
   const term = termAt(state.log, applied);
@@ -31,7 +31,7 @@ export function takeSnapshot(turn: RaftTurn, { inOneTurn = false } = {}): void {
   const head = { index: applied, term, prefixHash, configurationIndex: index, configuration };
   if (!inOneTurn && estimatedStateBytes(state) > state.parameters.snapshotStepBytes)
     return startBackgroundSnapshot(turn, head);
-  const snapshot = unlessUnstorable(turn, applied, () => makeSnapshot(turn.machine, state.replica, head, context));
+  const snapshot = snapshotUnlessPostponed(turn, head);
   if (snapshot !== undefined) replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied) - 1));
 }
 

@@ -1,8 +1,8 @@
-import { messageOfThrown, type Plain, type PlainObject } from '../../../runtime/schema/data.js';
+import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
 import { stateFromPlain } from '../../../runtime/schema/state-image.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { AnyStateMachine } from '../machine.js';
-import { imageOf, imagePartsOf, isOwnMachine } from '../machine-calls.js';
+import { imageOf, imagePartsOf, SnapshotPostponed } from '../machine-calls.js';
 import { Digest } from '../log/digest.js';
 import { imageOfSessions, sessionsOfImage, type SessionsImage } from '../sessions/session-image.js';
 import type { RaftTurn, Replica } from '../state.js';
@@ -12,14 +12,18 @@ import type { Snapshot, SnapshotHead } from './types.js';
 import { warn } from '../../../runtime/actor/turn.js';
 import { observeRaft } from '../observations.js';
 
-/** Throws if the state cannot be stored. Warnings go to `context`. */
+/** Release 0.5.0 writes no `inputHash`, and ignores one. */
+type RequestImage =
+  | readonly [requestId: string, index: number, result: Plain]
+  | readonly [requestId: string, index: number, result: Plain, inputHash: string];
+
+/** Throws if the state cannot be stored. */
 export function makeSnapshot(
   machine: AnyStateMachine,
   replica: Replica,
   head: Omit<SnapshotHead, 'size' | 'session'>,
-  context?: object,
 ): Snapshot {
-  const plain = { machine: imageOf(machine, replica.machine, context), ...imageWithoutMachine(replica) };
+  const plain = { machine: imageOf(machine, replica.machine), ...imageWithoutMachine(replica) };
   const image = new RecordCodec().encodePlain(plain);
   // In V8, a spread followed by new fields creates new hidden classes on every call.
   return { head: Object.assign({}, head, { size: image.length, session: sessionOf(head, digestOf(image)) }), image };
@@ -27,8 +31,9 @@ export function makeSnapshot(
 
 /** Returns the replicated state other than the state machine. It shares no mutable data with the replica. */
 export function imageWithoutMachine(replica: Replica): PlainObject {
-  const requests: (readonly [string, number, Plain])[] = [];
-  for (const [requestId, { index, result }] of replica.requests) requests.push([requestId, index, result]);
+  const requests: RequestImage[] = [];
+  for (const [requestId, { index, result, inputHash }] of replica.requests)
+    requests.push(inputHash === undefined ? [requestId, index, result] : [requestId, index, result, inputHash]);
   return { requests, sessions: imageOfSessions(replica.sessions), stateHash: replica.stateHash };
 }
 
@@ -50,7 +55,7 @@ export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 
   const decoded = new RecordCodec().decodePlain(split?.rest ?? image) as unknown as
     | {
         readonly machine: Plain;
-        readonly requests: readonly (readonly [string, number, Plain])[];
+        readonly requests: readonly RequestImage[];
         readonly sessions: SessionsImage;
         readonly stateHash: number;
       }
@@ -61,7 +66,12 @@ export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 
       restoring && split
         ? restoring.restore(decoded.machine, split.parts)
         : (machine.ofImage ?? stateFromPlain).call(machine, decoded.machine),
-    requests: new Map(decoded.requests.map(([requestId, index, result]) => [requestId, { index, result }])),
+    requests: new Map(
+      decoded.requests.map(([requestId, index, result, inputHash]) => [
+        requestId,
+        inputHash === undefined ? { index, result } : { index, result, inputHash },
+      ]),
+    ),
     // Set explicitly, so that installing this replica clears the member's old ring buffer.
     requestRing: undefined,
     sessions: sessionsOfImage(decoded.sessions),
@@ -92,13 +102,16 @@ export function failSnapshot(
   warn(context, reason, `a snapshot failed, so the log is kept and grows until one succeeds: ${reason}`);
 }
 
-/** Calls `read`, which reads the state for the snapshot at `index`. If it throws, fails the snapshot. */
-export function unlessUnstorable<T>(turn: RaftTurn, index: number, read: () => T): T | undefined {
+/** Takes a snapshot in one turn. Returns undefined if the machine has postponed it. */
+export function snapshotUnlessPostponed(
+  turn: RaftTurn,
+  head: Omit<SnapshotHead, 'size' | 'session'>,
+): Snapshot | undefined {
   try {
-    return read();
+    return makeSnapshot(turn.machine, turn.state.replica, head);
   } catch (error) {
-    if (isOwnMachine(turn.machine)) throw error;
-    failSnapshot(turn, { index, size: 0 }, messageOfThrown(error));
+    if (!(error instanceof SnapshotPostponed)) throw error;
+    failSnapshot(turn, { index: head.index, size: 0 }, error.message);
     return undefined;
   }
 }

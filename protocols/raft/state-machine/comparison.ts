@@ -11,6 +11,7 @@ import { replicaOfMember, type Upgrade } from './upgrade.js';
 /*
  * Nothing can keep a command from reading the clock, or a query from changing the state. So the leader regularly has all
  * members hash their states at one log index. If a hash differs, it warns and replicates its own state, as in an upgrade.
+ * Hashing also finds a state that cannot be stored long before the first snapshot, so a group of one does it too.
  */
 
 export interface Comparison {
@@ -34,7 +35,7 @@ const INTERVAL_MS_PER_BYTE = 0.02;
 /** Leader: starts a round if one is due. No member can have applied more than the leader's last entry. */
 export function requestHashes({ context, state }: RaftTurn, comparison: Comparison, own: Signature): void {
   const { agreed, hashing } = replicaOfMember(state);
-  const isDue = context.nowMs() >= comparison.nextAtMs && state.peers.length > 0;
+  const isDue = context.nowMs() >= comparison.nextAtMs;
   if (state.role !== 'leader' || !isDue || !plainEqual(agreed, own)) return;
   const index = lastIndex(state.log);
   const seed = Math.floor(context.nowMs());
@@ -58,11 +59,10 @@ export function reportHash({ context, state }: RaftTurn, comparison: Comparison)
   const { latest, seed, unreportedIndex: index } = hashing;
   if (latest === undefined || index === undefined) return;
   hashing.unreportedIndex = undefined;
-  const { hash, calls, bytes, isPartial, error } = latest;
+  const { hash, calls, bytes, isPartial } = latest;
   const leastMs = isPartial ? PARTIAL_INTERVAL_MS : INTERVAL_MIN_MS;
   comparison.nextAtMs = context.nowMs() + Math.max(leastMs, bytes * INTERVAL_MS_PER_BYTE);
-  if (error !== undefined) warn(context, 'unstorable', `the next snapshot will fail: ${error}`);
-  else if (state.leader !== '')
+  if (state.leader !== '')
     context.send(`${state.leader}/${state.actorPath}`, { type: 'state-hashed', index, seed, hash, calls });
 }
 

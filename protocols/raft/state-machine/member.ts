@@ -58,7 +58,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
-    const upgrade: Upgrade = { first, confirmedMs: new Map(), differedAt: -1, writing: undefined, failure: undefined };
+    const upgrade: Upgrade = { first, confirmedMs: new Map(), differedAt: -1, writing: undefined };
     const comparison: Comparison = { nextAtMs: 0, index: 0, seed: 0, hashes: new Map(), named: new Set() };
     return Object.assign(state, { upgrade, comparison });
   };
@@ -171,8 +171,9 @@ function findRefusal(
   if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
   if (!agreed.commands.includes(name)) {
     const missing = unconfirmedPeers(turn, upgrade).join(', ');
-    const why = missing === '' ? upgrade.failure?.reason : `waiting for ${missing} to run the same code`;
-    return unavailable(`the command ${name} is available after the upgrade; ${why}`);
+    return unavailable(
+      `the command ${name} is available after the upgrade; waiting for ${missing} to run the same code`,
+    );
   }
   if (after !== undefined && lastIndex(state.log) - after >= REQUEST_WINDOW)
     return unavailable(`${REQUEST_WINDOW} commands came after this one was first sent, so it could be a duplicate`);

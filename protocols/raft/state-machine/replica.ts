@@ -3,6 +3,7 @@ import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { Applied, StateMachine } from '../machine.js';
+import { SnapshotPostponed } from '../machine-calls.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
 import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
@@ -60,7 +61,7 @@ export function replicate(definition: AnyDefinition, version: number): StateMach
     query: (replica, query) => (isCall(query) ? runQuery(definition, version, replica, query) : null),
     toImage({ data, newResultBytes: _bytes, hashing: _hashing, isBeingEncoded: _flag, ...rest }) {
       if (isProvisional(rest, version))
-        throw new Error(`version ${version} of the state is stored only once every member runs it`);
+        throw new SnapshotPostponed(`version ${version} of the state is stored only once every member runs it`);
       return { ...rest, graph: toGraph(data, 'state') };
     },
     ofImage(image) {

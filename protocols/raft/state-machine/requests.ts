@@ -1,5 +1,6 @@
 import { copyPlain, isFieldName, isPlain, messageOfThrown, toPlain, type Plain } from '../../../runtime/schema/data.js';
 import { isInstance } from '../../../runtime/schema/lost-contents.js';
+import { canonicalGraph } from './canonical-graph.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
 
 /*
@@ -59,4 +60,11 @@ export function thrownOf(error: unknown): Thrown {
 
 export function isCall(value: Plain): value is Call {
   return typeof (value as Partial<Call> | null)?.name === 'string';
+}
+
+/** The part of a log entry that is the same in every retry of a call. */
+export function inputOf(command: Plain): Plain {
+  if (!isCall(command)) return null;
+  const { after: _after, graph, ...call } = command;
+  return graph === undefined ? call : { ...call, graph: canonicalGraph(graph) };
 }

@@ -1,4 +1,3 @@
-import { messageOfThrown } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { graphInSlices } from './graph.js';
 import { hashSample } from './state-sample.js';
@@ -13,8 +12,6 @@ export interface StateHash {
   readonly isPartial: boolean;
   /** The commands and queries that ran since the hash before this one. */
   readonly calls: readonly string[];
-  /** Why the state cannot be stored. The hash is incomplete then. */
-  readonly error: string | undefined;
 }
 
 /** What a replica keeps for comparisons with the other members. It is not replicated. */
@@ -47,18 +44,14 @@ export function hashIfRequested(hashing: Hashing, data: unknown, appliedIndex: n
   Object.assign(hashing, { requestedIndex: undefined, unreportedIndex: requestedIndex });
 }
 
+/** Throws if the state cannot be stored, which halts the member. Its log could never be compacted. */
 function hashOf(data: unknown, seed: number, calls: readonly string[]): StateHash {
   const digest = new Digest();
-  let error: string | undefined;
   let slices = 0;
-  try {
-    for (const slice of graphInSlices(data, 'state')) {
-      digest.plain(slice);
-      if (++slices === SLICES_MAX) break;
-    }
-    if (slices === SLICES_MAX) hashSample(digest, data, seed);
-  } catch (thrown) {
-    error = messageOfThrown(thrown);
+  for (const slice of graphInSlices(data, 'state')) {
+    digest.plain(slice);
+    if (++slices === SLICES_MAX) break;
   }
-  return { hash: digest.value(), bytes: digest.bytes, isPartial: slices === SLICES_MAX, calls, error };
+  if (slices === SLICES_MAX) hashSample(digest, data, seed);
+  return { hash: digest.value(), bytes: digest.bytes, isPartial: slices === SLICES_MAX, calls };
 }

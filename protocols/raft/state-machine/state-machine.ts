@@ -1,5 +1,6 @@
 import { EXTENSION, type MemberExtension } from '../raft.js';
 import type { AnyStateMachine } from '../machine.js';
+import { INPUT_OF } from '../machine-calls.js';
 import {
   signatureOf,
   validateDefinition,
@@ -10,6 +11,7 @@ import {
 } from './definition.js';
 import { extendMember } from './member.js';
 import { replicate } from './replica.js';
+import { inputOf } from './requests.js';
 
 /** The result of `stateMachine`. Pass it to `raftMember` and to `raftClient`. */
 export interface TypedMachine<C = unknown, Q = unknown> extends AnyStateMachine {
@@ -37,5 +39,5 @@ export function stateMachine<
     extend: (raft) => extendMember(raft, machine, given),
   };
   const { commands, queries = {} as Q } = definition;
-  return Object.assign(machine, { commands, queries, [EXTENSION]: extension });
+  return Object.assign(machine, { commands, queries, [EXTENSION]: extension, [INPUT_OF]: inputOf });
 }

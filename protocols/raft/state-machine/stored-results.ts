@@ -18,10 +18,10 @@ export function dropOldResults(state: RaftState): void {
   machine.newResultBytes = 0;
   const { requests } = state.replica;
   let keptBytes = 0;
-  for (const [requestId, { index, result }] of [...requests].reverse()) {
-    const bytes = estimatedBytes(result);
+  for (const [requestId, applied] of [...requests].reverse()) {
+    const bytes = estimatedBytes(applied.result);
     if (bytes < SMALL_BYTES) continue;
     keptBytes += bytes;
-    if (keptBytes > KEPT_BYTES_MAX) requests.set(requestId, { index, result: DROPPED });
+    if (keptBytes > KEPT_BYTES_MAX) requests.set(requestId, { ...applied, result: DROPPED });
   }
 }

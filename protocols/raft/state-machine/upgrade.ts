@@ -1,7 +1,5 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { warn } from '../../../runtime/actor/turn.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
-import { messageOfThrown } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { lastIndex } from '../log/log.js';
 import { onPropose } from '../proposals.js';
@@ -28,8 +26,6 @@ export interface Upgrade {
   differedAt: number;
   /** Leader: the state that it is writing into the log in `term`. No command is accepted meanwhile. */
   writing: Writing | undefined;
-  /** Why the state could not be encoded, and when to try again. A command may have repaired it by then. */
-  failure: { readonly reason: string; readonly retryAtMs: number } | undefined;
 }
 
 interface Writing {
@@ -45,7 +41,6 @@ interface Writing {
 /** The encoder of each state that is being written. It is kept outside the actor's state, which tools must be able to copy. */
 export type Encoders = WeakMap<Writing, Generator<Graph, void>>;
 
-const RETRY_AFTER_TIMEOUTS = 5;
 const PART_BYTES_MAX = 512 * 1024;
 
 export function replicaOfMember({ replica }: RaftState): MachineReplica {
@@ -73,8 +68,7 @@ export function unconfirmedPeers({ context, state }: RaftTurn, { confirmedMs }: 
 
 /** Whether the leader may replicate its state. It then accepts no commands, so that its log drains. */
 export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): boolean {
-  const { context, state } = turn;
-  if (context.nowMs() < (upgrade.failure?.retryAtMs ?? -Infinity)) return false;
+  const { state } = turn;
   if (!needsUpgrade(state, own)) return needsRepair(state, upgrade);
   const isNew = replicaOfMember(state).agreed === null;
   return isNew || isWritingState(state, upgrade) || unconfirmedPeers(turn, upgrade).length === 0;
@@ -97,20 +91,13 @@ export function continueUpgrade(turn: RaftTurn, upgrade: Upgrade, own: Signature
 }
 
 /** Encoding a large state in one turn would stop the heartbeats, and every leader that tried would be deposed. */
-function encodeNextSlice({ context, state }: RaftTurn, upgrade: Upgrade, writing: Writing, encoders: Encoders): void {
+function encodeNextSlice({ state }: RaftTurn, upgrade: Upgrade, writing: Writing, encoders: Encoders): void {
   const { agreed, data } = replicaOfMember(state);
   if (!encoders.has(writing)) {
     writing.slices.length = 0;
     encoders.set(writing, graphInSlices(agreed === null ? upgrade.first : data, 'state'));
   }
-  try {
-    const { done, value } = encoders.get(writing)!.next();
-    if (done === true) writing.bytes = new RecordCodec().encodePlain(writing.slices.splice(0));
-    else writing.slices.push(new RecordCodec().encodePlain(value));
-  } catch (error) {
-    const reason = `the group cannot be upgraded: ${messageOfThrown(error)}`;
-    const retryAtMs = context.nowMs() + RETRY_AFTER_TIMEOUTS * state.parameters.electionTimeoutMs.max;
-    Object.assign(upgrade, { writing: undefined, failure: { reason, retryAtMs } });
-    warn(context, reason, reason);
-  }
+  const { done, value } = encoders.get(writing)!.next();
+  if (done === true) writing.bytes = new RecordCodec().encodePlain(writing.slices.splice(0));
+  else writing.slices.push(new RecordCodec().encodePlain(value));
 }
