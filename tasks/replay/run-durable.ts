@@ -371,7 +371,7 @@ class Execution {
 
   #stopIfNeeded(): void {
     const status = { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations };
-    const stop = stopOf(this.#function, this.#deliveries, status);
+    const stop = stopOf(this.#function, this.#deliveries, status, this.#port.runId);
     if (stop !== undefined) this.#stop(stop);
   }
 

@@ -1,5 +1,7 @@
 import { assert } from '../../runtime/assert.js';
-import { UNREAD_SIGNAL_REASON } from '../../scheduler/durable/index.js';
+import { isChildRunId, UNREAD_SIGNAL_REASON } from '../../scheduler/durable/index.js';
+import { whyNotKept } from '../../scheduler/model/index.js';
+import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import type { Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
@@ -35,7 +37,12 @@ interface RunStatus {
  * failures the function had dealt with. For example, a function that returns the winner of a race stops with
  * `finished`, so that the loser is aborted.
  */
-export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status: RunStatus): Stop | undefined {
+export function stopOf(
+  durable: ReplayedFunction,
+  deliveries: Deliveries,
+  status: RunStatus,
+  runId: string,
+): Stop | undefined {
   const { end, exceededLimit } = durable;
   const { retried, recordedFailure } = deliveries;
   const { compensations } = status;
@@ -48,6 +55,10 @@ export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status
   if (mistake !== undefined) return { cause: 'failed', reason: mistake, isMistake: true };
   if (end === undefined)
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };
+  // A parent gets such a result as a failure, and may then do the work in another way.
+  const mustDeliver = end.type === 'returned' && !compensations.isEmpty && isChildRunId(runId);
+  const unstorable = mustDeliver ? whyUnstorable(end.value) : undefined;
+  if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
   if (end.type !== 'threw') return status.open.size > 0 ? { cause: 'finished', reason: '' } : undefined;
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
@@ -56,6 +67,11 @@ export function stopOf(durable: ReplayedFunction, deliveries: Deliveries, status
   const hasFailedStep = durable.handledTurns !== undefined;
   const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
+}
+
+function whyUnstorable(value: unknown): string | undefined {
+  const result = resultOfReturnValue(value);
+  return result.ok ? whyNotKept(result.value) : undefined;
 }
 
 /** How a run ends once it has no work and no compensation left. */

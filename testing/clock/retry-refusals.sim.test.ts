@@ -134,6 +134,25 @@ test.each(KINDS)('the open retry of a %s run holds its dedupeWhileOpen key', asy
   expect((await order.submit(0, { key: 'k' })).id).toBe(retry.id);
 });
 
+test.each(KINDS)('the retry of a %s run is cancelled by the id of that run', async (kind) => {
+  const { scheduler, failed } = await orderOf(kind);
+  const first = await failed();
+  await scheduler.task('order').pause();
+  const retry = await first.retry();
+  expect(await first.cancel()).toBe(true);
+  await scheduler.task('order').resume();
+  await expect(retry.result()).rejects.toMatchObject({ state: 'CANCELLED' });
+});
+
+test.each(KINDS)('the key of a %s run lasts as long again after a retry', async (kind) => {
+  const { scheduler, order, failed } = await orderOf(kind);
+  const first = await failed({ key: 'k' });
+  await scheduler.advance('29d');
+  const retry = await ended(first.retry());
+  await scheduler.advance('3d');
+  expect(await order.submit(0, { key: 'k' })).toMatchObject({ id: retry.id, isDuplicate: true });
+});
+
 const lost = (): never => {
   throw new Error('no response');
 };

@@ -353,3 +353,13 @@ describe.each([
     expect([await (await first.retry()).result(), calls]).toEqual(['ship 1', ['ship 1']]);
   });
 });
+
+test('a child whose result cannot be stored compensates its steps before its parent goes on', async () => {
+  const { scheduler, calls, step, undoable } = await open();
+  const pay = scheduler.durable('pay', (_input: null, run) => undoable(run, 'charge').then(() => new Response()));
+  const order = scheduler.durable('order', (_input: null, run) =>
+    run.call('pay', pay, null).catch(() => step(run, 'backup')),
+  );
+  await (await order.submit(null)).result();
+  expect(calls).toEqual(['charge 1', 'undo charge 1', 'backup 1']);
+});

@@ -108,8 +108,8 @@ export function journalCopied(context: ApiContext, state: ApiState, settled: Com
 }
 
 /**
- * Creates a retry that takes the failed run's place. It holds that run's `dedupeWhileOpen` key. If it is durable, signals
- * for that run's id or key reach it.
+ * Creates a retry that takes the failed run's place. It holds that run's dedupe key, and gets the signals and
+ * cancellations for that run's id or key.
  */
 export function createSuccessor(
   context: ApiContext,
@@ -151,10 +151,11 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   }
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
-  // Once the dedupe key is free, a signal's key leads to the run that got the signal, and from there to this retry.
-  const lasting = hasReusableKey(task) ? { ...record, untilMs: createdMs + DURABLE_LIMITS.signalKeyMs } : record;
-  const successors = [...(task.durable === true ? ids : [])].map((id) =>
-    put(successorKey(id), id === keyId ? record : lasting),
+  // A plain dedupe key lasts as long again. A reusable one is free once the retry ends, but a signal's key then still
+  // leads to the run that got the signal, and from there to this retry.
+  const [keyMs, idMs] = hasReusableKey(task) ? [0, DURABLE_LIMITS.signalKeyMs] : [state.options.dedupeKeyMs, 0];
+  const successors = [...ids].map((id) =>
+    put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),
   );
   createManualRun(context, state, request, run, {
     compare: takesKey

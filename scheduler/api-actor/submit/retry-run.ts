@@ -79,8 +79,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   if (typeof retry === 'string') return refuse(retry);
   const execution = { ...retry, ...(trace && { trace }), ...(failure && { failure }) };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
-  const takesPlace = (run.task.durable === true || task.dedupeWhileOpen === true) && !resumesCompensation(run);
-  if (takesPlace) createSuccessor(context, state, caller, run, execution);
+  if (state.options.assigns && !resumesCompensation(run)) createSuccessor(context, state, caller, run, execution);
   else createManualRun(context, state, caller, execution);
 }
 
