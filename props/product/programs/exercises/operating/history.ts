@@ -238,8 +238,10 @@ export async function backups(): Promise<void> {
     echo.schedule('leap', LEAP_DAY, 1),
   ]);
   await sleep(2 * REACTION_MS);
-  // These runs move between keys while the backup reads its pages.
-  const moving = await own.scheduler.task('echo', { limit: { concurrency: 1 } }).submitMany(upTo(16));
+  // These runs move between keys while the backup reads its pages. One that it finds running needs a second attempt.
+  const moving = await own.scheduler
+    .task('echo', { limit: { concurrency: 1 }, retry: { maxAttempts: 2 } })
+    .submitMany(upTo(16));
   const backup = await buffer(await open(`POST ${base}backup`));
   await running.cancel();
   const lastToken = await resultOf(token.submit(null));
