@@ -91,6 +91,16 @@ describe.skipIf(!hasDatabases)('the change log reports every kind of write', () 
     await check(postgres({ init, settings: SETTINGS }), prelude, nonWrites, kinds);
   });
 
+  test('but no notification of a transaction that fails when it commits', async () => {
+    const prelude = `const [a, b] = [await connect(), await connect()];
+      async function run() {
+        for (const each of [a, b]) await each.query('BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO t SELECT count(*) FROM t; NOTIFY t');
+        assert.deepEqual([await a.outcome('COMMIT'), await b.outcome('COMMIT')], ['ok', '40001']);
+      }`;
+    const [rows] = await rowsAfter(postgres({ init: 'CREATE TABLE t (n int)' }), prelude, [{ write: '' }]);
+    expect(rows.map(({ name }) => name)).toEqual(['NOTIFY t', 't']);
+  });
+
   test('of Redis', async () => {
     const commands = await redisCommands();
     const all = commands.flatMap((command) => (command[9]?.length > 0 ? command[9] : [command]));

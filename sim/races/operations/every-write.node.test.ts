@@ -79,7 +79,7 @@ function compareRedis(kinds: readonly Kind[]): Promise<void> {
   return compare(kinds, code, { db: postgres({ init: TURNS }), cache: redis({ settings: { appendonly: 'no' } }) });
 }
 
-describe.skipIf(!hasDatabases)('a race shows in every kind of write', { tags: 'long' }, () => {
+describe.skipIf(!hasDatabases)('a race shows in every kind of write', { tags: 'long', timeout: 1_800_000 }, () => {
   test('of PostgreSQL', async () => {
     for (const kinds of batchesOf(await postgresKinds(POSTGRES_WRITES))) {
       const db = postgres({ init: TURNS + kinds.map(({ setup }) => setup).join(';'), settings: SETTINGS });

@@ -9,10 +9,11 @@ const SESSION = 'the queue of notifications';
 /**
  * An entry of the queue has four 32-bit numbers: its length, its database, its transaction and its sender. Its channel and
  * payload follow, each with a closing zero. An entry without a database fills the end of a page.
+ * A serializable transaction can still fail after it has queued its notifications.
  */
 const INSTALL = `
   create function orrery.pad(round int) returns void language plpgsql as $$ begin
-    perform pg_notify('orrery', rpad(round || ' ' || page, 7000))
+    perform pg_notify('orrery_padding', rpad(round || ' ' || page, 7000))
     from generate_series(0, coalesce((select setting::int from pg_settings where name = 'notify_buffers'), 8) + 1) page;
   end $$;
 
@@ -30,7 +31,8 @@ const INSTALL = `
           channel := convert_from(substr(entry, 1, position('\\x00' in entry) - 1), 'UTF8');
           entry := substr(entry, position('\\x00' in entry) + 1);
           payload := convert_from(substr(entry, 1, position('\\x00' in entry) - 1), 'UTF8');
-          if channel <> 'orrery' then if has_started then return next; end if;
+          if channel <> 'orrery_padding' then
+            if has_started and pg_xact_status(orrery.number_at(bytes, at + 8)::text::xid8) <> 'aborted' then return next; end if;
           elsif starts_with(payload, round || ' ') then return;
           else has_started := starts_with(payload, round - 1 || ' ');
           end if;
@@ -47,7 +49,7 @@ export class Notifications {
   /** Call this once the schema `orrery` exists in the database. */
   *start(user: string, database: string): Calls {
     yield* connect(SESSION, user, database);
-    yield* query(SESSION, `${INSTALL} listen orrery`);
+    yield* query(SESSION, `${INSTALL} listen orrery_padding`);
     yield* query(SESSION, 'select orrery.pad(0)');
     yield* this.keepQueue();
   }

@@ -37,7 +37,8 @@ const MARK_SETVAL = `
   alter function pg_catalog.setval(regclass, bigint) rename to orrery_setval;
   create function orrery.mark(rel regclass) returns void language sql security definer as 'insert into orrery.marks values (rel)';
   create function pg_catalog.setval(regclass, bigint, boolean default true) returns bigint strict
-    begin atomic select orrery.mark($1); select pg_catalog.orrery_setval($1, $2, $3); end;`;
+    begin atomic select orrery.mark($1); select pg_catalog.orrery_setval($1, $2, $3); end;
+  grant execute on function orrery.mark, pg_catalog.setval to public;`;
 
 /** `first` and `was_called` are a sequence's state at the start. `last` and `file` are its state before the trial. */
 export function installSequences(skippedIds: number): string {

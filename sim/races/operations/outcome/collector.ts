@@ -33,7 +33,8 @@ export class Collector {
     return {
       rows: compared,
       results: this.results.toSorted((a, b) => a.slot - b.slot),
-      uncompared: [...new Set(uncompared.map(({ name }) => name))].sort(),
+      // What the servers do without any operation, such as a migration, is not checked.
+      uncompared: this.results.length === 0 ? [] : [...new Set(uncompared.map(({ name }) => name))].sort(),
     };
   }
 
