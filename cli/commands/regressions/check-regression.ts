@@ -74,9 +74,11 @@ async function describeFailureAtEnd(
   whole: RunResult,
   timeoutS: number | undefined,
 ): Promise<string | undefined> {
-  if (whole.violations.length === 0) return undefined;
+  // Only the saved property counts, because the original run's other requests may no longer fit the scenario.
+  const isSaved = ({ property }: Violation): boolean => property === saved.violation?.property;
+  if (!whole.violations.some(isSaved)) return undefined;
   const original = await saved.original?.uncut.tryRerun(timeoutS);
-  const [violation] = typeof original === 'object' ? original.violations : [];
+  const violation = typeof original === 'object' ? original.violations.find(isSaved) : undefined;
   return violation && `${violation.property} fails in the run from which it was minimised: ${violation.message}`;
 }
 
