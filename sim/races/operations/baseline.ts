@@ -37,6 +37,8 @@ export class Baseline {
   readonly uncompared = new Map<string, string>();
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
+  /** The operations that have used a Redis key in some serial order. */
+  readonly keyUsers = new Set<string>();
   /** Why the connections of each refused operation may have failed. */
   readonly advice = new Map<string, readonly string[]>();
   private readonly aloneByOperation = new Map<string, Repetition>();
@@ -90,15 +92,6 @@ export class Baseline {
     if (!repetition.needsFreshBoots) await this.learnReplicaIds(first);
     await this.idle.noteSharedWrites(name, repetition.runs, (recorded) => this.run(recorded, 'recorded'));
     return repetition;
-  }
-
-  /** The operations that use a Redis key when they run alone. */
-  get keyUsers(): readonly string[] {
-    const usesKey = ({ accesses }: TrialRun): boolean =>
-      accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
-    return [...this.aloneByOperation].flatMap(([name, { runs }]) =>
-      !runs.some(({ failure }) => failure) && usesKey(runs[0]) ? name : [],
-    );
   }
 
   /** Asserts that `watchAlone` has run for the operation. */
@@ -158,6 +151,7 @@ export class Baseline {
         this.uncompared.set(entry, [...new Set(trial.operations)].join(' + ') || 'an idle server');
     if (isSerial(trial) && trial.timing === undefined) {
       this.idle.noteOwnWrites(run);
+      if (lastUsesKey(run)) this.keyUsers.add(lastOf(trial.operations));
       this.noteLag(run);
     }
     return run;
@@ -233,6 +227,11 @@ export class Baseline {
   private differingData(a: TrialRun, b: TrialRun): readonly string[] {
     return entriesFor(this.comparison.differences(a.rows, b.rows));
   }
+}
+
+function lastUsesKey({ spans, accesses }: TrialRun): boolean {
+  const startUs = (spans.at(-1)?.startMs ?? Infinity) * 1000;
+  return accesses.some(({ sent, touches }) => sent.atUs >= startUs && touches.some(({ kind }) => kind === 'key'));
 }
 
 function variedTrial(trial: Trial): Trial {

@@ -250,6 +250,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
   test.each([
     ['sums up rows every 3 s', 'addLine', every(BILL, 3_000)],
     ['sums up rows every 11 s', 'addLine', every(BILL, 11_000)],
+    ['sums up the rows of two operations', 'addLine lineIfStocked', every(BILL, 3_000)],
     ['closes the row that the operations add to', 'addToLine', every('bill', 3_000)],
     ['changes rows every 15 s', 'addLine', every(NEGATE, 15_000)],
     ['two replicas run under a lock', 'addLine', every('bill', 3_000, 2)],

@@ -42,7 +42,7 @@ export async function withLaterReads(
   kind: BootKind,
 ): Promise<Suspect | undefined> {
   let unread = suspect.cacheMatches ?? [];
-  if (unread.length === 0) return suspect;
+  if (unread.length === 0 || baseline.keyUsers.size === 0) return suspect;
   for (const later of baseline.keyUsers) {
     const run = await baseline.run({ ...suspect.run.trial, later }, kind);
     // This run has its own generated ids, so its own differences name the keys.
