@@ -147,8 +147,7 @@ export class Baseline {
     this.comparison.noise.notice(run.rows);
     for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
     for (const entry of run.uncompared)
-      if (!this.uncompared.has(entry))
-        this.uncompared.set(entry, [...new Set(trial.operations)].join(' + ') || 'an idle server');
+      if (!this.uncompared.has(entry)) this.uncompared.set(entry, [...new Set(trial.operations)].join(' + '));
     if (isSerial(trial) && trial.timing === undefined) {
       this.idle.noteOwnWrites(run);
       if (lastUsesKey(run)) this.keyUsers.add(lastOf(trial.operations));
