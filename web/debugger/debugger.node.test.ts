@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -65,6 +65,7 @@ describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
     await openFile(page, failure.file);
     expect(statSync(failure.file).size).toBeLessThan(2_000_000);
     expect(await textOf('#status code')).toBe(readArtifact(failure.artifact).fingerprint);
+    expect(await textOf('#status .good')).toContain('Reproduced in this browser');
     expect(await textOf('[aria-label=Changes]')).toMatch(/decided\.t\d+: nothing → done/);
     expect(await textOf('[aria-label=Effects]')).toContain('storage.put balance');
     expect(await textOf('.ran')).toContain("context.observe({ type: 'moved'");
@@ -139,6 +140,110 @@ describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
     expect(await textOf('#status')).toMatch(status);
     expect(await textOf('.headline')).toBe('n1/a observes ran');
     expect(await textOf('[aria-label=State]')).toBe('');
+    expect(await find('ran')).toMatch(/of 3/);
+  });
+
+  async function find(query: string): Promise<string> {
+    await page.fill('[type=search]', query);
+    await page.keyboard.press('Enter');
+    await page.waitForSelector('[role=search] .note:not(:empty):not(:text("searching"))');
+    return textOf('[role=search] .note');
+  }
+
+  const heading = (step: string) => page.waitForSelector(`[aria-label=Step] h2:text-is("Step ${step}")`);
+
+  it('finds the words of the story, the effects, the changes and the faults, in any case', async () => {
+    await openFile(page, failure.file);
+    const [fault] = readArtifact(failure.artifact).plan.faults;
+    for (const query of ['askTimedOut', 'WITHDRAW', 'storage.put', 'decided', 'amount:', 'questionId', fault.name])
+      expect(await find(query), query).toMatch(/\d of \d/);
+    expect(await find('withdrawn')).toBe('no matches');
+  });
+
+  it('goes back and forward through the selections, and through a changed plan', async () => {
+    await openFile(page, failure.file, '#step=teller:1');
+    await find('bob:1');
+    await page.click('text=Drop it');
+    await page.waitForSelector('.changed');
+    await page.goBack();
+    await page.waitForSelector('.changed', { state: 'detached' });
+    await heading('bob:1');
+    await page.goBack();
+    await heading('teller:1');
+    await page.goForward();
+    await heading('bob:1');
+    await page.goForward();
+    await page.waitForSelector('.changed');
+  });
+
+  it('keeps the filters, the tab and the search on a reload, and the filters on Back', async () => {
+    await openFile(page, failure.file);
+    const count = await find('withdraw');
+    await page.click('[role=tab]:text("Filters")');
+    await page.getByLabel(/^alice/).uncheck();
+    await page.getByLabel(/^moved/).uncheck();
+    const unchecked = () => textOf('.choices label:has(input:not(:checked))');
+    const hidden = await unchecked();
+    await page.reload();
+    expect(await unchecked()).toBe(hidden);
+    expect(await page.inputValue('[type=search]')).toBe('withdraw');
+    await page.waitForSelector(`[role=search] :text("${count}")`);
+    await page.goBack();
+    await page.reload();
+    expect(await unchecked()).toBe(hidden);
+  });
+
+  it('says what is wrong with a link, as text, and follows the rest of it', async () => {
+    await openFile(page, failure.file, '#step=teller:1&hideNode=<i>x</i>');
+    await heading('teller:1');
+    for (const [link, message] of [
+      ['', 'no node "<i>x</i>"'],
+      ['step=carol:999', 'no step "carol:999"'],
+      ['event=1.5', 'no event "1.5"'],
+      ['hide=%E0%A4%A', 'no event type'],
+      ['tab=constructor', 'no tab "constructor"'],
+      ['stpe=carol:1', 'no parameter "stpe"'],
+      ['plan={"faults', 'not valid JSON'],
+      ['plan=null', 'plan'],
+    ]) {
+      if (link !== '') await page.evaluate(`location.hash = ${JSON.stringify(link)}`);
+      await page.locator('.notice .bad', { hasText: message }).waitFor();
+    }
+    expect(await page.locator('i').count()).toBe(0);
+  });
+
+  it('shows recover at a restart, with the stored data that it got', async () => {
+    await openFile(page, failure.file);
+    await find('node-started after node-crashed of the same node');
+    expect(await textOf('[aria-label^="Restart of"]')).toMatch(/recover.*cells: .*balance/);
+    expect(await textOf('.ran')).toMatch(/recover[^]*decided: new Map/);
+  });
+
+  it('says that an artifact no longer reproduces, and how', async () => {
+    const write = (handler: string, check: string): string =>
+      project.scenario('saved', `${handler} context.observe({ type: 'went', n });`, {
+        more: `properties: { always: { ${check} } },`,
+      });
+    const failsAt = (name: string, n: number): string =>
+      `${name}: () => ({ observe: ({ observation }) => (observation.n === ${n} ? 'too far' : undefined) })`;
+    await runHere(project.folder, 'hunt', write('', failsAt('near', 2)), '--seeds', '1..1', '--workers', '1');
+    for (const [handler, check, difference] of [
+      ['', failsAt('near', 9), /no longer fails/],
+      ['', failsAt('other', 2), /other failed first/],
+      ["context.observe({ type: 'new' });", failsAt('near', 2), /after different events/],
+    ] as const) {
+      write(handler, check);
+      // Another process, because this one has loaded the scenario.
+      const { err } = project.orrery('ui', 'orrery-out/saved-1.json', '--html', 'run.html');
+      expect(err).toMatch(difference);
+      expect(/<pre id="preview">[^]*?<.pre>/.exec(readFileSync(join(project.folder, 'run.html'), 'utf8'))![0]).toMatch(
+        difference,
+      );
+      await openFile(page, join(project.folder, 'run.html'));
+      expect(await textOf('.difference')).toMatch(difference);
+      expect(await textOf('#status')).toContain('Not the saved run');
+      expect(await page.locator('#status .good').count()).toBe(0);
+    }
   });
 
   it('opens a history at the operation that is not linearizable', async () => {

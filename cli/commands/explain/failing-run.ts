@@ -11,6 +11,7 @@ import { fromEventLoop } from '../../../sim/process/microtasks.js';
 import { chooseViolation } from '../../runs/choose-violation.js';
 import { SavedRun } from '../../../sim/saved-run/saved-run.js';
 import { artifactOfRun } from '../../../sim/artifact/run-artifact.js';
+import { isFinding } from '../../../sim/explanation/story/finding.js';
 import { madeByThis } from '../../../sim/artifact/made-by.js';
 import { originOf } from '../../../sim/saved-run/failure-artifact.js';
 
@@ -19,7 +20,7 @@ export interface FailingRun {
   readonly scenario: OpenedScenario;
   readonly runCase: RunCase;
   readonly target: Violation;
-  /** True if the run is already minimised. */
+  /** True if the run is already minimised, or is a single trial of `operations`. */
   readonly isSmall: boolean;
   /** For a seed that has just run, this is not saved anywhere. */
   readonly artifact: Artifact;
@@ -58,6 +59,6 @@ export async function failingRunOf(saved: SavedRun, property: string | undefined
   const { file, artifact } = saved;
   saved.requireFinished('there is no violation to explain');
   const target = chooseViolation('explain', file, artifact.violations, property ?? saved.violation?.property);
-  const isSmall = target.property === artifact.minimised?.property;
+  const isSmall = target.property === artifact.minimised?.property || isFinding(target);
   return { scenario: await saved.openScenario(), runCase: saved.spec, target, isSmall, artifact };
 }

@@ -6,6 +6,7 @@ import {
   type ExecuteRun,
   type OtherSeeds,
 } from '../../../sim/explanation/index.js';
+import { isFinding } from '../../../sim/explanation/story/finding.js';
 import { runInline } from '../../../sim/index.js';
 import { loadScenario } from '../../../sim/loading/load-scenario.js';
 import { timeoutWithinBudgetMs } from '../../../sim/placement/run-within.js';
@@ -92,6 +93,8 @@ export async function investigate(
   const withoutFault = await fromEventLoop(() =>
     tryWithoutLastFault(runCase, result, violation, target, runnerWith(0)),
   );
+  // A trial has fixed latencies, so other seeds would repeat it.
+  if (isFinding(target)) return { ...known, withoutFault, otherSeeds: [] };
   output.note('trying other seeds from each event');
   const moments = story.events.map(({ atUs }) => atUs);
   const search = tryOtherSeeds(scenario, runCase, target, moments, runnerWith(0), effort.steps / result.steps);

@@ -6,6 +6,7 @@ import {
   type ExplainedRun,
   type WithoutFault,
 } from '../../../sim/explanation/index.js';
+import { isFinding } from '../../../sim/explanation/story/finding.js';
 import { isDelay } from '../../../sim/races/cause/faults.js';
 import { LEAST_SEEDS, SEEDS_MAX } from '../../../sim/explanation/what-if/no-return.js';
 import { describeFaultsLeft } from '../../../sim/minimise/describe-faults.js';
@@ -47,6 +48,7 @@ export function reportExplanation(output: Output, explanation: Explanation, { br
   const { scenario, runCase, traced, withoutFault, otherSeeds } = explanation;
   const { property, message, atMs } = traced.violation;
   output.print(colours.red(colours.bold(`violated: ${property}: ${message}`)));
+  if (isFinding(traced.violation)) return reportFinding(output, explanation, brief === true);
   output.print(
     `${scenario}, ${describeSeed(runCase.seed, explanation.originalSeed)}, ${describePlace(traced.violation)}, ${formatNumber(atMs)} ms; ${describeSizes(explanation)}`,
   );
@@ -71,6 +73,16 @@ export function reportExplanation(output: Output, explanation: Explanation, { br
   const { slow = [] } = runCase.plan.processes ?? {};
   if (slow.length > 0) output.print(`Some work takes longer than usual in this run: ${slow.join(', ')}.`);
   output.print(describeNoReturn(otherSeeds, explanation));
+}
+
+/** Leaves out the violation's step and the requests, which are Orrery's own, and the other seeds, which were not tried. */
+function reportFinding(output: Output, explanation: Explanation, isBrief: boolean): void {
+  const { traced, runCase, withoutFault, whyNoServer } = explanation;
+  output.print('');
+  reportStory(output, traced.story, { isBrief });
+  output.print('');
+  if (whyNoServer === undefined && runCase.plan.faults.length > 0)
+    output.print(describeWithout(withoutFault, explanation));
 }
 
 /** Draws a bar that shows what fraction of the reruns with other seeds also failed. `####----` means half. */

@@ -31,6 +31,8 @@ import type { UiFlags } from './flags.js';
 import type { Rerun } from './serve-page.js';
 import type { FaultPlan } from '../../../sim/faults/plan.js';
 import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
+import { isFinding } from '../../../sim/explanation/story/finding.js';
+import { differenceFrom } from './difference.js';
 
 /**
  * The timeout for the simulation. It leaves enough time for the largest supported simulation, even on a busy machine.
@@ -69,7 +71,7 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
     );
   };
   const property = saved?.violation?.property;
-  const show = async (wanted: RunSpec): Promise<ReturnType<typeof showRun>> => {
+  const show = async (wanted: RunSpec): Promise<ReturnType<typeof showRun> & { readonly result: RunResult }> => {
     const trace = new TraceTimeline();
     const options = { keepTrace: true, onArrival: trace.onArrival, onSend: progressNotes(output) };
     const result = await fromEventLoop(() => runOnce(wanted, options));
@@ -78,17 +80,14 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
     const target = violations.find((violation) => violation.property === property) ?? violations[0];
     const cause = target && (await causeOfRun({ scenario: opened, artifact, target }, runCase, fingerprint, output));
     const finished = { scenario, runCase, property, result, cause, timeline: trace.finish(result) };
-    return fromEventLoop(() => showRun(finished, runOnce, output));
+    return { ...(await fromEventLoop(() => showRun(finished, runOnce, output))), result };
   };
   output.note('running the simulation');
-  const { run, runCase, hasProcesses } = await show(spec);
-  const differs = artifact !== undefined && artifact.fingerprint !== run.fingerprint;
-  if (differs) {
-    output.note(
-      `warning: the run differs from the recorded one, and the debugger shows the new run. Use \`orrery replay ${what}\` to see where they diverge.`,
-    );
-  }
-  if (artifact !== undefined && artifact.minimised === undefined && run.verdict === 'failed') {
+  const { run, runCase, hasProcesses, result } = await show(spec);
+  const difference = saved && differenceFrom(saved, opened, result);
+  if (difference !== undefined) output.note(`warning: ${difference}`);
+  const isSmall = artifact?.minimised !== undefined || result.violations.some(isFinding);
+  if (artifact !== undefined && !isSmall && run.verdict === 'failed') {
     output.note(`a minimised run is easier to read: try \`orrery minimise ${quoted(what)}\``);
   }
   output.note('building the debugger');
@@ -98,7 +97,8 @@ export async function simulationData(what: string, { seed, html }: UiFlags, outp
     : await bundleOf(opened, output);
   const simulation = { order: { runCase, maxSteps, property }, timing: timingOf(scenario), runner, replayCommand };
   const data: PageData = {
-    title: `${opened.name}, ${describeSeed(spec.seed, artifact?.minimised?.original.seed)}${differs ? ' (differs from the recorded run)' : ''}`,
+    title: `${opened.name}, ${describeSeed(spec.seed, artifact?.minimised?.original.seed)}${difference === undefined ? '' : ' (differs from the recorded run)'}`,
+    ...(difference !== undefined && { difference }),
     axis: 'time',
     run,
     simulation,

@@ -42,7 +42,7 @@ it('says in the debugger that its run differs from the recorded one', async () =
   const saved = readArtifact(join(import.meta.dirname, '../../../props/regressions/vote-before-durable.json'));
   writeArtifact(join(project.folder, 'other.json'), { ...saved, fingerprint: '0123456789abcdef' });
   const { stderr } = await runHere(project.folder, 'ui', 'other.json', '--html', 'other.html');
-  expect(stderr).toContain('the run differs from the recorded one');
+  expect(stderr).toMatch(/warning: The artifact .* The debugger shows the new run/);
   expect(readFileSync(join(project.folder, 'other.html'), 'utf8')).toMatch(/<title>.*differs from the recorded run/);
 });
 

@@ -12,6 +12,7 @@ export function causeLines(cause: Cause): readonly string[] {
 
 /** Formats a legend, and one line for each statement. A `>` marks the key statements. */
 export function tableLines({ titles, rows }: StatementTable): readonly string[] {
+  if (titles.length === 0) return [];
   const placeOf = (row: StatementRow): string => textOf(row, 'origin').split(/[\\/]/).slice(-2).join('/');
   const width = Math.max(0, ...rows.map((row) => placeOf(row).length));
   const lines = rows.flatMap((row) => {

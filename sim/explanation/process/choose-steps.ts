@@ -2,6 +2,7 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Turn } from '../capture/turn.js';
 import type { Failure } from '../story/failure.js';
+import { isFinding, OUTCOME_OBSERVATIONS } from '../story/finding.js';
 import type { ProcessDetails, TurnEvent } from '../story/story-event.js';
 import type { ProcessStep } from './process-steps.js';
 import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
@@ -31,6 +32,7 @@ export function chooseProcessSteps(
 ): readonly TurnEvent[] {
   if (failure.processNodes.size === 0) return [];
   const history = new History([...failure.processSteps.values()].filter(({ atUs }) => atUs <= failure.untilUs));
+  if (isFinding(failure.violation)) return stepsOfFinding(failure, history, crashes);
   const keyTurns = [failure.focus, ...failure.evidenceTurns.slice(-EVIDENCE_STEPS_MAX)].filter(
     (turn) => turn !== undefined,
   );
@@ -66,6 +68,21 @@ export function chooseProcessSteps(
     const event = failure.eventOf(turn, step === undefined || needed.has(step));
     if (step !== undefined && event.observations.length === 0 && isImplied(step, chosen)) return [];
     return { ...event, process: step === undefined ? emptyStep(turn) : history.detailsOf(step, overlap) };
+  });
+}
+
+/** The steps of the statements in a finding's report, and those of the trial's outside calls and responses. */
+function stepsOfFinding(failure: Failure, history: History, crashes: readonly Moment[]): readonly TurnEvent[] {
+  const statements = new Set(history.stepsOfStatements(failure.cause?.rows.map(({ step }) => step) ?? []));
+  const interrupted = crashes.flatMap((crash) => history.lastBefore(crash) ?? []);
+  const outcomes = failure.past
+    .filter((turn) => failure.observed(turn).some(({ type }) => OUTCOME_OBSERVATIONS.has(type)))
+    .slice(-STEPS_WITH_CAUSE_MAX);
+  const turns = [...statements, ...interrupted].flatMap(({ step }) => failure.turns.get(step) ?? []);
+  return [...new Set([...turns, ...outcomes])].map((turn) => {
+    const step = history.steps.get(turn.step);
+    const process = step === undefined ? emptyStep(turn) : history.detailsOf(step, undefined);
+    return { ...failure.eventOf(turn, step !== undefined && statements.has(step)), process };
   });
 }
 

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
+import { causeLines } from '../../../sim/explanation/format/cause-text.js';
 import { escapeText } from '../../report/markup.js';
 import { PACKAGE_ROOT } from './package-root.js';
 import { packPageData, type PageData } from './page-data.js';
@@ -44,7 +45,8 @@ export async function debuggerPage(data: PageData): Promise<string> {
  * The events that led to the violation, as plain text. This is for viewers that do not run scripts, such as an email
  * client.
  */
-function previewOf({ title, run }: PageData): string {
+function previewOf({ title, difference, run }: PageData): string {
+  const cause = run.cause === undefined ? [] : [...causeLines(run.cause), ''];
   const story = run.story.map(({ lines }, index) => `${index + 1}. ${lines.join('\n     ')}`);
-  return [title, run.summary, '', ...story].join('\n');
+  return [title, difference ?? [], run.summary, '', cause, story].flat().join('\n');
 }

@@ -7,6 +7,8 @@ import type { Timeline } from '../timeline/timeline.js';
 /** The data embedded in a debugger file. Only the script in the same file reads it, so the format needs no version. */
 export interface PageData {
   readonly title: string;
+  /** Set if an artifact was opened and its run has changed. It says how, in a few sentences. */
+  readonly difference?: string;
   /**
    * What the horizontal axis shows. `order` is for operation histories, which have no timestamps: each `atUs` is then
    * the position of a call or return in the history.

@@ -36,6 +36,7 @@ header { margin: 0 -10px; padding: 9px 16px; background: var(--panel); border-bo
 .brand { display: flex; align-items: center; gap: 7px; padding-right: 10px; border-right: 1px solid var(--line); color: var(--story); font-weight: 700; }
 .brand::before { content: ''; width: 14px; height: 14px; border: 2px solid; border-radius: 50%; background: radial-gradient(circle, var(--fault) 3px, transparent 4px); }
 #status { margin-left: auto; font-size: 12px; }
+.banner { padding: 7px 14px; border: 1px solid var(--bad); border-radius: 8px; background: color-mix(in srgb, var(--bad) 9%, var(--panel)); overflow-wrap: anywhere; }
 nav form { flex: 1 1 230px; display: flex; align-items: center; gap: 8px; }
 nav form input { flex: 1; }
 dialog { max-width: min(780px, 94vw); border: 1px solid var(--line); border-radius: 10px; background: var(--panel); color: inherit; }
@@ -84,12 +85,12 @@ button.wide[aria-pressed=true] { font-weight: 700; }
 .columns { display: grid; grid-template-columns: 1fr 1fr; margin-top: 6px; border-top: 2px solid var(--match); }
 .columns > :first-child { border-right: 1px solid var(--line); }
 .columns .row { flex-wrap: wrap; } .columns .what { width: 100%; }
-.conflict { display: grid; font-size: 12px; }
+.conflict { display: grid; margin-top: 6px; font-size: 12px; }
 .conflict > * { padding: 3px 8px; border: solid var(--line); border-width: 0 1px 1px 0; }
 .conflict > b { position: sticky; top: 0; background: var(--band); }
 .conflict > .folded { grid-column: 1 / -1; text-align: center; }
 .conflict > .marked { box-shadow: inset 3px 0 var(--fault); }
-.fact { padding: 0 12px 6px; overflow-wrap: anywhere; }
+.fact { padding: 0 12px 2px; font-size: 12px; white-space: pre-wrap; overflow-wrap: anywhere; }
 .lists:has(.conflict) { flex: 6; }
 .replay { padding: 6px 12px; background: var(--band); color: var(--muted); font-size: 12px; }
 .replay code { color: var(--text); user-select: all; }
@@ -121,6 +122,9 @@ ins, mark.key { background: color-mix(in srgb, var(--story) 18%, var(--panel)); 
   main { flex-direction: column; }
   .panel { flex: none; max-height: 75vh; contain: content; }
   .pane { flex: auto; }
+  [role=tablist] { overflow-x: auto; }
+  [role=tab] { flex: none; padding: 0 8px; }
+  .conflict > * { padding-inline: 5px; }
   .wide[aria-pressed=false] { display: none; }
   .runs { max-height: none; }
   #status { margin-left: 0; }

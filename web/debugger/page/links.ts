@@ -1,39 +1,69 @@
-import type { FaultPlan } from '../../../sim/faults/plan.js';
-import { addressOf, findStep, NO_EVENT, seriesOf } from '../timeline/timeline.js';
+import { button, fill, span } from './elements.js';
+import { applyView, linkOf, placeOf, planIn, selectPlace, type Complain } from './link-format.js';
 import type { Session } from './session.js';
 import type { WhatIf } from './what-if.js';
 
-/** The delay before the URL is updated. Browsers throttle pages that change their URL many times a second. */
-const SETTLE_MS = 400;
+/** Marks the history entries that the debugger wrote, as opposed to a link that the user has just entered. */
+const OWN_ENTRY = 'orrery';
+const PROBLEMS_MAX = 3;
 
-/** Keeps the selected event and the edited fault plan in the URL, and follows links such as `#step=n1:17`. */
-export function followLinks(session: Session, whatIf: WhatIf | undefined): void {
-  let timer: number | undefined;
-  session.on(['selection', 'runs'], () => {
-    clearTimeout(timer);
-    timer = setTimeout(() => history.replaceState(null, '', linkOf(session)), SETTLE_MS);
-  });
-  addEventListener('hashchange', ({ newURL }) => void follow(new URL(newURL).hash, session, whatIf));
-  void follow(location.hash, session, whatIf);
+/**
+ * Keeps the URL up to date, and follows links such as `#step=n1:17`. Each selection gets a history entry. Back and
+ * Forward change the selection and the fault plan, and leave the filters, the tab and the search as they are.
+ * @param notice Shows what is wrong with a link.
+ */
+export function followLinks(session: Session, whatIf: WhatIf | undefined, notice: HTMLElement): void {
+  let place = '';
+  /** The link that is being followed, which takes a while if it has a plan. */
+  let pending: URLSearchParams | undefined;
+  let isKeyHeld = false;
+  const write = (): void => {
+    if (pending !== undefined || isKeyHeld) return;
+    const [link, before] = [linkOf(session), place];
+    place = placeOf(session);
+    if (place !== before) history.pushState(OWN_ENTRY, '', link);
+    else if (link !== location.hash) history.replaceState(OWN_ENTRY, '', link);
+  };
+  const follow = async (withView: boolean): Promise<void> => {
+    const link = (pending = new URLSearchParams(location.hash.slice(1)));
+    const problems: string[] = [];
+    const complain: Complain = (problem) => void problems.push(problem);
+    await followPlan(link, session, whatIf, complain);
+    if (pending !== link) return;
+    selectPlace(link, session, complain);
+    if (withView) applyView(link, session, complain);
+    showProblems(notice, problems);
+    pending = undefined;
+    place = placeOf(session);
+    history.replaceState(OWN_ENTRY, '', linkOf(session));
+  };
+  // One action can select several events in a row. Only the last one gets an entry.
+  session.on(['selection', 'runs', 'filters', 'tab', 'matches'], () => queueMicrotask(write));
+  // So does a key that is held down, because browsers throttle pages that change their URL many times a second.
+  addEventListener('keydown', ({ repeat }) => (isKeyHeld = repeat), { capture: true });
+  for (const type of ['keyup', 'blur']) addEventListener(type, () => ((isKeyHeld = false), write()));
+  addEventListener('popstate', ({ state }) => void follow(state !== OWN_ENTRY));
+  void follow(true);
 }
 
-function linkOf({ active, changed, event }: Session): string {
-  const isTurn = event !== NO_EVENT && seriesOf(active.timeline, event).kind === 'turn';
-  const place = isTurn ? `#step=${addressOf(active.timeline, event)}` : `#event=${event + 1}`;
-  if (changed === undefined) return place;
-  return `${place}${active === changed ? '&changed' : ''}&plan=${encodeURIComponent(JSON.stringify(changed.plan))}`;
+async function followPlan(
+  link: URLSearchParams,
+  session: Session,
+  whatIf: WhatIf | undefined,
+  complain: Complain,
+): Promise<void> {
+  const plan = planIn(link, complain);
+  if (whatIf === undefined) return plan && complain('Its plan cannot be run, because this run is not a simulation.');
+  if (JSON.stringify(plan) === JSON.stringify(session.changed?.plan)) whatIf.cancel();
+  else if (plan === undefined) whatIf.discard();
+  else await whatIf.run(plan);
 }
 
-async function follow(hash: string, session: Session, whatIf: WhatIf | undefined): Promise<void> {
-  const link = new URLSearchParams(hash.slice(1));
-  const [plan, step] = [link.get('plan'), link.get('step')];
-  try {
-    // The cast is safe because the simulator validates the fault plan.
-    if (plan !== null) await whatIf?.run(JSON.parse(plan) as FaultPlan);
-  } catch {
-    whatIf?.cancel('The plan in this link is not valid JSON. The link may be truncated.');
-  }
-  const run = link.has('changed') ? session.changed : session.original;
-  if (run !== undefined)
-    session.select(step === null ? Number(link.get('event')) - 1 : findStep(run.timeline, step), run);
+function showProblems(notice: HTMLElement, problems: readonly string[]): void {
+  notice.hidden = problems.length === 0;
+  fill(
+    notice,
+    span('bad', `A part of this link was ignored. ${problems.slice(0, PROBLEMS_MAX).join(' ')}`),
+    button('Close', () => (notice.hidden = true)),
+  );
 }

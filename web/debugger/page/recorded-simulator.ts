@@ -1,8 +1,10 @@
-import { stepLines, stepSummary } from '../../../sim/explanation/process/step-lines.js';
+import { describeOutcome } from '../../../sim/explanation/database/statement.js';
+import { stepLines } from '../../../sim/explanation/process/step-lines.js';
 import { unpackRun } from '../file/page-data.js';
 import type { Outline } from '../replay/outline.js';
 import type { Inspection, RunOrder } from '../replay/recorded-run.js';
 import type { Simulator } from '../replay/worker.js';
+import type { Captions } from '../timeline/captions.js';
 import { search } from '../timeline/search.js';
 import type { RecordedStep, ShownRun } from '../timeline/shown-run.js';
 import { addressOf, causeOf, findStep, seriesOf } from '../timeline/timeline.js';
@@ -63,15 +65,24 @@ export class RecordedSimulator implements SimulatorAccess {
     return findStep(timeline, (isSegment ? '' : this.stepOf(event)?.cause) || causeOf(timeline, event));
   }
 
-  search(query: string): number[] {
-    return search(this.run.timeline, query, (event) => {
-      const { contents, recorded } = this.inspect(event);
-      if (contents !== undefined || recorded?.process === undefined) return contents;
-      const texts = [
-        stepSummary(recorded.process),
-        ...stepLines(recorded.process, { lines: Infinity, details: Infinity }),
-      ];
-      return texts.flatMap((text) => text.split(/[\s;,"(){}]+/));
+  search(query: string, captions: Captions): number[] {
+    const { timeline } = this.run;
+    const turnOf = (event: number): RecordedStep | undefined =>
+      seriesOf(timeline, event).kind === 'turn' ? this.stepOf(event) : undefined;
+    return search(timeline, query, {
+      captions,
+      contentsOf: (event) => this.inspect(event).contents,
+      linesOf(event) {
+        const { process } = turnOf(event) ?? {};
+        if (process === undefined) return [];
+        // The lines of a step have only the start of its console output, and no statement's result.
+        const outcomes = process.sent.flatMap(({ statement }) =>
+          statement === undefined ? [] : [statement.session, statement.text, describeOutcome(statement)],
+        );
+        const notes = process.notes.map(({ text }) => text);
+        return [...stepLines(process, { lines: Infinity, details: Infinity }), ...outcomes, ...notes];
+      },
+      effectsOf: (event) => turnOf(event)?.turn?.sent,
     });
   }
 

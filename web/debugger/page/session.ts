@@ -2,6 +2,7 @@ import type { FaultPlan } from '../../../sim/faults/plan.js';
 import type { PageData } from '../file/page-data.js';
 import { PARTS_PER_PAGE, type Outline, type Expanded } from '../replay/outline.js';
 import type { Inspection } from '../replay/recorded-run.js';
+import { captionsOf } from '../timeline/captions.js';
 import { findDivergence } from '../timeline/divergence.js';
 import { search } from '../timeline/search.js';
 import type { ShownRun } from '../timeline/shown-run.js';
@@ -18,10 +19,20 @@ export interface OpenRun extends ShownRun {
 /**
  * The topics of change notifications. `runs`: the list of runs changed. `active`: the panels switched to another run.
  */
-type Topic = 'runs' | 'active' | 'selection' | 'inspection' | 'filters' | 'matches' | 'view' | 'fault' | 'what-if';
+type Topic =
+  | 'runs'
+  | 'active'
+  | 'selection'
+  | 'inspection'
+  | 'filters'
+  | 'matches'
+  | 'view'
+  | 'fault'
+  | 'what-if'
+  | 'tab';
 
 /** These messages between processes are hidden until the user selects them in the filters. */
-const TCP_NOISE = ['tcp-ack', 'tcp-probe'];
+const TCP_NOISE = ['turn tcp-ack', 'turn tcp-probe'];
 
 /** The debugger's UI state. Components update it and subscribe to it. */
 export class Session {
@@ -43,10 +54,16 @@ export class Session {
   /** The search results in the active run. Undefined if there is no query. */
   matches: readonly number[] | Error | undefined;
   /** The paths of the expanded rows in the tree views. These rows stay expanded when the user selects another event. */
-  expanded: Expanded = new Map(['state', 'contents'].map((root) => [root, PARTS_PER_PAGE]));
+  expanded: Expanded = new Map(['state', 'contents', 'stored'].map((root) => [root, PARTS_PER_PAGE]));
   readonly hiddenTypes = new Set<string>();
   readonly hiddenLanes = new Set<number>();
-  private query = '';
+  /** The types that are hidden until the user changes the filters. */
+  readonly noiseTypes: readonly string[];
+  /** The names of the tabs, the one that the page starts with, and the one that is shown. */
+  tabs: readonly string[] = [];
+  firstTab = '';
+  tab = '';
+  query = '';
   private isInspecting = false;
   private readonly listeners: { readonly topics: readonly Topic[]; readonly listener: () => void }[] = [];
 
@@ -55,7 +72,8 @@ export class Session {
     readonly original: OpenRun,
   ) {
     this.active = original;
-    if (original.steps !== undefined) for (const type of TCP_NOISE) this.hiddenTypes.add(`turn ${type}`);
+    this.noiseTypes = original.steps === undefined ? [] : TCP_NOISE;
+    for (const type of this.noiseTypes) this.hiddenTypes.add(type);
     this.stretch(original.story.length > 1);
   }
 
@@ -141,6 +159,11 @@ export class Session {
     this.select(this.event);
   }
 
+  showTab(name: string): void {
+    this.tab = name;
+    this.notify('tab');
+  }
+
   pointAt(fault: string): void {
     this.fault = fault;
     this.notify('fault');
@@ -185,6 +208,11 @@ export class Session {
   }
 }
 
-async function matchesIn({ simulator, timeline }: OpenRun, query: string): Promise<readonly number[]> {
-  return simulator?.ask('search', query) ?? search(timeline, query, (event) => timeline.fields[event]);
+async function matchesIn(run: OpenRun, query: string): Promise<readonly number[]> {
+  const { simulator, timeline } = run;
+  const captions = captionsOf(run);
+  const inTimeline = (): readonly number[] =>
+    search(timeline, query, { contentsOf: (event) => timeline.fields[event], captions });
+  // A simulator that has failed leaves the events and the story on the screen. An invalid query throws again here.
+  return simulator?.ask('search', query, captions).catch(inTimeline) ?? inTimeline();
 }

@@ -24,7 +24,7 @@ export function toolbar(session: Session, whatIf: WhatIf | undefined, tabCommand
       'Drag the chart to pan, and scroll to zoom. Drag a fault to move it, or its right edge to change its duration. Drag the selected message to delay it.',
     ),
     note(
-      'Search for a type, node, actor, step or value, or for field=value. To find a sequence, write: took after expired of the same job.',
+      'Search for any words of an event, for a step, or for field=value. To find a sequence, write: took after expired of the same job.',
     ),
     button('Close', () => help.close()),
   );
@@ -63,7 +63,7 @@ function searchBox(session: Session): { readonly form: HTMLElement; readonly com
   const input = element('input', {
     type: 'search',
     ariaLabel: 'Search',
-    placeholder: 'Search: took after expired of the same job',
+    placeholder: 'Search: words, field=value, or A after B',
   });
   const count = span('note');
   const next = (direction: 1 | -1): void =>
@@ -76,10 +76,13 @@ function searchBox(session: Session): { readonly form: HTMLElement; readonly com
       fill(count, 'searching…');
       await found;
     }
+    if (Array.isArray(session.matches)) session.showTab('Events');
     next(1);
   };
   session.on(['matches', 'selection'], () => {
-    const { matches, event } = session;
+    const { matches, event, query } = session;
+    // A link can set the query too.
+    if (query !== '') input.value = query;
     if (matches === undefined || matches instanceof Error) return fill(count, matches?.message);
     fill(
       count,

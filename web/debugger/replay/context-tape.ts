@@ -39,7 +39,7 @@ export class ContextTape {
    * @param adopt Wraps the definition that a handler passes to `spawn`, so that the child's handler calls are recorded
    * too.
    */
-  constructor(private readonly adopt: (definition: unknown) => unknown) {}
+  constructor(private readonly adopt: (definition: unknown, name: string) => unknown) {}
 
   get length(): number {
     return this.results.length;
@@ -83,7 +83,7 @@ export class ContextTape {
     const own = read();
     if (typeof own !== 'function') return () => this.resultOf(name, read);
     const method: Method = (...args) => {
-      const given = name === 'spawn' ? args.with(1, this.adopt(args[1])) : args;
+      const given = name === 'spawn' ? args.with(1, this.adopt(args[1], String(args[0]))) : args;
       const result = this.resultOf(name, () => (own as Method).apply(context, given));
       this.playback?.listener?.(name, args, result);
       return result;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { triedSeeds } from '../../../sim/hunt/tried-seeds.fixture.js';
 import { BUILT_IN_NAMES, builtInReference } from '../../../props/built-in-scenarios.js';
-import { actor, messages, t } from '../../../runtime/index.js';
+import { actor, messages, t, type Context } from '../../../runtime/index.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { TurnCapture } from '../../../sim/explanation/index.js';
 import { runInline, scenario, type RunSpec, type Scenario } from '../../../sim/index.js';
@@ -133,4 +133,63 @@ describe('a burst of messages', () => {
     const { run, timeline } = record(burst(() => ++count));
     expect(() => run.inspect(findStep(timeline, 'b:1'))).toThrow(/outside its state/);
   });
+});
+
+describe('a restart', () => {
+  const Counter = messages('counter', { add: {}, fail: {} });
+  type Store = (context: Context<never>, state: { n: number }) => void;
+  const counter = (store: Store, more = {}) =>
+    actor(Counter, {
+      init: () => ({ n: 0 }),
+      ...more,
+      on: {
+        add: (context, state) => (state.n++, store(context, state)),
+        fail() {
+          throw new Error('failed');
+        },
+      },
+    });
+  const definitions = {
+    recovering: counter((context, { n }) => context.storage.put('n', n), {
+      recover: ({ cells }) => ({ n: cells.get('n') }),
+    }),
+    saving: counter((context, state) => context.save(state)),
+    forgetting: counter(() => {}),
+  };
+  const names = Object.keys(definitions);
+  const sent = (atMs: number, type: string) => names.map((name) => ({ atMs, to: `a/${name}`, message: { type } }));
+  const crash = {
+    name: 'c',
+    fault: 'crash',
+    at: { ms: 200 },
+    forMs: 50,
+    target: { kind: 'node', node: 'a' },
+    params: {},
+  };
+  const { run } = record(
+    scenario({
+      name: 'restarts',
+      programs: { node: () => names.map((name) => ({ name, definition: definitions[name], params: null })) },
+      setup: () => ({
+        nodes: [{ id: 'a', program: 'node', params: null, role: 'server' }],
+        workload: [...sent(100, 'add'), ...sent(400, 'fail')],
+      }),
+      faultMs: 500,
+      healMs: 100,
+      faults: 'none',
+      properties: {},
+    }),
+    { seed: 1, plan: { faults: [crash] } },
+  );
+
+  it.each(['node-started', 'actor-restarted'])(
+    'says at %s where each state came from, without a later step',
+    (type) => {
+      expect(run.search(type).flatMap((event) => run.inspect(event).restarts)).toMatchObject([
+        { actor: 'recovering', by: 'recover', stored: { cells: new Map([['n', 1]]) } },
+        { actor: 'saving', by: 'save' },
+        { actor: 'forgetting', by: 'init' },
+      ]);
+    },
+  );
 });

@@ -1,9 +1,10 @@
 import { createCalendar } from '../../../runtime/node/calendar.js';
-import { TurnCapture, type StateChange } from '../../../sim/explanation/index.js';
+import { TurnCapture } from '../../../sim/explanation/index.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Scenario } from '../../../sim/scenario.js';
 import { RunInProgress } from '../../../sim/world/run-in-progress.js';
 import { runInline } from '../../../sim/world/run-inline.js';
+import type { Captions } from '../timeline/captions.js';
 import { search } from '../timeline/search.js';
 import type { RecordedStep, ShownRun } from '../timeline/shown-run.js';
 import { showSimulatedRun, WITNESSED_STEPS_MAX } from '../timeline/simulated-run.js';
@@ -19,8 +20,12 @@ import {
 } from '../timeline/timeline.js';
 import { TraceTimeline } from '../timeline/trace-timeline.js';
 import { MessageLog } from './message-log.js';
-import { detailsOf, restartChanges, type TurnDetails } from './turn-details.js';
+import { restartsAt, type Restart } from './restarts.js';
+import { detailsOf, type TurnDetails } from './turn-details.js';
 import { TurnRecorder, type RecordedTurn } from './turn-recorder.js';
+
+/** The search replays each handler call for its effects. That takes too long in a run with more events than this. */
+const SEARCHED_EFFECTS_EVENTS_MAX = 5000;
 
 export interface RunOrder {
   readonly runCase: RunCase;
@@ -37,11 +42,7 @@ export interface Inspection<State = unknown> {
   readonly turn: TurnDetails | undefined;
   /** The message or the fields of the event itself. */
   readonly contents: unknown;
-  /**
-   * Shows how each actor's recovered state differs from its state before the crash. Set for two kinds of event: a
-   * node's restart, and an actor's first handler call after the restart.
-   */
-  readonly restarts: readonly { readonly actor: string; readonly changes: readonly StateChange[] }[];
+  readonly restarts: readonly Restart<State>[];
   /** See `MessageLog.occurrenceAt`. */
   readonly occurrence: number;
   /**
@@ -60,6 +61,7 @@ export class RecordedRun {
   private readonly messages = new MessageLog();
   private readonly trace = new TraceTimeline();
   private readonly run: RunInProgress;
+  private readonly effects = new Map<number, unknown>();
   private capture: TurnCapture | undefined;
 
   /**
@@ -85,6 +87,9 @@ export class RecordedRun {
           recorder.leave();
           messages.turnTaken(node, step, recorder.turnAt(node, step)?.inputs[0]);
         },
+      },
+      effects({ kind, node: atNode, subject }) {
+        if (kind === 'observation' && subject === 'node-started') recorder.starts.nodeStarted(atNode);
       },
       onSend: (sent, envelope) => messages.sent(sent, envelope),
       onArrival(envelope, sentAtUs, atUs, isUp) {
@@ -123,7 +128,7 @@ export class RecordedRun {
     return {
       turn,
       contents: this.contentsOf(event),
-      restarts: this.restartsAt(event),
+      restarts: restartsAt(timeline, recorder, event),
       occurrence: kind === 'turn' ? this.messages.occurrenceAt(timeline.lanes[lane]!, timeline.step[event]!) : 0,
       held:
         actor === undefined && turn !== undefined
@@ -148,8 +153,12 @@ export class RecordedRun {
     return findStep(timeline, this.capture?.turns.get(addressOf(timeline, event))?.cause ?? '');
   }
 
-  search(query: string): number[] {
-    return search(this.timeline, query, (event) => this.contentsOf(event));
+  search(query: string, captions: Captions = new Map()): number[] {
+    return search(this.timeline, query, {
+      captions,
+      contentsOf: (event) => this.contentsOf(event),
+      effectsOf: (event) => this.effectsOf(event),
+    });
   }
 
   private get timeline(): Timeline {
@@ -172,20 +181,26 @@ export class RecordedRun {
     return values.length > 1 ? values : values[0];
   }
 
-  private restartsAt(event: number): Inspection['restarts'] {
-    const { kind, type, actor, lane } = seriesOf(this.timeline, event);
-    const firstTurns = new Map(kind === 'turn' ? [[actor, event]] : []);
-    if (actor === '' && type === 'node-started') {
-      findEvent(this.timeline, event, 1, (series, later) => {
-        if (series.lane === lane && series.kind === 'turn' && !firstTurns.has(series.actor))
-          firstTurns.set(series.actor, later);
-        return series.lane === lane && endsIncarnation(series);
-      });
+  /** The values that the step panel lists under the restarts, changes and effects of an event. */
+  private effectsOf(event: number): unknown {
+    const { timeline, recorder, effects } = this;
+    if (timeline.atUs.length > SEARCHED_EFFECTS_EVENTS_MAX) return undefined;
+    if (effects.has(event)) return effects.get(event);
+    effects.set(event, undefined);
+    try {
+      const turn = seriesOf(timeline, event).kind === 'turn' ? this.turnOf(event) : undefined;
+      const { calls = [], changes = [] } = turn === undefined ? {} : detailsOf(recorder, turn).turn;
+      const restarts = restartsAt(timeline, recorder, event);
+      const allChanges = [...changes, ...restarts.flatMap((restart) => restart.changes ?? [])];
+      effects.set(event, [
+        calls.map(({ name, args }) => [name, args]),
+        allChanges.map(({ path, before, after }) => [path, before, after]),
+        restarts.map(({ by, stored }) => ['restart', by, stored]),
+      ]);
+    } catch {
+      // The panel shows no effects for a handler that cannot be replayed.
     }
-    return [...firstTurns].flatMap(([actor, first]) => {
-      const changes = restartChanges(this.recorder, this.turnOf(first));
-      return changes === undefined ? [] : { actor, changes };
-    });
+    return effects.get(event);
   }
 
   private heldBy(address: string, event: number): Inspection['held'] {

@@ -42,12 +42,3 @@ export function detailsOf(
   }
   return { turn: { handler: String(turn.handler), calls, changes: differences(before, after) }, state: after };
 }
-
-/** For an actor's first handler call after a restart, compares the recovered state with the state before the crash. */
-export function restartChanges(
-  recorder: TurnRecorder,
-  turn: RecordedTurn | undefined,
-): readonly StateChange[] | undefined {
-  if (turn?.segment.beforeRestart === undefined || turn.segment.turns[0] !== turn) return undefined;
-  return differences(recorder.replay(turn.segment.beforeRestart).after, turn.segment.snapshot);
-}

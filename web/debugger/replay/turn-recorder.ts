@@ -4,6 +4,7 @@ import type { Scenario } from '../../../sim/scenario.js';
 import { ContextTape, type CallListener } from './context-tape.js';
 import { differences } from './differences.js';
 import { snapshotOf } from './snapshot.js';
+import { StartLog } from './start-log.js';
 
 type Handler = (context: object, state: unknown, ...inputs: unknown[]) => void;
 
@@ -67,7 +68,8 @@ export interface ReplayedTurn {
  * node, actor and step number of each handler call.
  */
 export class TurnRecorder implements TurnGuard {
-  private readonly tape = new ContextTape((definition) => this.definition(definition as AnyActorDefinition));
+  readonly starts = new StartLog();
+  private readonly tape = new ContextTape((definition, name) => this.child(definition as AnyActorDefinition, name));
   private readonly definitions = new WeakMap<AnyActorDefinition, AnyActorDefinition>();
   /** For each node: its handler calls indexed by step number, and the latest `Segment` of each actor. */
   private readonly nodes = new Map<string, { turns: RecordedTurn[]; segments: Map<string, Segment> }>();
@@ -78,8 +80,17 @@ export class TurnRecorder implements TurnGuard {
   recorded(scenario: Scenario): Scenario {
     const programs = { ...scenario.programs };
     for (const [name, program] of Object.entries(programs)) {
-      programs[name] = (...args) =>
-        program(...args).map((spec) => ({ ...spec, definition: this.definition(spec.definition) }));
+      programs[name] = (node, params) => {
+        const specs = program(node, params);
+        this.starts.nodeBoots(
+          node,
+          specs.map((spec) => spec.name),
+        );
+        return specs.map((spec) => ({
+          ...spec,
+          definition: this.starts.watched(this.definition(spec.definition), node, spec.name),
+        }));
+      };
     }
     return { ...scenario, programs };
   }
@@ -87,6 +98,7 @@ export class TurnRecorder implements TurnGuard {
   enter(node: string, actor: string, step: number): void {
     if (!this.nodes.has(node)) this.nodes.set(node, { turns: [], segments: new Map() });
     this.place = { node, actor, step };
+    this.starts.stepTaken(node, step);
   }
 
   leave(): void {
@@ -134,6 +146,12 @@ export class TurnRecorder implements TurnGuard {
     };
     if (this.tape.play(turn.tapeFrom, call, listener) === turn.tapeTo) return thrown;
     throw new Error(NOT_REPEATABLE);
+  }
+
+  /** While a handler call is replayed, there is no place, and `spawn` starts nothing. */
+  private child(definition: AnyActorDefinition, name: string): AnyActorDefinition {
+    const { place } = this;
+    return place ? this.starts.watched(this.definition(definition), place.node, `${place.actor}/${name}`) : definition;
   }
 
   private definition(original: AnyActorDefinition): AnyActorDefinition {

@@ -41,12 +41,19 @@ export function serve(scenario: Scenario, scope: Scope): void {
       return run.runToEnd((progress) => scope.postMessage({ progress }));
     },
     inspect(event, actor, expanded) {
-      const { held, ...inspection } = run.inspect(event, actor);
-      return { ...inspection, held: held && { ...held, state: outlineOf(held.state, 'state', expanded) } };
+      const { held, restarts, ...inspection } = run.inspect(event, actor);
+      return {
+        ...inspection,
+        held: held && { ...held, state: outlineOf(held.state, 'state', expanded) },
+        restarts: restarts.map(({ stored, ...restart }) => ({
+          ...restart,
+          ...(stored !== undefined && { stored: outlineOf(stored, 'stored', expanded) }),
+        })),
+      };
     },
     show: () => run.show(),
     cause: (event) => run.cause(event),
-    search: (query) => run.search(query),
+    search: (query, captions) => run.search(query, captions),
   };
   scope.onmessage = ({ data: { method, args } }) => {
     try {

@@ -21,7 +21,12 @@ const timeline = buildTimeline(
     fields: { lease: { job } },
   })),
 );
-const found = (query: string): number[] => search(timeline, query, (event) => timeline.fields[event]);
+const found = (query: string): number[] =>
+  search(timeline, query, {
+    contentsOf: (event) => timeline.fields[event],
+    linesOf: (event) => [['UPDATE order_items SET state = $1 -- t60'], [], ['it has expired']][event] ?? [],
+    captions: new Map([[2, ['reads open.t6{step=withdraw}']]]),
+  });
 
 it.each([
   ['took', [0, 2, 3]],
@@ -29,6 +34,15 @@ it.each([
   ['j2', [2, 4]],
   ['expired job=j1', [1]],
   ['n2:3', [3]],
+  ['TOOK J1', [0, 3]],
+  ['update items $1', [0]],
+  ['lease: "j2",', [2, 4]],
+  ['t6', [2]],
+  ['step=withdraw', [2]],
+  ['pdate', []],
+  ['expired', [1, 2, 4]],
+  ['expired after expired of the same job', []],
+  ['(.* [ \\', []],
   ['took after expired', [2, 3]],
   ['`took` after `expired` of the same job', [3]],
   ['took after took same job', [3]],

@@ -8,6 +8,7 @@ import {
 } from '../../../sim/explanation/index.js';
 import type { Cause } from '../../../sim/races/access/cause.js';
 import { endLines } from '../../../sim/explanation/format/story-lines.js';
+import { FINDING_PROPERTY, isFinding } from '../../../sim/explanation/story/finding.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
 import type { Violation } from '../../../sim/properties/property.js';
 import type { RunResult } from '../../../sim/run.js';
@@ -36,26 +37,18 @@ export interface FinishedRun {
 /** Adds the verdict to a run. If the run failed, calls `rerun` to find the events that led to the violation. */
 export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun {
   const { timeline, result, cause } = run;
-  const { violations, fingerprint, progressNotOwed } = result;
+  const { violations, fingerprint } = result;
   const violation = violations.find(({ property }) => property === run.property) ?? violations[0];
-  if (violation === undefined) {
-    const caveat = progressNotOwed === undefined ? '' : ` Liveness was not checked: ${progressNotOwed}.`;
-    return {
-      timeline,
-      fingerprint,
-      verdict: 'passed',
-      summary: `All properties hold.${caveat}`,
-      story: [],
-      remark: '',
-    };
-  }
+  if (violation === undefined)
+    return { timeline, fingerprint, verdict: 'passed', summary: describePass(run), story: [], remark: '' };
   const summary = `${violation.property}: ${violation.message}`;
   const isTooLong = result.steps > WITNESSED_STEPS_MAX;
   const explained = isTooLong
     ? undefined
     : explainRun(run.scenario, run.runCase, violation, rerun, undefined, cause)?.story;
   const story = explained === undefined ? [] : entriesOf(explained, timeline, violation);
-  if (violation.foundAtEnd === 'last-step' && !story.some(({ isViolation }) => isViolation)) {
+  const isAtEnd = violation.foundAtEnd === 'last-step' || isFinding(violation);
+  if (isAtEnd && !story.some(({ isViolation }) => isViolation)) {
     story.push({ atUs: timeline.endUs, event: NO_EVENT, isViolation: true, lines: [AT_THE_END, summary] });
   } else if (!story.some(({ isViolation }) => isViolation)) {
     const event = findStep(timeline, violation.step);
@@ -65,6 +58,14 @@ export function showSimulatedRun(run: FinishedRun, rerun: ExecuteRun): ShownRun 
     ? 'This run is too long for a story. Shorten it with "orrery minimise".'
     : ((explained && raceRemark(explained)) ?? '');
   return { timeline, fingerprint, verdict: 'failed', summary, story, remark, ...(cause && { cause }) };
+}
+
+/** Says what a run that passed has shown, and what it has not. */
+function describePass({ runCase: { cutAtMs }, result: { progressNotOwed }, property }: FinishedRun): string {
+  if (property === FINDING_PROPERTY)
+    return 'The saved wrong outcome did not occur. To check for other wrong outcomes, run the test again.';
+  if (cutAtMs !== undefined) return `No property failed in the first ${cutAtMs} ms, where the saved run ends.`;
+  return `All properties hold.${progressNotOwed === undefined ? '' : ` Liveness was not checked: ${progressNotOwed}.`}`;
 }
 
 function entriesOf(story: Story, timeline: Timeline, violation: Violation): StoryEntry[] {

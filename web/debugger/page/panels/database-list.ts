@@ -29,39 +29,45 @@ export function databaseList(session: Session): readonly Child[] {
   return [cause && causeSection(session, cause), ...sections];
 }
 
-/** Starts with only the key statements, because the others would push them out of the panel. */
-function causeSection(session: Session, { summary, notes, titles, rows }: Cause): HTMLElement {
+/** Starts with only the key statements, which need the room, unless a column would then be missing. */
+export function causeSection(session: Session, { summary, notes, titles, rows }: Cause): HTMLElement {
   const keys = rows.filter(({ isKey }) => isKey).map((row) => ({ ...row, folded: 0 }));
-  const isFolded = keys.length > 0 && keys.length < rows.length;
+  const isFolded = keys.length < rows.length && rows.every(({ column }) => keys.some((key) => key.column === column));
   const table = causeTable(session, titles, isFolded ? keys : rows);
   const unfold = (): void => {
     table.replaceWith(causeTable(session, titles, rows));
     more.remove();
   };
-  const more = box('fact', button('Show the related statements', unfold, { className: 'link' }));
+  const more = box('actions', button('Show the related statements', unfold, { className: 'link' }));
   return element(
     'section',
     { ariaLabel: 'Cause' },
     box('headline', summary),
     ...notes.map((note) => box('fact', note)),
-    ...(isFolded ? [more, table] : [table]),
+    isFolded && more,
+    rows.length > 0 && table,
   );
 }
 
-function causeTable(session: Session, allTitles: readonly string[], rows: Cause['rows']): HTMLElement {
-  const titles = allTitles.filter((_, index) => rows.some(({ column }) => column === index));
+function causeTable(session: Session, titles: readonly string[], rows: Cause['rows']): HTMLElement {
+  const hasOthers = rows.some(({ isKey }) => !isKey);
   const cells = rows.flatMap(({ column, atUs, step, lines, isKey, folded }) => {
     const spans = lines.map(({ kind, text }) => span(LINE_CLASSES[kind], text));
     const cell = entry(session, step, element('code', { className: 'lines' }, ...spans));
-    cell.classList.toggle('marked', isKey);
+    cell.classList.toggle('marked', isKey && hasOthers);
     return [
       ...(folded === 0 ? [] : [span('note folded', foldedText(folded))]),
       span('when', timeText(session.data, atUs)),
-      ...titles.map((title) => (title === allTitles[column] ? cell : span(''))),
+      ...titles.map((_, index) => (index === column ? cell : span(''))),
     ];
   });
-  const table = box('conflict', ...['', ...titles].map((title) => element('b', {}, title)), ...cells);
-  table.style.gridTemplateColumns = `auto repeat(${titles.length}, 1fr)`;
+  const table = box(
+    'conflict',
+    element('b', { title: 'When the server ran the statement' }, 'Ran at'),
+    ...titles.map((title) => element('b', { className: 'title' }, title)),
+    ...cells,
+  );
+  table.style.gridTemplateColumns = `max-content repeat(${titles.length}, minmax(0, 1fr))`;
   return table;
 }
 
@@ -78,7 +84,7 @@ function statementEntry(session: Session, statement: Statement): HTMLElement {
       wait && span('bad', describeWait(wait)),
       span(reply?.isError === false ? 'story' : 'bad', describeOutcome(statement)),
     ),
-    span('lines when', span('', timeText(session.data, atUs)), caller?.place.replace(/.*[\\/]/, '')),
+    span('lines when', span('', `sent at ${timeText(session.data, atUs)}`), caller?.place.replace(/.*[\\/]/, '')),
   );
 }
 

@@ -9,6 +9,8 @@ export interface SourcePanel {
   readonly panel: HTMLElement;
   /** A link to the innermost stack frame in the actor's own code. */
   linkTo(stack: string): Child;
+  /** A link to the function with this source text. */
+  linkToFunction(text: string): Child;
   /** A link to a `file:line` of a process. */
   linkToLine(place: string): Child;
 }
@@ -61,22 +63,15 @@ export function sourcePanel(session: Session, runner: Simulation['runner']): Sou
     fill(path, ...places.toReversed().map((place) => link(place, () => show(place))));
     show(places[0]);
   };
+  const showFunction = (text: string): void => {
+    marked = sourceMap.ofWholeFunction(text);
+    showStack(marked.slice(0, 1));
+  };
   session.on(['inspection'], () => {
-    const { turn, recorded } = session.inspection instanceof Error ? {} : (session.inspection ?? {});
-    if (recorded !== undefined) {
-      const { process } = recorded;
-      marked = (process ? [...process.lines, ...packageLinesOf(process)] : []).flatMap(({ place }) =>
-        sourceMap.ofText(place),
-      );
-      const issued = statementsIn(session.active).find(({ caller }) => caller?.step === process?.step);
-      return show(sourceMap.ofText(issued?.caller?.place ?? '')[0] ?? marked[0]);
-    }
-    const handler = turn === undefined ? [] : sourceMap.ofFunction(turn.handler);
-    const calls = turn?.calls ?? [];
-    const mainCall =
-      calls.find(({ name }) => name === 'throws') ?? calls.find(({ name }) => name === 'observe') ?? calls[0];
-    marked = [...handler, ...calls.flatMap(({ stack }) => sourceMap.ofStack(stack))];
-    showStack(mainCall === undefined ? handler : sourceMap.ofStack(mainCall.stack));
+    const places = placesOf(session, sourceMap);
+    marked = places.marked;
+    if (session.active.steps === undefined) showStack(places.stack);
+    else show(places.stack[0]);
   });
   return {
     panel: element(
@@ -86,11 +81,38 @@ export function sourcePanel(session: Session, runner: Simulation['runner']): Sou
       path,
       pane,
     ),
+    linkToFunction: (text) => sourceMap.ofWholeFunction(text).map((place) => link(place, () => showFunction(text)))[0],
     linkToLine: (text) => sourceMap.ofText(text).map((place) => link(place, () => show(place)))[0] ?? text,
     linkTo(stack) {
       const places = sourceMap.ofStack(stack);
       return places[0] && link(places[0], () => showStack(places));
     },
+  };
+}
+
+/** The lines that the selected event ran, and the call stack to scroll to, innermost first. */
+function placesOf(
+  { inspection, active }: Session,
+  sourceMap: SourcePlaces,
+): { readonly marked: readonly Place[]; readonly stack: readonly Place[] } {
+  const { turn, recorded, restarts = [] } = inspection instanceof Error ? {} : (inspection ?? {});
+  if (recorded !== undefined) {
+    const { process } = recorded;
+    const lines = process ? [...process.lines, ...packageLinesOf(process)] : [];
+    const marked = lines.flatMap(({ place }) => sourceMap.ofText(place));
+    const issued = statementsIn(active).find(({ caller }) => caller?.step === process?.step);
+    return { marked, stack: [...sourceMap.ofText(issued?.caller?.place ?? ''), ...marked] };
+  }
+  const restart = restarts.find(({ by }) => by === 'recover') ?? restarts[0];
+  const recovery = sourceMap.ofWholeFunction(restart?.code ?? '');
+  if (turn === undefined) return { marked: recovery, stack: recovery.slice(0, 1) };
+  const { calls } = turn;
+  const handler = sourceMap.ofFunction(turn.handler);
+  const mainCall =
+    calls.find(({ name }) => name === 'throws') ?? calls.find(({ name }) => name === 'observe') ?? calls[0];
+  return {
+    marked: [...handler, ...calls.flatMap(({ stack }) => sourceMap.ofStack(stack))],
+    stack: mainCall === undefined ? handler : sourceMap.ofStack(mainCall.stack),
   };
 }
 

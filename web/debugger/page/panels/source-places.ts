@@ -47,6 +47,18 @@ export class SourcePlaces {
     return this.functions.get(text)!;
   }
 
+  /** All lines of a function. The bundle leaves out blank lines and comments, so the lines between are added. */
+  ofWholeFunction(text: string): readonly Place[] {
+    const [first] = text === '' ? [] : this.ofFunction(text);
+    if (first === undefined) return [];
+    const start = this.bundle.code.slice(0, this.bundle.code.indexOf(text)).split('\n').length - 1;
+    const lines = text.split('\n').flatMap((_, index) => this.ofLine(start + index).map(({ line }) => line));
+    return Array.from({ length: Math.max(...lines) - first.line + 1 }, (_, index) => ({
+      ...first,
+      line: first.line + index,
+    }));
+  }
+
   private ofLine(line: number): readonly Place[] {
     const source = this.bundle.sourceOfLine[line] ?? -1;
     return source < 0 ? [] : [{ source, line: this.bundle.originalLine[line]! }];

@@ -2,16 +2,24 @@ import { shortValue } from '../../../../sim/explanation/format/short-value.js';
 import type { StateChange } from '../../../../sim/explanation/state/state-changes.js';
 import { outlineOf, type Outline } from '../../replay/outline.js';
 import type { Inspection } from '../../replay/recorded-run.js';
+import type { Restart } from '../../replay/restarts.js';
 import type { ContextCall } from '../../replay/turn-details.js';
 import { addressOf, causeOf, findStep, seriesOf } from '../../timeline/timeline.js';
 import { box, button, element, fill, inBatches, note, span, type Child } from '../elements.js';
 import type { Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
-import { eventHeadline, timeText } from '../format.js';
+import { eventHeadline } from '../../timeline/captions.js';
+import { timeText } from '../format.js';
 import type { SourcePanel } from './source-panel.js';
 import { valueRow, valueTree } from './value-tree.js';
 import { lineOutcome } from '../../../../sim/explanation/process/step-lines.js';
 import type { RecordedStep } from '../../timeline/shown-run.js';
+
+const STATE_SOURCES = Object.freeze({
+  recover: ' built the state from this stored data:',
+  init: ' built a new state, without any stored data.',
+  save: ' had stored the state, and the runtime restored it.',
+});
 
 /** Shows the selected event: its payload, the handler's effects and state changes, and the resulting state. */
 export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: SourcePanel | undefined): HTMLElement {
@@ -53,9 +61,7 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
       details,
       inspection.contents !== undefined && contents(inspection.contents),
       whatIf && messageActions(whatIf),
-      ...inspection.restarts.map(({ actor, changes }) =>
-        section(`What the restart changed in ${actor}`, inBatches(changes, changeRow)),
-      ),
+      ...inspection.restarts.flatMap((restart) => restartSections(restart, session, source)),
       turn && section('Changes', inBatches(turn.changes, changeRow)),
       turn &&
         section(
@@ -68,6 +74,19 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
     );
   });
   return element('section', { className: 'panel', ariaLabel: 'Step' }, head, box('pane', headline, details));
+}
+
+function restartSections(
+  { actor, by, code = '', stored, changes }: Restart<Outline>,
+  session: Session,
+  source: SourcePanel | undefined,
+): readonly Child[] {
+  const name = element('b', {}, by === 'save' ? 'context.save' : by);
+  const how = box('tree call', source?.linkToFunction(code), name, STATE_SOURCES[by]);
+  return [
+    section(`Restart of ${actor}`, stored === undefined ? [how] : [how, valueTree(session, stored)]),
+    changes && section(`What the restart changed in ${actor}`, inBatches(changes, changeRow)),
+  ];
 }
 
 /** The details of a step in a run with processes. Sections without rows are left out. */

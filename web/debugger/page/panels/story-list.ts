@@ -1,11 +1,12 @@
 import { addressOf, NO_EVENT } from '../../timeline/timeline.js';
 import { element, note, span, type Child } from '../elements.js';
+import { causeSection, statementsIn } from './database-list.js';
 import type { Session } from '../session.js';
 import { timeText } from '../format.js';
 
 /** Lists the events that led to the violation, numbered as in the chart. */
 export function storyList(session: Session): readonly Child[] {
-  const { story, remark, timeline } = session.active;
+  const { story, remark, timeline, cause } = session.active;
   const entries = story.map(({ atUs, event, fault, isViolation, lines: [what, ...outcomes] }, index) =>
     element(
       'button',
@@ -23,5 +24,11 @@ export function storyList(session: Session): readonly Child[] {
       ),
     ),
   );
-  return [story.length === 0 && note('Only failing runs have a story.'), remark !== '' && note(remark), ...entries];
+  return [
+    // A run with statements has its cause in the Database tab.
+    cause && statementsIn(session.active).length === 0 && causeSection(session, cause),
+    story.length === 0 && note('Only failing runs have a story.'),
+    remark !== '' && note(remark),
+    ...entries,
+  ];
 }

@@ -22,8 +22,10 @@ export function tabs(
   };
   const names = Object.keys(lists);
   const pane = element('div', { className: 'pane', role: 'tabpanel' });
-  const buttons = names.map((name) => button(name, () => show(name), { role: 'tab' }));
-  let current = session.active.cause ? 'Database' : session.active.story.length > 0 ? 'Story' : 'Events';
+  const buttons = names.map((name) => button(name, () => session.showTab(name), { role: 'tab' }));
+  const { cause, story } = session.active;
+  let current = cause && 'Database' in lists ? 'Database' : story.length > 0 ? 'Story' : 'Events';
+  Object.assign(session, { tabs: names, firstTab: current, tab: current });
   function show(name: string): void {
     if (name !== current) pane.scrollTop = 0;
     current = name;
@@ -31,14 +33,14 @@ export function tabs(
     fill(pane, ...lists[name]!());
     scrollTo(pane, pane.querySelector('[aria-current=true]'));
   }
-  session.on(['runs', 'active'], () => show(current));
+  session.on(['runs', 'active', 'tab'], () => show(session.tab));
   session.on(['selection'], () => {
     if (current === 'Events' && moveWithinList(pane, session.event)) return;
     // The other tabs contain forms, and rendering them again would discard the user's input.
     if (['Story', 'Events', 'Compare'].includes(current)) show(current);
   });
-  session.on(['matches'], () => (current === 'Events' || Array.isArray(session.matches)) && show('Events'));
-  session.on(['fault'], () => show('Faults'));
+  session.on(['matches'], () => current === 'Events' && show(current));
+  session.on(['fault'], () => session.showTab('Faults'));
   const widen = (): void => {
     wide.ariaPressed = String(pane.parentElement!.classList.toggle('wide-list'));
     show(current);
@@ -50,7 +52,7 @@ export function tabs(
       ...names.map((name, index) => ({
         key: String(index + 1),
         description: `Show the ${name} tab`,
-        run: () => (show(name), buttons[index]!.focus()),
+        run: () => (session.showTab(name), buttons[index]!.focus()),
       })),
       { key: 'f', description: 'Toggle the full-width list', run: widen },
     ],
