@@ -1,6 +1,6 @@
 export { explainRun, type ExplainedRun } from './explain-run.js';
 export { pointOfNoReturn, tryOtherSeeds, type ExecuteRun, type OtherSeeds } from './what-if/no-return.js';
-export { changesBetween, type StateChange } from './state/state-changes.js';
+export { changesBetween } from './state/state-changes.js';
 export type { Story, StoryEvent } from './story/story-event.js';
 export { storyLines } from './format/story-lines.js';
 export { storyHead, storyRows, type StoryTextOptions } from './format/story-text.js';
