@@ -3,7 +3,7 @@ import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
 import type { Observation } from '../../../runtime/actor/observation.js';
 import { combineMessages, messages, t } from '../../../runtime/schema/schema.js';
-import { coordinatorAnswers } from '../../coordinator/messages.js';
+import { coordinatorAnswers } from '../../coordinator/index.js';
 import { gossipCoordinator } from '../coordinator.js';
 import { presentEra, type Era } from '../registers/freshness.js';
 import { registerAnswers } from '../registers/messages.js';
