@@ -34,7 +34,7 @@ export class Deliveries {
   readonly #order = newDueTimes();
   /** The undelivered operations that have ended and have no turn from an earlier run. */
   readonly #others: Operation[] = [];
-  /** The step that must come next. There is none after the position of the failed step. */
+  /** The outcome that the earlier runs had next. Undefined once the retry has left their order. */
   #expected: Earlier | undefined;
   /** Whether the function has had an outcome without an old turn, such as that of the failed step. */
   #hasDiverged = false;
@@ -69,7 +69,7 @@ export class Deliveries {
     return [...this.#ordered.values(), ...this.#others];
   }
 
-  /** Gives the operation what the earlier runs know about it. */
+  /** Attaches the earlier runs' record of this call, if any, with the outcome and the turn that the retry keeps. */
   requested(operation: Operation): void {
     const earlier = this.#earlier.get(operation.step);
     if (earlier === undefined) return;

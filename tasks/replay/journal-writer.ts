@@ -17,7 +17,10 @@ export type Change =
  */
 const CHILDREN_LENGTH = 64_000;
 
-/** A record up to this length is hardly larger than the failure that would replace it. */
+/**
+ * A result is never left out if its record has at most this length. The failure that would replace it is about as
+ * large.
+ */
 const SMALL_RECORD_LENGTH = 500;
 const RESULT_OMITTED = {
   name: 'RangeError',
@@ -29,7 +32,10 @@ const RESULT_OMITTED = {
 /** The real outcomes of the steps whose results were omitted, by the records that replaced them. */
 const omitted = new WeakMap<Ended, Ended>();
 
-/** Returns the real outcome once, and only in the execution that left it out of the journal. */
+/**
+ * Returns the real outcome behind a record whose result was left out. It works once, and only in the execution that
+ * wrote the record.
+ */
 export function takeOmittedResult(record: Ended): Ended | undefined {
   const outcome = omitted.get(record);
   omitted.delete(record);

@@ -13,7 +13,7 @@ import type { ReadyWait } from './waits.js';
 /** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
 export const SHORT_BACKOFF_MS = 1_000;
 
-/** Enough to fill the next append while one is in flight. */
+/** The most children that may wait to be written. That is enough to fill the next append while one is in flight. */
 const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
 export const OUTCOME_UNKNOWN = {
@@ -44,7 +44,7 @@ export class Launcher {
   /** The steps that wait for their `started` record to be written. */
   readonly #starting = new Map<Operation, Work>();
   /**
-   * The steps whose retry needs the consent of a circuit breaker or retry budget. The scheduler gives it by resuming
+   * The steps whose retry must be allowed by a circuit breaker or a retry budget. The scheduler allows it by resuming
    * the run.
    */
   readonly gated = new Set<Operation>();
@@ -125,7 +125,10 @@ export class Launcher {
     this.writer.add(this.#ended(operation, { error: { name: 'AbortError', message }, attempts: operation.attempts }));
   }
 
-  /** Stops the running steps. A run that has finished only waits for those that it has to compensate. */
+  /**
+   * Stops the running steps. If the run has finished, it waits only for the steps that it must compensate, and abandons
+   * the others.
+   */
   stopSteps(cause: Stopped['cause']): void {
     const message = STOP_MESSAGES[cause];
     for (const [attempt, { kind, request }] of this.#attempts) {

@@ -68,7 +68,10 @@ export class StepAttempt implements CodeOwner {
     this.#abort({ name: 'AbortError', message });
   }
 
-  /** Lets the attempt finish, so that no request of it is in flight when a compensation starts. */
+  /**
+   * Aborts the attempt only after it has had time to finish, so that none of its requests is in flight when a
+   * compensation starts.
+   */
   abortLater(message: string): void {
     this.#abortTimer ??= setTimeout(() => this.abort(message), finishingMs(this.timing.abortGraceMs));
   }
