@@ -309,7 +309,10 @@ async function findCause(
   return causeOfFailure(scenario, shrunk?.best ?? { seed, setup, plan }, target, { onRun });
 }
 
-/** The assertion is that of the minimised run, so that its values match the statements. */
+/**
+ * Describes a failure with its proven cause. It quotes the assertion of the minimised run, so that the values match the
+ * statements below it.
+ */
 async function describeCause({ scenario, failure, shrunk }: FailedTest, cause: Cause): Promise<readonly string[]> {
   const { causeLines } = await import('../sim/explanation/format/cause-text.js');
   const result = { ...(shrunk?.bestResult ?? failure.result), seed: failure.result.seed };

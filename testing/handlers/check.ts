@@ -51,7 +51,8 @@ export type HandlerCheck = (outcome: HandlerOutcome) => unknown;
 export function checking(check: HandlerCheck): Monitor {
   const ended = new Map<string, RunEnded>();
   const records: ObservedRecord[] = [];
-  // A check usually fails directly after it has read the observations that are wrong.
+  // The latest call of `observed`. A check usually fails right after reading the wrong observations, so the report
+  // points to them.
   let lastRead: { readonly call: readonly unknown[]; readonly found: readonly ObservedRecord[] } | undefined;
   const observed: HandlerOutcome['observed'] = (type, fields) => {
     const wanted = Object.entries({ ...fields, type });

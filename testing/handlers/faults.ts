@@ -22,12 +22,12 @@ const WEIGHTS: Readonly<Record<Kind, number>> = Object.freeze({
 const OUTAGES_MS = Object.freeze([1_000, 8_000, 8_000, 8_000, 8_000, 12_000, 12_000, 40_000]);
 const DOWN_MS = Object.freeze([100, 1_000, 5_000]);
 const RESET_MS = 100;
-/** For a database's outages, its replica's lag and its slow statements. All are shorter than a lease. */
+/** The durations of a database's outages, its replica's lag and its slow statements. All are shorter than a lease. */
 const DATABASE_MS = Object.freeze([20, 200, 1_000]);
 
 /**
- * How many steps the handlers will take is unknown: an HTTP request takes about five, and a handler may make hundreds.
- * So each gap between two faults is drawn from one of several ranges.
+ * The maximum gaps between two faults, in steps of the simulator. An HTTP request takes about five steps, and a handler
+ * may make hundreds of requests. So each gap is drawn from one of several ranges.
  */
 const GAPS_IN_STEPS = Object.freeze([2, 5, 5, 12, 12, 30, 150]);
 

@@ -110,7 +110,7 @@ export function handlerScenario(application: URL | string, options: HandlerSimul
   };
 }
 
-/** A simulation ends long before the default of an hour. */
+/** Replaces the default `abortGraceMs` of an hour, which is longer than a simulation. */
 const ABORT_GRACE_MS = 30_000;
 
 /** The worker takes no work until the application has announced its slots and handlers. */

@@ -28,9 +28,9 @@ interface Defined {
 }
 
 /**
- * `orrery/tasks` as one process sees it. Evaluating its 700 modules at each start would cost more than the rest of a
- * seed, so all processes use the thread's copy. That is safe because a scheduler keeps all its state in its instance,
- * and takes its clock, timers and submission ids from its host.
+ * The `orrery/tasks` that one simulated process imports. All processes share the thread's copy of the library, because
+ * evaluating its 700 modules at each start would cost more than the rest of a seed. That is safe because a scheduler
+ * keeps all its state in its instance, and takes its clock, timers and submission ids from its host.
  */
 export class SimulatedLibrary {
   readonly exports: object;
@@ -112,7 +112,7 @@ function schedulerClass(process: Process, host: SimulatedHost, defined: Map<stri
   return Scheduler;
 }
 
-/** A simulated process has one thread, so the function runs there. */
+/** Replaces `inThread`. A simulated process has only one thread, so the function is called directly. */
 function inThreadOf(process: Process): (module: URL | string, name: string) => (...args: unknown[]) => unknown {
   return (module, name) => {
     const file = String(module).startsWith('file:') ? fileURLToPath(module) : resolve(process.cwd, String(module));

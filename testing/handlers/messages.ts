@@ -17,7 +17,7 @@ export const Submissions = messages('submission', {
     call: t.plain,
     /** The signals and the cancellation. Each becomes a request of its own, `atMs` after the run was accepted. */
     followUps: t.optional(t.array(t.object({ id: t.int, atMs: t.int, call: t.plain }))),
-    /** Set in such a request. Its `call` holds a signal, or null for the cancellation. */
+    /** Set only in the request for a signal or a cancellation. `call` then holds the signal, or null to cancel. */
     runId: t.optional(t.string),
   },
 });

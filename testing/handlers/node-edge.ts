@@ -16,10 +16,13 @@ import { SimulatedHost, type ActorOutput, type Membership } from './simulated-ho
 type ApplicationMessage = MessageOf<typeof ApplicationMessages>;
 type ApplicationContext = Context<ApplicationMessage>;
 
-/** The node restarts just before the machine would restart the process alone. */
+/**
+ * After the application has failed, its whole node reboots this much later. That is just before the simulator would
+ * restart only the process.
+ */
 const REBOOT_US = 999_000;
 
-/** Passing an observation to the process costs a step, so it gets only those that the library reads. */
+/** The observations that the library reads. Only these are passed to the process, because each one costs a step. */
 const LIBRARY_READS: ReadonlySet<string> = new Set([
   'actor-restarted',
   'attempt-preempted',
@@ -138,7 +141,10 @@ class NodeEdge implements Embedding {
     this.host.callActors(0, (actors) => actors.receive(envelope));
   }
 
-  /** On a real machine the actors run in the application's process, so they cannot outlive it. */
+  /**
+   * On a real machine, the actors run in the application's process and end with it. So a failed process reboots its
+   * node, if restarts are allowed. A clean exit with a running scheduler fails the seed.
+   */
   #noticeExit({ observation }: ObservedRecord): void {
     if (observation.type !== 'process-exited') return;
     if (observation['code'] !== 0) {

@@ -6,7 +6,10 @@ import { handlerObservation } from './observations.js';
 
 /** The simulation ends after this long without activity, so that the last requests of a handler can arrive. */
 const QUIET_MS = 1_000;
-/** An aborted handler may never return. The simulation waits this long after its start or its last pause. */
+/**
+ * The simulation waits at most this long for a handler, because an aborted one may never return. The time counts from
+ * the handler's start, or from when its node last paused or resumed.
+ */
 const ZOMBIE_MS = 45_000;
 const SHOWN_MAX = 5;
 

@@ -99,7 +99,7 @@ function seen(type: string): Lookout {
   return { watches: [type], observe: () => true };
 }
 
-/** A worker crashed or lost its lease while it had an attempt. */
+/** Reached when an attempt was lost, because its worker crashed or lost its lease. */
 function attemptInterrupted(): Lookout {
   return {
     watches: ['run-ended'],

@@ -42,7 +42,10 @@ const RESULT_DELAY_US = 2_000;
 const POLL_MIN_MS = 20;
 const POLL_MAX_MS = 2_000;
 
-/** Runs a `Scheduler` in a simulated process. The executors are the production ones, and the kernel runs the actors. */
+/**
+ * Runs a `Scheduler` in a simulated process. The executors are the production ones. The node's actors run outside the
+ * process, in the simulator (see `node-edge.ts`).
+ */
 export class SimulatedHost implements SchedulerHost {
   readonly node: string;
   readonly time: VirtualTime;
@@ -102,7 +105,8 @@ export class SimulatedHost implements SchedulerHost {
 
   async #startWorker(node: RunningNode, given: NodeConfig, options: ConfiguredNodeOptions): Promise<Started> {
     const { host } = this.process.system;
-    // A node that has peers never acts as a sole node, which is what the simulated actors assume too.
+    // List all workers as peers, so that the library does not treat this node as the only member. The simulated actors
+    // do not either.
     const peers = Object.fromEntries(this.membership.workers.map((worker) => [worker, given.listen]));
     const config = { ...given, node: host.node, peers };
     const calls = this.process.system.device(HandlerCalls);
@@ -147,7 +151,7 @@ export class SimulatedHost implements SchedulerHost {
     this.onStarted();
   }
 
-  /** The library needs nothing else from a node that has no folder, port or certificates. */
+  /** A stub of `RunningNode` with only the members that the library uses in a simulation. */
   #localNode(): RunningNode {
     const node: Pick<RunningNode, 'connect' | 'deadLetterCounts'> = {
       connect: (answered, name) => this.#clients.connect(answered, name),
@@ -176,7 +180,10 @@ interface Started {
   stop(): Promise<void>;
 }
 
-/** A client program has no store, and its relay passes on only requests and their responses. */
+/**
+ * Polls a run until it has ended. A client program cannot watch it, because it has no store, and its relay passes on
+ * only requests and responses.
+ */
 async function pollThroughRelay(client: NodeClient, executionId: string): Promise<RunRecord | null> {
   for (let pauseMs = POLL_MIN_MS; !client.isClosed; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
     const reply = await client.ask({ type: 'show', executionId });
@@ -187,7 +194,10 @@ async function pollThroughRelay(client: NodeClient, executionId: string): Promis
   throw closedBefore(executionId);
 }
 
-/** Answers the control requests of `run.heldBack()`, which reads only these fields of a status and a diagnosis. */
+/**
+ * Answers the control requests of `run.heldBack()`. The status and the diagnosis are stubs, with only the fields that
+ * it reads.
+ */
 async function askNode(node: RunningNode, client: SchedulerClient, request: ControlRequestBody): Promise<ControlReply> {
   const { verb, ...fields } = request;
   const reply = (result: object): ControlReply => ({ ok: true, result }) as ControlReply;
@@ -196,12 +206,15 @@ async function askNode(node: RunningNode, client: SchedulerClient, request: Cont
   return client.ask({ type: verb, ...fields } as SchedulerRequest);
 }
 
-/** A failure is stored, so it is part of the fingerprint. Its stack frames depend on the folder and the test runner. */
+/**
+ * Removes the stack from a failure. The failure is stored, so the fingerprint would otherwise depend on the folder and
+ * the test runner.
+ */
 function withoutStackFrames(result: WorkResult): WorkResult {
   return result.ok ? result : { ...result, error: result.error.replace(/\n +at .*/g, '') };
 }
 
-/** The library is evaluated once per thread, so it cannot import the timers of one process. */
+/** Returns the clock and timers of one process. The library cannot import them, because all processes share it. */
 function timeOf(process: Process): VirtualTime {
   const timers = process.builtin<typeof globalThis>('timers');
   const cancellable = (timer: object, clear: (timer: never) => void): VirtualTimer =>

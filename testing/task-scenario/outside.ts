@@ -21,7 +21,10 @@ const understood = combineMessages('outside', own, schedulerAnswers);
 export type OutsideMessage = MessageOf<typeof understood>;
 type OutsideContext = Context<OutsideMessage>;
 
-/** `calmMs` is the simulated time by which the cluster has recovered from its faults. */
+/**
+ * `calmMs` is the simulated time by which the cluster has recovered from its faults. From then on, the actor emits
+ * `calm-second` every second.
+ */
 export type OutsideParams = { readonly members: readonly string[]; readonly calmMs: number };
 
 interface OutsideState extends OutsideParams {

@@ -50,7 +50,7 @@ export const NEVER_STARTED: SimulatedExecution = Object.freeze({
   effects: [],
 });
 
-/** What is known about one run and its steps, each by its id. */
+/** The tracked state of one run. The set and the maps are keyed by the ids of the run and of its steps. */
 interface Entry {
   /**
    * True if the simulation waits for this run to end. Schedules keep ticking forever, so the simulation does not wait
@@ -67,6 +67,9 @@ const OF_OUTSIDE = ['execution-ended', 'work-ended', 'definition-accepted', 'cal
 /** The observation types that can set `RunTracker.changed`. */
 export const OF_RUNS = Object.freeze(['execution-ended', 'work-ended', 'tick-recorded']);
 
+/**
+ * Collects the observations of a seed into `SimulatedRun`s, and knows which runs the simulation must still wait for.
+ */
 export class RunTracker implements Observer {
   readonly watches = [...OF_SCHEDULER, ...OF_OUTSIDE];
   /**

@@ -94,9 +94,8 @@ export function scenarioOfTasks(
   const hasTicks = ({ schedule }: TaskDefinition): boolean =>
     schedule.kind !== 'cron' || nextTickOf(calendar, schedule, fromMs) !== undefined;
   const schedules = tasks.filter(hasTicks).flatMap(({ schedule }) => (schedule.kind === 'cron' ? [schedule] : []));
-  // `mustRun` lists the tasks that must run in at least one seed. A schedule with no future ticks is normally left
-  // out. It is included if it has an expectation. It is also included if no task can run at all, so that an empty
-  // simulation fails.
+  // `mustRun` lists the tasks that must run in at least one seed. That is every task, except a schedule that has no
+  // future ticks and no expectation. If no task can run at all, all are listed, so that the empty simulation fails.
   const runnable = tasks.some(hasTicks) ? tasks.filter((task) => hasTicks(task) || expectations.has(task.id)) : tasks;
   const mustRun = runnable.map(({ id }) => id);
   const workers = typeof options.workers === 'object' ? options.workers : workersFor(tasks, options.workers ?? 3);

@@ -122,12 +122,17 @@ function attemptOf(
   };
 }
 
+/** Draws the outcome that the `simulate` block of the task's definition describes. */
 function asDeclared({ simulate, attempt }: WorkInput, random: Random): Required<Omit<WorkOutcome, 'result'>> {
   const { minDurationMs, maxDurationMs, exitCode, failFirst } = simulate;
   const fails = exitCode === 0 ? attempt <= failFirst : exitCode;
   return { durationMs: random.between(minDurationMs, maxDurationMs), fails, losesAnswer: false };
 }
 
+/**
+ * Converts an outcome to the attempt's result, and to the message that tells the outside actor whether the effect
+ * happened.
+ */
 function carryOut(work: WorkInput, outcome: Required<WorkOutcome>): SimulatedWorkOutcome {
   const { executionId, attempt, timeoutMs } = work;
   const { durationMs, fails, losesAnswer } = outcome;
