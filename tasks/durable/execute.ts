@@ -135,7 +135,10 @@ async function outcomeOf(
   return outcome;
 }
 
-/** For a run without a journal. The retry of a durable run starts with one, until it continues as new. */
+/**
+ * Whether a run with an empty journal is the retry of a run that was not durable. The retry of a durable run starts
+ * with a prepared journal, which is empty only after it has continued as new.
+ */
 function continuesPlainRun({ executionId, idempotencyKey, stepsBefore, durable }: DurableAttempt['work']): boolean {
   return idempotencyKey !== undefined && stepsBefore === undefined && durable.scope === stableScope(executionId);
 }
@@ -202,7 +205,10 @@ function eventOf(work: DurableAttempt['work'], record: Retrying | Ended): Omit<A
   };
 }
 
-/** The member would also reject the input, but it cannot compensate. */
+/**
+ * Validates the input of `continueAsNew` inside the function. The member would reject it too, but too late for the run
+ * to compensate.
+ */
 function requireInput(input: StoredValue): void {
   const error = validateInput(definitionOf('next', 'next', input, { kind: 'now' }, {}));
   if (error !== undefined) throw new TypeError(`cannot continue as new: ${error}`);
@@ -215,7 +221,7 @@ async function prepareChild(
 ): Promise<Child> {
   const { step, retryOf } = request;
   const task = await handler.defineChild(request, executionId);
-  // A member that sends no `options` would reject the mark.
+  // Only a member that sends `options` knows the field `isInSaga`. An older one would reject it.
   const isInSaga = request.isInSaga && options !== undefined;
   const child = { step, task, ...(retryOf !== undefined && { retryOf }), ...(isInSaga && { isInSaga }) };
   const error = validateChild(executionId, durable.orderKey, task);
@@ -224,15 +230,18 @@ async function prepareChild(
 }
 
 /**
- * Estimates the cluster time. `startedMs` is already in the past, and a sleep that starts on a slow clock ends early.
- * So the local clock is used as far as it is plausible.
+ * Returns a clock that estimates the cluster time. It follows the local wall clock, but starts no earlier than
+ * `startedMs` and at most `ASSIGNMENT_LAG_MS` later. `startedMs` alone would lag, and a sleep would then end early.
  */
 function clockOf({ startedMs }: DurableWork): () => number {
   const offsetMs = Math.min(Math.max(wallClockMs(), startedMs), startedMs + ASSIGNMENT_LAG_MS) - performance.now();
   return () => offsetMs + performance.now();
 }
 
-/** Tells the worker what becomes of the run. The executor's only way to end an attempt without a result is an error. */
+/**
+ * Converts an outcome to the error that tells the worker what to do with the run. An error is the executor's only way
+ * to end an attempt without a result.
+ */
 function failureOf(outcome: Exclude<Outcome, { readonly type: 'returned' }>, hints: Hints): ClassifiedFailure {
   switch (outcome.type) {
     case 'suspended': {

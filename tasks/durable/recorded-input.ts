@@ -23,7 +23,7 @@ const PART_KEY = /^input (\d+)\/(\d+)$/;
 const PART_LENGTH = 100_000;
 /** Defaults can make the output larger than any input. */
 const OUTPUT_LIMIT = { bytesMax: 8 * LIMITS.valueBytes };
-/** Stands for an output that equals the input. */
+/** Recorded instead of an output that equals the input. */
 const UNCHANGED = '';
 
 interface Snapshot {

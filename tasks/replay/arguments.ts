@@ -18,7 +18,10 @@ import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
  * `run.step("charge")`.
  */
 
-/** Escaping can double the length of a name, and the id must fit in `DURABLE_LIMITS.stepLength` with its count. */
+/**
+ * The longest name of a step. Escaping can double its length, and the step's id must still fit in
+ * `DURABLE_LIMITS.stepLength`.
+ */
 const NAME_LENGTH = 120;
 const WAIT_MAX_MS = 100 * 366 * 86_400_000;
 const CLASS_LISTS = ['never', 'later', 'immediately'] as const;

@@ -9,11 +9,12 @@ const RESULT_LOST =
   'its result did not fit in the store, and the worker no longer has it; compensate the steps without a stored result by hand';
 
 /**
- * The compensations that a run owes. Each step with an `undo` that has had its effect, or may have had it, is owed one.
- * They run one at a time, for the latest step first: after `reserve` and `charge`, the refund precedes the release.
+ * Tracks the compensations that a run owes. A step with an `undo` is owed one if it has had its effect, or may have had
+ * it. They run one at a time, for the latest step first: after `reserve` and `charge`, the refund precedes the release.
  *
- * An effect is *unwanted* if the function never gets its result: the step has failed in doubt, or was still open when
- * the function ended. It is compensated even if the run goes on or succeeds.
+ * Most compensations run only when the run fails or is cancelled. The exception is an *unwanted* effect, whose result
+ * the function never gets: its step has failed but may have had the effect, or was still open when the function ended.
+ * It is compensated even if the run goes on or succeeds.
  */
 export class Compensations {
   /** The steps to compensate, in the order in which they ended. */
@@ -31,7 +32,7 @@ export class Compensations {
    * result that its compensation needs exists only here.
    */
   readonly #omitted = new Map<Operation, Ended>();
-  /** A step that a retry has passed over, because its result is lost. */
+  /** A step that a retry could not compensate, because its result is lost. */
   #skipped: Operation | undefined;
 
   /** A child whose own compensation has failed. Its effects remain, whatever the `undo` of its call does. */
@@ -72,8 +73,8 @@ export class Compensations {
   }
 
   /**
-   * Whether this call must wait for the compensation of an earlier failure. That compensation has no result to go by,
-   * so it could mistake the call's effect for its own.
+   * Whether this step or child must wait, because the compensation of an earlier failure is still owed. That
+   * compensation gets no result, so it could otherwise undo this call's effect by mistake.
    */
   blocks({ kind, calledInTurn }: Operation): boolean {
     if (!this.owesUnwanted || (kind !== 'step' && kind !== 'call')) return false;
@@ -81,13 +82,16 @@ export class Compensations {
     return (this.open !== undefined && precedes(this.#compensated)) || this.#unwanted.values().some(precedes);
   }
 
-  /** A worker of 0.5.0 does not wait. It is then too late to compensate the failures that precede its call. */
+  /**
+   * Drops the unwanted effects that precede a call which has started, because it is too late to compensate them. That
+   * happens only in a journal from a worker of 0.5.0, which does not wait as `blocks` demands.
+   */
   callStarted({ kind, calledInTurn }: Operation): void {
     if (kind !== 'step' && kind !== 'call') return;
     for (const step of this.#unwanted) if (step.turn < calledInTurn) this.#unwanted.delete(step);
   }
 
-  /** Valid once `next` has returned undefined. */
+  /** The outcome of all compensations, or undefined if there were none. Valid once `next` has returned undefined. */
   get result(): Compensation | undefined {
     const error = this.#current?.ended?.error;
     if (error === undefined && this.#skipped !== undefined)
@@ -105,14 +109,18 @@ export class Compensations {
     return { state: 'UNDO_FAILED', reason };
   }
 
-  /** @param isLate The function has ended without this outcome. */
+  /**
+   * Adds the compensation of a step that has ended, if it is owed one.
+   * @param isLate The function has ended without this outcome.
+   */
   stepEnded(operation: Operation, ended: Ended, isLate = false): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (operation.request.undo === undefined || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);
-    // After a failure from an earlier run or release, the function may already have gone on.
+    // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
+    // the function may already have gone on.
     if (isLate || (error !== undefined && ended.owesUndo === true && !operation.isKept)) this.#unwanted.add(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
@@ -140,8 +148,10 @@ export class Compensations {
 
   /**
    * Returns the next compensation. There is none after one has failed, because earlier steps may depend on it.
-   * A run that resumes a compensation undoes every step, because others have already seen it fail.
-   * @param recorded In a replay, the step of the next record. An unwanted effect's turn depends on timing.
+   * @param which Whether to compensate all steps, or only the unwanted effects. A retry that resumes a compensation
+   * always takes all, because others have already seen the run fail.
+   * @param recorded In a replay, the step whose compensation the journal has next. An unwanted effect is compensated at
+   * a point that depends on timing, so the journal decides.
    */
   next(which: 'all' | 'unwanted', recorded?: string): Operation | undefined {
     if (this.open !== undefined || this.#current?.ended?.error !== undefined) return undefined;
@@ -163,7 +173,7 @@ export class Compensations {
     assert(undo !== undefined, 'only a step with an undo is owed a compensation');
     const { call, policy } = undo;
     const outcome = this.#omitted.get(compensated) ?? compensated.outcome;
-    // Nobody reads the result. Storing it could fail, or keep a secret.
+    // Discard the compensation's result. Nobody reads it, and storing it could fail, or keep a secret.
     if (outcome.isResultOmitted !== true)
       return { call: async (context) => void (await call(restoreValue(outcome), context)), policy };
     return {

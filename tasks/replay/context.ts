@@ -4,7 +4,7 @@ import type { RunLogger } from '../../service/executors/run-logger.js';
 import type { Stored } from '../../service/values/stored.js';
 import type { AnySignals, PayloadOf, SignalName } from './signal-types.js';
 
-/** What a step or a compensation knows about its attempt. */
+/** Tells a step or a compensation about its attempt. */
 export interface StepContext {
   /**
    * Aborted when the attempt times out, the run is cancelled or ends, or the worker loses the run. Pass it to

@@ -39,7 +39,7 @@ export class LostWork {
     return lost.some(({ isKept, outcome }) => !isKept && isRequiredSignal(outcome.messageId ?? ''));
   }
 
-  /** Why a function that has not ended must fail: it waits for a signal that a loser has taken. */
+  /** Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed. */
   whileRunning(open: ReadonlyMap<string, Operation>): string | undefined {
     for (const [loser, wait] of this.#swallowed) {
       if (!loser.isAbandoned) this.#swallowed.delete(loser);
@@ -49,7 +49,10 @@ export class LostWork {
     return undefined;
   }
 
-  /** Why a function that has returned or continued as new must fail. `unhandled` are its unhandled rejections. */
+  /**
+   * Returns why a function that has returned or continued as new must fail, if it must: it has ignored an error, or
+   * left a call open. `unhandled` holds the errors of its unhandled rejections.
+   */
   atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
     const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
     if (errors.length > 0) return neverAwaitedReason(errors[0]);
@@ -59,8 +62,8 @@ export class LostWork {
       const isNew = calledInTurn === turnNumber;
       // An older sleep may be a reminder in the background, which the end of the run is meant to cancel.
       const isWork = kind === 'sleep' ? isNew && readers.isAwaited : kind !== 'signal';
-      // The call may belong to an opaque loser. A call of this turn can only belong to one that entered a race in this
-      // turn.
+      // An open call is no mistake if it may belong to an opaque loser. An older call may belong to any of them. A call
+      // of this turn can only belong to one that entered its race in this turn.
       const mayHaveLost = isNew ? opaqueLoserTurn === turnNumber : opaqueLoserTurn !== undefined;
       return isWork && !readers.isAbandoned && !mayHaveLost;
     });

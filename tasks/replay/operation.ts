@@ -25,7 +25,7 @@ export interface Undo {
   readonly policy: AttemptPolicy;
 }
 
-/** What the function has asked for. */
+/** The arguments of one call of `step`, `sleep`, `waitFor` or `call`, or of a compensation. */
 export type Request = { readonly undo?: Undo | undefined } & (
   | ({ readonly kind: 'step' | 'undo' } & Work)
   | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
@@ -43,7 +43,7 @@ export class Operation {
   calledInTurn = 0;
   started: Started | undefined;
   ended: Ended | undefined;
-  /** In a retry from a failed step, what the earlier runs recorded about this call. */
+  /** In a retry from a failed step: the earlier runs' record of this call. */
   earlier: Earlier | undefined;
   /** The id of the step whose outcome the function had just got when it made this call. A compensation has none. */
   origin: string | undefined;

@@ -1,7 +1,10 @@
 import { ownerOfRunningCode } from '../../service/process/user-code.js';
 import { Readers, readersOf, uncounted, watch } from './readers.js';
 
-/** Which outcomes of one promise settle the result, so that the other promises have lost. */
+/**
+ * For each method: whether one promise's value, or its error, settles the whole result. The other promises have then
+ * lost.
+ */
 const DECIDED_BY = {
   race: { value: true, error: true },
   any: { value: true, error: false },
@@ -30,7 +33,10 @@ export class Races {
   /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
   #rejectedTurn = Infinity;
-  /** The losers that may have been doing work when they lost, with that turn. A loser that succeeds is removed. */
+  /**
+   * The losers that may have been running a step or a child when they lost, with the turn in which they lost. A loser
+   * that succeeds is removed.
+   */
   readonly #workingLosers = new Map<Readers, number>();
   /** The pending promises that have entered a race, and the turn in which they last did. */
   readonly #entrants = new Map<Readers, number>();
@@ -44,8 +50,9 @@ export class Races {
   }
 
   /**
-   * The first turn in which a race has rejected, or has left work behind that the function no longer awaits. Like the
-   * code in a `catch` block, any later call may be a refund. Infinity if there is no such turn.
+   * The first turn in which a race has rejected, or has left work behind that the function no longer awaits. Infinity
+   * if there is none. A retry treats the later calls like those of a `catch` block, because they may reverse earlier
+   * work.
    */
   get gaveUpTurn(): number {
     const left = this.#workingLosers.entries().filter(([loser]) => loser.isAbandoned);

@@ -1,6 +1,7 @@
 /*
- * Finds out who is still waiting for a promise. JavaScript does not tell, so a watched promise gets a prototype that
- * counts its readers. It stays a native promise, and its callbacks run in the same order as without that prototype.
+ * Tracks which code is still waiting for a promise. JavaScript does not reveal that, so a watched promise gets a
+ * prototype that counts its readers. It stays a native promise, and its callbacks run in the same order as without that
+ * prototype.
  */
 
 /** The operation whose outcome a promise is waiting for. */

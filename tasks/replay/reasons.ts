@@ -16,7 +16,10 @@ export function failureReason(error: unknown): string {
   return formatFailure(step + thrownText(error), thrownDetail(error));
 }
 
-/** A retry that throws because of a recorded failure must not look as if the step had failed again. */
+/**
+ * The reason for a retry that has thrown an earlier run's failure again. It must not read as if the step had failed
+ * twice.
+ */
 export function staleFailureReason(error: unknown, recorded: Operation): string {
   const note = `${labelOf(recorded)} did not run again, because the function had gone on after its failure. To run it again, name it in repeat`;
   return formatFailure(`${thrownText(error).slice(0, STALE_MESSAGE_LENGTH)} (${note})`, thrownDetail(error));

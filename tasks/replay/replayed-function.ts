@@ -18,7 +18,7 @@ import {
 } from '../../service/journal/records.js';
 import type { ContextHost } from './run-context.js';
 
-/** What the function's calls cause. */
+/** Receives the function's calls and its end. `Execution` in `run-durable.ts` provides it. */
 interface FunctionListener {
   /** `isLate` means that the function was resumed by something other than a recorded outcome. */
   requested(operation: Operation, isLate: boolean): void;
@@ -65,7 +65,10 @@ export class ReplayedFunction implements ContextHost {
   #failuresBeforeLastCall = 0;
   /** The delivered failures whose promise no code has awaited yet. */
   readonly #unread = new Set<Operation>();
-  /** The failures that were awaited late. For outcome `turn`, that happened on delivery of outcome `readIn`. */
+  /**
+   * The failures that were awaited only after their delivery. Outcome number `turn` was awaited when outcome number
+   * `readIn` was delivered.
+   */
   readonly #readLater: { turn: number; readIn: number }[] = [];
   /** The step whose outcome has started this turn. */
   #origin = '';
@@ -76,7 +79,10 @@ export class ReplayedFunction implements ContextHost {
   /** The number of records that have been applied, and their length as JSON. */
   #recordCount = 0;
   #journalLength = 0;
-  /** The same for the `started` records of steps. A stored journal may lack them, so they do not count towards the limits. */
+  /**
+   * The count and length of the steps' `started` records. They do not count towards the limits, because a stored
+   * journal may lack them.
+   */
   readonly #starts = { count: 0, length: 0 };
   /** How often the function has used each step name. */
   readonly #nameCounts = new Map<string, number>();
@@ -94,7 +100,10 @@ export class ReplayedFunction implements ContextHost {
     return this.#recordCount;
   }
 
-  /** Takes the stored records that are about to be applied. A value can be stored later than the turn that uses it. */
+  /**
+   * Reads the values and patches of the stored records before those are applied. A value's record can come later than
+   * the turn that uses it.
+   */
   preview(stored: readonly JournalRecord[]): void {
     const lastProgress = stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch');
     this.#storedRecords = this.#recordCount + lastProgress + 1;
@@ -128,7 +137,8 @@ export class ReplayedFunction implements ContextHost {
   }
 
   /**
-   * Why the run must fail although the function has not thrown. For example, it has returned without awaiting a step.
+   * Returns why the run must fail although the function has not thrown, if it must. For example, it has returned
+   * without awaiting a step.
    */
   mistake(open: ReadonlyMap<string, Operation>): string | undefined {
     if (this.end === undefined) return this.#lostWork.whileRunning(open);

@@ -18,7 +18,7 @@ import type { Request, Undo } from './operation.js';
 import type { Attachment, Randomness } from './port.js';
 import { StepAttempt } from './step-attempt.js';
 
-/** The side of an execution that the function talks to. */
+/** The part of an execution that the methods of `run` call. `ReplayedFunction` implements it. */
 export interface ContextHost {
   readonly shouldContinueAsNew: boolean;
   readonly isReplaying: boolean;
@@ -112,7 +112,10 @@ function checkCall(method: string, name: string): string {
   return `run.${method}("${name}")`;
 }
 
-/** A replay skips a recorded step, so it would never make a call from inside that step. */
+/**
+ * Throws if a step's code has called a method of `run`. A replay skips a recorded step, so it would never repeat that
+ * call.
+ */
 function requireOutsideStep(method: string): void {
   const owner = ownerOfRunningCode();
   if (!(owner instanceof StepAttempt)) return;
@@ -178,7 +181,10 @@ function callRequest(
   return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
 }
 
-/** The child is created after the function's turn, and the function may have changed the object by then. */
+/**
+ * Copies a child's input. The child is created after the function's turn, and the function may have changed the object
+ * by then.
+ */
 function copyOf(input: unknown): unknown {
   if (typeof input !== 'object') return input;
   try {

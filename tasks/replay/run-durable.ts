@@ -218,7 +218,7 @@ class Execution {
     }
   }
 
-  /** A retry cannot go on if the function awaits other steps than the one that the earlier runs had next. */
+  /** Pauses a retry whose function awaits other steps than the one that the earlier runs had next. */
   #checkForSkippedStep(): void {
     const { missing } = this.#deliveries;
     if (missing === undefined) return;
@@ -226,7 +226,10 @@ class Execution {
     if (awaited.size > 0) this.#mismatch(labelOf({ kind: missing.kind, step: missing.id }), awaited);
   }
 
-  /** After the kept outcomes, unchanged code has made every call from before the cut. Another call may be one of them, renamed. */
+  /**
+   * Pauses a retry whose function goes on without repeating a call that may have had its effect in an earlier run. The
+   * step may have been renamed, and would then run again under a new idempotency key.
+   */
   #checkForOwedStep(): void {
     const { owed } = this.#deliveries;
     if (owed === undefined || this.#launcher.isStopping || this.#waits.cancelReason !== undefined) return;
@@ -337,7 +340,8 @@ class Execution {
     }
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
     const owesUndo = !this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise();
-    // A worker of 0.5.0 would count this compensation as a turn of the function, and draw other values after it.
+    // `NEWER_FORMAT` makes a worker of 0.5.0 pause the run. It would count this compensation as a turn, and draw other
+    // values after it.
     if (owesUndo && this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
     if (!this.#launcher.isStopping || this.#isWoundDown) {
@@ -362,7 +366,7 @@ class Execution {
     return Math.max(1, Math.min(Math.ceil(dueMs - this.#port.nowMs()), LIMITS.timeoutMs));
   }
 
-  /** The run has work that cannot start here, because the store lacks room or the worker is closing. */
+  /** Suspends a run whose work cannot start here, because the store lacks room or the worker is closing. */
   #suspendWithWorkLeft(dueMs: number | undefined): void {
     if (this.#writer.withholdsChildren && !this.#mustYield())
       this.#suspend(Math.min(dueMs ?? Infinity, this.#port.nowMs() + ROOM_POLL_MS), WAITS_FOR_ROOM);
@@ -475,7 +479,8 @@ class Execution {
   #suspend(dueMs: number | undefined, reason: string): void {
     const untilMs = dueMs === undefined ? undefined : Math.min(dueMs, this.#port.nowMs() + LIMITS.delayMs);
     const resumption = { recordCount: this.#function.recordCount, resume: this.#resume.bind(this) };
-    // A run that has stopped is wound down again by a replay, which sees what other workers have done since.
+    // A run that has stopped keeps no `resumption`. Its next attempt replays, and so sees what other workers have done
+    // since.
     this.#end({
       type: 'suspended',
       untilMs,

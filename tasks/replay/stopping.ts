@@ -10,7 +10,10 @@ import type { Outcome } from './port.js';
 import { failureReason, limitReason, staleFailureReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 
-/** `isMistake` marks a fault in the function's code, such as a step that it never awaited. The worker also logs it. */
+/**
+ * The decision to stop a run. `isMistake` marks an error in the function's code, such as a step that it never awaited,
+ * which the worker also logs.
+ */
 export type Stop = Pick<Stopped, 'cause' | 'reason'> & { readonly isMistake?: true };
 
 /** The error message of the steps that a stop aborts. */
@@ -88,6 +91,6 @@ export function finalOutcome(
   const { end } = durable;
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
-  // As for a signal that is still in the inbox, the steps are not compensated.
+  // A signal that was taken but never read fails the run like one that is still in the inbox: without compensations.
   return durable.hasLostRequiredSignal ? { type: 'failed', reason: UNREAD_SIGNAL_REASON } : end;
 }
