@@ -63,7 +63,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private readonly subjects = new Set<string>();
   /** The user's awaits that were unfinished when the process last exited. */
   private abandoned: readonly string[] = [];
-  private errorAtExit: string | undefined;
+  private errorsAtExit: readonly string[] = [];
   private callbacksAtExit: readonly AssertingCallback[] = [];
 
   constructor(readonly host: MachineHost) {}
@@ -268,9 +268,9 @@ export class SimulatedMachine implements Machine, OperatingSystem {
     return places.map((place) => `${this.host.node} at ${place}`);
   }
 
-  unawaitedError(): string | undefined {
-    const error = this.process?.leftover?.unawaitedError ?? this.errorAtExit;
-    return error && `${this.host.node} at ${error}`;
+  unawaitedErrors(): readonly string[] {
+    const errors = this.process?.leftover?.unawaitedErrors() ?? this.errorsAtExit;
+    return errors.map((error) => `${this.host.node} at ${error}`);
   }
 
   assertingCallbacks(): readonly AssertingCallback[] {
@@ -286,7 +286,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   private ended(params: ProcessParams, { code, signal, failure, isFatal, awaits = [], isStuck }: Ending): void {
     const leftover = this.process?.leftover;
     this.abandoned = code === 0 && leftover !== undefined ? this.process!.waits() : awaits;
-    this.errorAtExit = leftover?.unawaitedError;
+    this.errorsAtExit = leftover?.unawaitedErrors() ?? [];
     this.callbacksAtExit = leftover?.assertingCallbacks() ?? [];
     this.process = undefined;
     if (code !== 0 || !leftover?.isRunning)

@@ -180,7 +180,7 @@ export class CallbackTracer {
   /** Called for each new promise, tick or other asynchronous resource. */
   created(resource: object): void {
     this.process.origins?.created(resource);
-    this.testWork?.created(resource);
+    this.testWork?.created(resource, this.hasRunOwnCode ? this.lastSite : undefined);
     if (++this.microtasks !== MICROTASKS_MAX) return;
     this.onEndlessLoop(`one callback created ${MICROTASKS_MAX} promises and ticks`);
     // V8 cannot be told to stop running microtasks, so the loop is starved instead. `then` now ignores its callbacks,

@@ -14,6 +14,7 @@ export type NameKind =
   | 'unfired-timer'
   | 'periodic-timer'
   | 'abandoned-await'
+  // The error, a tab and the seed.
   | 'unawaited-error'
   | 'idle-callback'
   // See `recordSearch`.

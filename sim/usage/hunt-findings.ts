@@ -130,11 +130,7 @@ function findingsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): 
       'periodic work was still going on at the end of a run (set healMs to reach what it does later, such as an expiry)',
     ),
     ...advise('open-work', 'abandoned-await', 'awaits that had not finished when their process exited'),
-    ...list(
-      'unawaited-error',
-      'unawaited-error',
-      'work that the client did not await threw (await it or catch the error)',
-    ),
+    ...findingsOfErrors(usage),
     ...list(
       'idle-check',
       'idle-callback',
@@ -142,6 +138,21 @@ function findingsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): 
     ),
     ...warningsOfSearch(usage).map((problem): Noticed => ({ kind: 'advice', name: 'race-search', problem })),
   ];
+}
+
+/** Reports each line once, with the lowest seed in which its work threw. */
+function findingsOfErrors(usage: Usage): readonly Noticed[] {
+  const errors = usage.names('unawaited-error').map((entry) => {
+    const at = entry.lastIndexOf('\t');
+    return { error: entry.slice(0, at), seed: Number(entry.slice(at + 1)) };
+  });
+  const problem = 'work that the client did not await threw (await it or catch the error)';
+  const firsts = new Map<string, Noticed>();
+  for (const { error, seed } of errors.sort((left, right) => left.seed - right.seed)) {
+    const [name, subject] = [lineOf(error), `${JSON.stringify(error)} in seed ${seed}`];
+    if (!firsts.has(name)) firsts.set(name, { kind: 'unawaited-error', name, problem, subject });
+  }
+  return [...firsts.values()];
 }
 
 /** The file name and line in a place such as `client at test/shop.test.js:9 (…)`. They are the same in any folder. */

@@ -164,7 +164,7 @@ export class Group implements NodeWorld {
       messages: this.names.typeNames(),
       faultPoints: hosts.flatMap(({ faultPoints }) => faultPoints.reached()),
       abandonedAwaits: hosts.flatMap(({ machineHost }) => machineHost?.machine?.abandonedAwaits() ?? []),
-      unawaitedErrors: hosts.flatMap(({ machineHost }) => machineHost?.machine?.unawaitedError() ?? []),
+      unawaitedErrors: hosts.flatMap(({ machineHost }) => machineHost?.machine?.unawaitedErrors() ?? []),
       assertingCallbacks: hosts.flatMap(({ machineHost }) => machineHost?.machine?.assertingCallbacks() ?? []),
       connectionProblems: hosts.flatMap(({ machineHost }) => machineHost?.machine?.connectionProblems() ?? []),
       probes: hosts.flatMap(({ machineHost }) => [...(machineHost?.machine?.probes ?? [])]),

@@ -38,7 +38,7 @@ export interface UsedNames {
   readonly faultPoints: readonly string[];
   /** See `Machine.abandonedAwaits`. */
   readonly abandonedAwaits: readonly string[];
-  /** See `Machine.unawaitedError`. */
+  /** See `Machine.unawaitedErrors`. */
   readonly unawaitedErrors: readonly string[];
   readonly assertingCallbacks: readonly AssertingCallback[];
   readonly connectionProblems: readonly ConnectionProblems[];

@@ -239,7 +239,7 @@ export class World {
   }
 
   private finishUsage(usage: Usage, final: FinalState): readonly string[] {
-    const { scenario, setup } = this.prepared;
+    const { scenario, setup, seed } = this.prepared;
     usage.addNames(
       'node',
       setup.nodes.map(({ id }) => id),
@@ -250,7 +250,7 @@ export class World {
     );
     for (const used of final.usedNames()) {
       const { actors, messages, faultPoints, abandonedAwaits, assertingCallbacks, probes } = used;
-      usage.addNames('unawaited-error', used.unawaitedErrors);
+      for (const error of used.unawaitedErrors) usage.addNames('unawaited-error', [`${error}\t${seed}`]);
       usage.addNames('probe', probes);
       usage.addNames('abandoned-await', abandonedAwaits);
       for (const { place, hasRun } of assertingCallbacks) usage.addNames(hasRun ? 'hit' : 'idle-callback', [place]);

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { hasDatabases } from '../../database/database.fixture.js';
 import { postgres, redis } from '../../database/databases.js';
+import { explore } from '../../hunt/explore.js';
 import type { RunSpec } from '../../scenario.js';
 import { simulate, writeProject } from '../simulate.fixture.js';
 import { diffLines } from './assertion-diff.js';
@@ -10,12 +11,7 @@ import { serversScenario, type ServersDefinition } from './servers-scenario.js';
 // Tests declare `[verify]` in an array so that the instrumentation cannot tell that a call of it asserts.
 const PING = `const ping = async (path) => { if (!(await fetch('http://api/' + path)).ok) throw new Error('down'); };`;
 
-function run(
-  client: string,
-  suite = 'describe',
-  index = 0,
-  { plan, narrate = false, ...options }: Partial<RunSpec & ServersDefinition & { narrate: boolean }> = {},
-) {
+function scenarioOf(client: string, suite = 'describe', index = 0, options: Partial<ServersDefinition> = {}) {
   const folder = writeProject({
     'api.cjs': `require('http').createServer(({ url, socket }, response) =>
       url === '/reset' ? socket.resetAndDestroy() : setTimeout(() => response.end(), url.slice(1))).listen(80);`,
@@ -25,8 +21,17 @@ function run(
       ${suite}('suite', (row) => simulateServers('test', { servers: {}, async client() { ${client} } }));`,
   });
   const place = { file: join(folder, 'client.test.mjs'), test: 'test', index };
+  return serversScenario(place, { servers: { api: './api.cjs' }, faults: 'none', client() {}, ...options });
+}
+
+function run(
+  client: string,
+  suite = 'describe',
+  index = 0,
+  { plan, narrate = false, ...options }: Partial<RunSpec & ServersDefinition & { narrate: boolean }> = {},
+) {
   return simulate(
-    serversScenario(place, { servers: { api: './api.cjs' }, faults: 'none', client() {}, ...options }),
+    scenarioOf(client, suite, index, options),
     { seed: 1, plan },
     { trackUsage: true, narrate, keepTrace: false },
   );
@@ -144,6 +149,17 @@ test.each([
     expect(violation).toBeUndefined();
     expect(result.usage.join()).toMatch(/unawaited-error\tclient at [^,]*client\.test\.mjs:3/);
   }
+});
+
+test('a hunt names each line whose unawaited work threw, with the first seed', async () => {
+  const client = `const { get } = await import('node:http'); setTimeout(() => get('http://api/reset'), 50);
+    fetch('http://api/reset');
+    (async () => { await sleep(500); await fetch('http://api/reset'); })();
+    setInterval(() => {}, 20)`;
+  const { findings = [] } = await explore(scenarioOf(client), { seeds: { first: 9, last: 10 } });
+  expect(findings.filter(({ isFailure }) => isFailure)).toMatchObject(
+    [3, 4, 5].map((line) => ({ name: `client.test.mjs:${line}`, subject: expect.stringMatching(/" in seed 9$/) })),
+  );
 });
 
 test.each([

@@ -42,13 +42,13 @@ function pass(): void {
   const hadHandler = process.listenerCount('unhandledRejection') > 0;
   const hadExceptionHandler = process.listenerCount('uncaughtException') > 0;
   process.removeAllListeners('unhandledRejection').removeAllListeners('uncaughtException');
-  process.on('unhandledRejection', (reason) => {
+  process.on('unhandledRejection', (reason, promise) => {
     if (reason === last) {
       process.on('uncaughtException', (error) => {
         if (leftover.reportError(error, hadExceptionHandler)) throw error;
       });
       leftover.finish(() => exit());
-    } else if (leftover.reportError(reason, hadHandler) || !(hadHandler || leftover.hasReturned)) {
+    } else if (leftover.reportError(reason, hadHandler, promise) || !(hadHandler || leftover.hasReturned)) {
       process.removeAllListeners('uncaughtException');
       throw reason;
     }

@@ -32,8 +32,8 @@ export class LeftoverWork implements WorkTracker {
   hasReturned = false;
   /** The run must not end before this time, because an unawaited check may advance then. */
   awaitedUs = -Infinity;
-  /** The first error that did not fail the seed, with its place. It fails the hunt unless the test accepts it. */
-  unawaitedError: string | undefined;
+  /** The first error of each line whose work threw without failing the seed. The line fails the hunt unless it is accepted. */
+  private readonly errors = new Map<string, string>();
   private exit: (() => void) | undefined;
   private returnedUs = Infinity;
   private callbacks = 0;
@@ -158,16 +158,24 @@ export class LeftoverWork implements WorkTracker {
   }
 
   /**
-   * Returns whether an error fails the seed, and otherwise keeps it in `unawaitedError`.
+   * Returns whether an error fails the seed, and otherwise keeps it for `unawaitedErrors`.
    * @param isHandled Whether the test has a process-wide handler for the error.
+   * @param promise The promise that was rejected, if the error is a rejection.
    */
-  reportError(error: unknown, isHandled: boolean): boolean {
+  reportError(error: unknown, isHandled: boolean, promise?: object): boolean {
     if (!(error instanceof Error || types.isNativeError(error))) return !isHandled;
     if (error.name === 'AssertionError' || 'expected' in error || 'matcherResult' in error) return true;
     if (isHandled) return false;
     if (this.hasSkippedCheck(error) || this.isThrownByUser(error)) return true;
-    this.unawaitedError ??= `${this.lastPlace()} (ended by ${String(error).split('\n')[0]})`;
+    // The line that ran last may belong to other work, and differ from seed to seed.
+    const site = this.work.startOf(promise);
+    const place = site === undefined ? this.lastPlace() : describeSite(site);
+    if (!this.errors.has(place)) this.errors.set(place, `${place} (ended by ${String(error).split('\n')[0]})`);
     return false;
+  }
+
+  unawaitedErrors(): readonly string[] {
+    return [...this.errors.values()];
   }
 
   private get mayCheck(): boolean {

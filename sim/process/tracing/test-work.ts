@@ -30,6 +30,7 @@ export class TestWork {
   private readonly periodicSites = new Set<number>();
   private readonly periodicResources = new WeakSet<object>();
   private readonly timerResources = new WeakSet<object>();
+  private readonly startSites = new WeakMap<object, number>();
   private pruneAt = 0;
 
   /** Whether periodic work has started the code that is running. */
@@ -54,7 +55,15 @@ export class TestWork {
     if (cause.startsWith('setTimeout')) this.timerResources.add(resource);
   }
 
-  created(resource: object): void {
+  /** The user's line that started the work of a resource. By default, that is the resource whose code is running. */
+  startOf(resource: object = executionAsyncResource()): number | undefined {
+    return this.startSites.get(resource);
+  }
+
+  /** @param ownSite The user's line that ran last, if any has run in this callback. */
+  created(resource: object, ownSite: number | undefined): void {
+    const site = ownSite ?? this.startOf();
+    if (site !== undefined) this.startSites.set(resource, site);
     if (this.isPeriodic) this.markPeriodic(resource);
     if (this.isInTimeout) this.timerResources.add(resource);
   }

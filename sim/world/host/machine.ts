@@ -32,8 +32,8 @@ export interface Machine {
   pendingWork(): PendingWork;
   /** The awaits that were unfinished when the process ran out of work and exited, as `node at file:line`. */
   abandonedAwaits(): readonly string[];
-  /** The first error in work that a test's client did not await, unless it failed the seed. */
-  unawaitedError(): string | undefined;
+  /** The errors in work that a test's client did not await, unless they failed the seed. One for each line. */
+  unawaitedErrors(): readonly string[];
   assertingCallbacks(): readonly AssertingCallback[];
   connectionProblems(): ConnectionProblems;
   /** Called when a fault resets the node's connections to these nodes. */
