@@ -1,6 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
+import { Usage } from '../../sim/properties/usage.js';
+import { expectationsOf } from '../../sim/usage/expectations.js';
+import { findingsOf } from '../../sim/usage/hunt-findings.js';
+import { sampleSetups } from '../../sim/usage/sample-setups.js';
 import { handlerScenario } from './handler-scenario.js';
 import type { HandlerSimulation } from './options.js';
 import { application, runSeed, scenarioOf, violationsOf } from './simulate.fixture.js';
@@ -92,4 +96,17 @@ test('a hunt can tell that no handler returned and no attempt was interrupted', 
   const app = application(`scheduler.handle('work', () => { throw new orrery.PermanentFailure('no'); });`);
   const { reached } = await runSeed(scenarioOf(app, { workers: 1, submit, faults: ['reset'] }), 1);
   expect(reached).toEqual({ 'work-finished': 1, 'handler-returned': 0, 'attempt-interrupted': 0 });
+});
+
+test.each<[HandlerSimulation, number, readonly string[]]>([
+  [{}, 20, []],
+  [{ faults: ['crash', 'reset'] }, 19, []],
+  [{ faults: ['crash', 'reset'] }, 20, ['reset']],
+  [{ faults: ['crash', 'reset'], accept: ['reset'] }, 20, []],
+])('with %j, a hunt of %i seeds that injected only crashes fails on the faults %j', (options, seeds, names) => {
+  const scenario = handlerScenario(FILE, options);
+  const expected = { ...expectationsOf(scenario, sampleSetups(scenario, {}, 1)), properties: [], sets: {} };
+  const evidence = { seeds, isWhole: true, usage: new Usage(), faults: { crash: { count: 1, seeds: 1 } }, missing: [] };
+  const { findings } = findingsOf(expected, evidence, {});
+  expect(findings.filter(({ isFailure }) => isFailure).map(({ name }) => name)).toEqual(names);
 });
