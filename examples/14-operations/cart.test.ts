@@ -45,6 +45,12 @@ describe.skipIf(!hasDatabases)('cart.spec.ts', () => {
     expect(run('dist/cli/main.js', 'replay', artifact)).toContain('addItem + checkOut: no serial order');
   });
 
+  test('its artifact is refused as a regression', () => {
+    const args = ['regressions', 'kept', '--keep', artifact, '--name', 'cart', '--broke', 'a race'];
+    const { stderr } = spawnSync(process.execPath, [resolve('dist/cli/main.js'), ...args], { cwd, encoding: 'utf8' });
+    expect(stderr).toContain('Keep those operations in the test');
+  });
+
   test.skipIf(!hasBrowser)(
     'the debugger opens with the columns and the cause of the report, and explain agrees',
     async () => {
@@ -79,7 +85,7 @@ describe.skipIf(!hasDatabases)('cart.spec.ts', () => {
   );
 
   test.skipIf(!hasBrowser)(
-    'the debugger says that it no longer fails after a fix, and that the test must run again',
+    'after a fix, the debugger says that the result is inconclusive, and that the test must run again',
     async () => {
       const fixed = 'UPDATE carts SET paid = true WHERE id = $1 AND NOT paid RETURNING cents';
       writeFileSync(join(cwd, 'server.ts'), read('server.ts').replace(/SELECT cents[^']*/, fixed));
@@ -88,7 +94,7 @@ describe.skipIf(!hasDatabases)('cart.spec.ts', () => {
       } finally {
         writeFileSync(join(cwd, 'server.ts'), read('server.ts'));
       }
-      expect((await textsOf('.difference')).join()).toMatch(/no longer fails|inconclusive/);
+      expect((await textsOf('.difference')).join()).toMatch(/inconclusive/);
       expect((await textsOf('.summary')).join()).toContain('run the test again');
     },
   );

@@ -1,4 +1,5 @@
 import type { Artifact } from '../artifact/artifact.js';
+import { isFinding } from '../explanation/story/finding.js';
 import { isSameFailure } from '../properties/broken-property.js';
 import type { Violation } from '../properties/property.js';
 import { describePlace } from '../properties/violation-place.js';
@@ -10,7 +11,9 @@ import { findDivergence, type Divergence } from '../trace/run-digest.js';
  * - `reproduces`: the same step and fingerprint.
  * - `reproduces-elsewhere`: the same property fails, but at another step or after different events.
  * - `no-longer-fails`: the faults were injected and the property held.
- * - `diverged`: inconclusive, because another property failed first or some faults were not injected.
+ * - `diverged`: inconclusive, because another property failed first or some faults were not injected. A finding of `operations`
+ *   that does not reproduce is inconclusive too. Its property recognises only one wrong outcome, so a new column or a new
+ *   version of Orrery satisfies it as well as a fix does.
  */
 export interface ReplayVerdict {
   readonly kind: 'reproduces' | 'reproduces-elsewhere' | 'no-longer-fails' | 'diverged';
@@ -41,12 +44,8 @@ export function verdictOf(artifact: Artifact, then: Violation, result: RunResult
   if (isSame) return { kind: 'reproduces', then, now, missedFaults: [], divergence: undefined };
   const { digest } = artifact;
   const divergence = digest === undefined ? undefined : findDivergence(digest, result.trace ?? []);
-  const kind =
-    same !== undefined
-      ? 'reproduces-elsewhere'
-      : now === undefined && missedFaults.length === 0
-        ? 'no-longer-fails'
-        : 'diverged';
+  const hasHeld = now === undefined && missedFaults.length === 0 && !isFinding(then);
+  const kind = same !== undefined ? 'reproduces-elsewhere' : hasHeld ? 'no-longer-fails' : 'diverged';
   return { kind, then, now, missedFaults, divergence };
 }
 
@@ -63,14 +62,15 @@ export function describeVerdict({ kind, then, now, missedFaults, divergence }: R
     case 'no-longer-fails':
       return `no longer fails: the recorded failure (${then.property}) did not occur`;
     case 'diverged':
-      return `diverged${divergence === undefined ? '' : ` at ${describeSteps(divergence)}`}: ${whyNothing(now, missedFaults)}`;
+      return `diverged${divergence === undefined ? '' : ` at ${describeSteps(divergence)}`}: ${whyInconclusive(then, now, missedFaults)}`;
   }
 }
 
-function whyNothing(now: Violation | undefined, missedFaults: readonly string[]): string {
-  return now === undefined
-    ? `fewer faults were injected than in the recorded run (${missedFaults.join(', ')}), so the result is inconclusive`
-    : `${describeFailure(now)} first, ${describePlace(now)}`;
+function whyInconclusive(then: Violation, now: Violation | undefined, missedFaults: readonly string[]): string {
+  if (now !== undefined) return `${describeFailure(now)} first, ${describePlace(now)}`;
+  return isFinding(then)
+    ? 'the result is inconclusive, because an artifact recognises only its own wrong outcome. Run the test again to check for the race'
+    : `fewer faults were injected than in the recorded run (${missedFaults.join(', ')}), so the result is inconclusive`;
 }
 
 function describeFailure({ property, propertyError }: Violation): string {

@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import { writeArtifact, type Artifact } from '../../../sim/artifact/artifact.js';
 import { faultHitsOf, idleFaults, type FaultHits } from '../../../sim/artifact/fault-hits.js';
+import { isFinding } from '../../../sim/explanation/story/finding.js';
 import type { RunResult } from '../../../sim/run.js';
 import { isSameFailure } from '../../../sim/properties/broken-property.js';
 import { readRegressions, type KeptRegression } from '../../../sim/artifact/regressions.js';
@@ -123,6 +124,10 @@ function selected(all: readonly KeptRegression[], only: readonly string[] | unde
 async function keep(output: Output, folder: string, file: string, flags: RegressionsFlags): Promise<number> {
   const saved = openSavedRun(file);
   const { artifact } = saved;
+  if (artifact.violations.some(isFinding))
+    throw new UsageError(
+      `${file} is a finding of operations, and cannot show that its race is fixed. Keep those operations in the test instead.`,
+    );
   const { name, broke, planted } = { ...artifact.regression, ...flags };
   if (name === undefined || !NAME.test(name)) {
     const given = name === undefined ? '' : `, not ${JSON.stringify(name)}`;
