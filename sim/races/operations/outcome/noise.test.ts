@@ -32,6 +32,19 @@ test.each([
   expect(differ('value', texts(['500', '500', '700', '1000']))).toBe(true);
 });
 
+test('compares the rest of a long string', () => {
+  const mail = (id: number, cents: number) => `${'Grüße, '.repeat(2000)}order ${id} costs ${cents} €`;
+  expect(differ('value', [mail(10001, 5), mail(10002, 5), mail(10003, 5), mail(10004, 5)])).toBe(false);
+  expect(differ('value', [mail(10001, 5), mail(10002, 5), mail(10003, 5), mail(10004, 7)])).toBe(true);
+});
+
+// Backtracking over the holes would take days.
+test('masks a long list that has another end than the lists from which it learnt', () => {
+  const list = (id: string, length: number, end: string) =>
+    Array.from({ length }, (_, index) => `${id}${index},5;`).join('') + end;
+  expect(differ('value', [list('a', 8, '!'), list('b', 8, '!'), list('c', 200, '?'), list('d', 200, '?')])).toBe(false);
+});
+
 test.each([
   ['one more hour', [3600, 3599, 3600, 7200], true],
   ['a few seconds', [3600, 3599, 3600, 3570], false],

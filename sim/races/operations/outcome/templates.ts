@@ -1,52 +1,78 @@
 // Finds the parts of a string that differ by chance, so that the rest can be compared.
 //
-// If one run writes `order 17 costs 500` and the next `order 18 costs 500`, the *template* is `word hole word number`. It also
-// matches `order 19 costs 700`, in which only `19` is then masked. A template is the source of a regular expression.
+// A *template* has one character for each token of a string. If one run writes `order 17 costs 500` and the next
+// `order 18 costs 500`, the template is `w x w w`, where `x` is a *hole* for the id. It also matches `order 19 costs 700`, in which only
+// `19` is then masked. Any word or number may replace another, because the comparison must see that difference.
 import { MOMENTS_AND_UUIDS } from '../../changes/change-log.js';
 
-const WORD = String.raw`[\p{L}\p{N}]+`;
-const NUMBER = String.raw`\d+(?:\.\d+)?`;
-const TOKEN = new RegExp(String.raw`${MOMENTS_AND_UUIDS.source}|${NUMBER}(?![\p{L}\p{N}])|${WORD}|[^]`, 'giu');
-/** Random values contain these, as in Base64. */
+/** A time, a UUID, a number or a word. */
+const VALUE = String.raw`${MOMENTS_AND_UUIDS.source}|\d+(?:\.\d+)?(?![\p{L}\p{N}])|[\p{L}\p{N}]+`;
+const TOKEN = new RegExp(`${VALUE}|[^]`, 'giu');
+const STARTS_VALUE = /^[\p{L}\p{N}]/u;
+const TIME_OR_UUID = new RegExp(`^(?:${MOMENTS_AND_UUIDS.source})$`, 'i');
+/** Random values contain these characters, as in Base64. */
 const WITHIN_VALUE = /^[-_+/=.]$/;
-/** More holes, or a longer string, could make a failing match slow. */
-const MAX = { holes: 8, tokens: 5_000 };
+/** The letters of a template. Any other character stands for itself. A `hole` has no spaces, and a `wideHole` may. */
+const SYMBOL = Object.freeze({ value: 'w', hole: 'x', wideHole: 'X' });
+/** A string with more holes is mostly random, so its template would not fit other runs. */
+const HOLES_MAX = 8;
 
-/** Returns undefined if the strings share no word or number, or are too long. */
+/** The indexes of a hole's first token, and of the token after its last. */
+type Hole = readonly [start: number, end: number];
+
+/** Returns undefined if the strings share no word or number, or differ in too many places. */
 export function templateOf(first: string, second: string): string | undefined {
-  const a = first.match(TOKEN) ?? [];
-  const b = second.match(TOKEN) ?? [];
-  if (a.length > MAX.tokens) return undefined;
-  const tokens = joinedHoles(commonTokens(a, b));
-  if (!tokens.some((token) => isA(WORD, token) || isA(NUMBER, token))) return undefined;
-  if (tokens.filter((token) => token === undefined).length > MAX.holes) return undefined;
-  // A hole has no spaces if that is enough, so that it cannot take in further words.
-  return [String.raw`(\S+?|${MOMENTS_AND_UUIDS.source})`, '([^]+?)']
-    .map((hole) => `^${tokens.map((token) => (token === undefined ? hole : patternOf(token))).join('')}$`)
-    .find((template) => [first, second].every((text) => matcher(template).test(text)));
+  const [a, b] = [tokensOf(first), tokensOf(second)];
+  const common = joinedHoles(commonTokens(a, b));
+  const template = common.map((token) => (token === undefined ? SYMBOL.hole : symbolOf(token))).join('');
+  if (!template.includes(SYMBOL.value) || template.split(SYMBOL.hole).length > HOLES_MAX + 1) return undefined;
+  // Prefer holes without spaces, because they cannot hide further words.
+  return [template, template.replaceAll(SYMBOL.hole, SYMBOL.wideHole)].find((each) =>
+    [a, b].every((tokens) => holesIn(tokens, each) !== undefined),
+  );
 }
 
-/** Replaces the holes, with the matching template that has the most. Returns undefined if none matches. */
+/** Replaces each hole of `text`, using the matching template with the most holes. Returns undefined if none matches. */
 export function fillHoles(
   templates: readonly string[],
   text: string,
   fill: (hole: string, index: number) => string,
 ): string | undefined {
+  if (templates.length === 0) return undefined;
+  const tokens = tokensOf(text);
   const [holes] = templates
-    .map((template) => matcher(template).exec(text)?.indices?.slice(1) as [number, number][] | undefined)
+    .map((template) => holesIn(tokens, template))
     .filter((each) => each !== undefined)
     .sort((a, b) => b.length - a.length);
   if (holes === undefined) return undefined;
+  const between = (start = 0, end?: number): string => tokens.slice(start, end).join('');
   const parts = holes.map(
-    ([start, end], index) => text.slice(holes[index - 1]?.[1] ?? 0, start) + fill(text.slice(start, end), index),
+    ([start, end], index) => between(holes[index - 1]?.[1], start) + fill(between(start, end), index),
   );
-  return parts.join('') + text.slice(holes.at(-1)?.[1]);
+  return parts.join('') + between(holes.at(-1)?.[1]);
 }
 
-/** The tokens of `a`, with undefined for a hole. A time is always one, because two runs can share a minute. */
+/** Matches a template, and makes each hole as short as possible. A regular expression would backtrack over all holes. */
+function holesIn(tokens: readonly string[], template: string): readonly Hole[] | undefined {
+  const symbols = tokens.map(symbolOf).join('');
+  const isWide = template.includes(SYMBOL.wideHole);
+  const [head = '', ...fixedParts] = template.split(isWide ? SYMBOL.wideHole : SYMBOL.hole);
+  if (!symbols.startsWith(head) || !symbols.endsWith(fixedParts.at(-1) ?? '')) return undefined;
+  const holes: Hole[] = [];
+  let start = head.length;
+  for (const [index, part] of fixedParts.entries()) {
+    const end = index === fixedParts.length - 1 ? symbols.length - part.length : symbols.indexOf(part, start + 1);
+    if (end <= start || (!isWide && /\s/.test(symbols.slice(start, end)))) return undefined;
+    holes.push([start, end]);
+    start = end + part.length;
+  }
+  return start === symbols.length ? holes : undefined;
+}
+
+/** The tokens of `a`, with undefined for a hole. A time is always a hole, because two runs can share a minute. */
 function commonTokens(a: readonly string[], b: readonly string[]): readonly (string | undefined)[] {
   const common = (other: (index: number) => string | undefined): (string | undefined)[] =>
-    a.map((token, index) => (token === other(index) && !isA(MOMENTS_AND_UUIDS.source, token) ? token : undefined));
+    a.map((token, index) => (token === other(index) && !TIME_OR_UUID.test(token) ? token : undefined));
   const fromStart = common((index) => b[index]);
   if (a.length === b.length) return fromStart;
   // Only the start and the end can be aligned.
@@ -57,7 +83,7 @@ function commonTokens(a: readonly string[], b: readonly string[]): readonly (str
   return startLength < 0 ? [] : [...fromStart.slice(0, startLength), undefined, ...end];
 }
 
-/** Makes one hole of those that only `WITHIN_VALUE` separates. */
+/** Merges the holes that have only `WITHIN_VALUE` characters between them. */
 function joinedHoles(tokens: readonly (string | undefined)[]): readonly (string | undefined)[] {
   const joined: (string | undefined)[] = [];
   for (const token of tokens) {
@@ -68,16 +94,10 @@ function joinedHoles(tokens: readonly (string | undefined)[]): readonly (string 
   return joined;
 }
 
-/** Any word or number may stand in the place of another, because the comparison is to see that difference. */
-function patternOf(token: string): string {
-  if (isA(NUMBER, token)) return NUMBER;
-  return isA(WORD, token) ? WORD : RegExp.escape(token);
+function tokensOf(text: string): readonly string[] {
+  return text.match(TOKEN) ?? [];
 }
 
-function isA(pattern: string, token: string | undefined): boolean {
-  return token !== undefined && matcher(`^(?:${pattern})$`).test(token);
-}
-
-function matcher(template: string): RegExp {
-  return new RegExp(template, 'diu');
+function symbolOf(token: string): string {
+  return STARTS_VALUE.test(token) ? SYMBOL.value : token.charAt(0);
 }
