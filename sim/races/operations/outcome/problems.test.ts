@@ -44,6 +44,14 @@ test('a server error is a refusal if a serial order refuses too, or the database
   expect(entriesOf(actual, outcome(likes(2), 200, 200), alone, true)).toBeUndefined();
 });
 
+test.each([
+  ['is refused too', [200, 409], [409, 409]],
+  ['responds as if it ran second', [201, 200], [409, 200]],
+])('an operation that alone has its effect is wrong if it %s', (_name, serial, statuses) => {
+  const alone = outcome(likes(1), serial[0]);
+  expect(entriesOf(outcome(likes(1), ...statuses), outcome(likes(1), ...serial), alone)).toEqual(['responses']);
+});
+
 test('an operation that is always refused must still have its effect', () => {
   const [actual, serial] = [1, 2].map((count) => outcome(likes(count), 401, 401));
   expect(entriesOf(actual, serial, outcome(likes(1), 401))).toEqual(['likes.total']);

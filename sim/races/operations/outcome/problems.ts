@@ -7,6 +7,7 @@
 // `raceProblem` applies the rule to two concurrent operations, and `effectProblem` to one that was interrupted or repeated.
 // A `Difference` is a row that the trial has and the reference lacks (`count > 0`), or the reverse. A `slot` is an
 // operation's index in the trial, so `1 - slot` is the other operation.
+import type { Row } from '../../changes/change-log.js';
 import { firstOf, itemAt, lastOf } from '../../../../runtime/collections/lists.js';
 import type { Result } from '../programs/protocol.js';
 import { resultRows, type Outcome } from './collector.js';
@@ -25,7 +26,12 @@ export interface Match extends Mismatch {
   readonly nearest: Reference;
 }
 
-/** Its `entries` name the wrong data, or are `responses` or `assertions`. */
+/** A serial order without one or both of its operations. */
+interface PartialOrder extends Match {
+  readonly explainsResponses: boolean;
+}
+
+/** How a trial breaks the rule. Its `entries` name the wrong data, or are `responses` or `assertions`. */
 export interface Problem extends Mismatch {
   /** An `error` is a failed process or a hang. */
   readonly kind: 'data' | 'response' | 'assertion' | 'half-finished' | 'late-reply' | 'repeated' | 'error';
@@ -69,8 +75,9 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
   }));
   const alike = orders.filter(({ nearest }) => areAlike(comparison, race, outcome.results, nearest.results));
   if (alike.some(isEqual)) return undefined;
-  const { partial, isExplained } = withoutRefused(knowledge, race);
-  if (isExplained && partial.some(isEqual)) return undefined;
+  const partial = withoutRefused(knowledge, race);
+  const explained = partial.filter(({ explainsResponses }) => explainsResponses);
+  if (explained.some(isEqual)) return undefined;
 
   const all = [...orders, ...partial];
   const equal = all.find(isEqual);
@@ -83,34 +90,42 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
       entries: [RESPONSES],
     };
   const nearest = nearestOf(cacheMatches.length > 0 ? cacheMatches : all);
-  const entries = alike.length > 0 || isExplained ? nearest.entries : [...nearest.entries, RESPONSES];
+  const entries = alike.length > 0 || explained.length > 0 ? nearest.entries : [...nearest.entries, RESPONSES];
   return { kind: 'data', ...nearest, entries, cacheMatches };
 }
 
-/** The orders that leave out the refused operations, and whether a lost conflict explains the responses. */
-function withoutRefused(
-  { comparison, effects }: Knowledge,
-  race: Race,
-): { readonly partial: readonly Match[]; readonly isExplained: boolean } {
+/**
+ * The orders that leave out one refused operation, or both. Such an order explains the responses if each refusal is allowed,
+ * and the remaining operation responds as it does when it runs first.
+ */
+function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonly PartialOrder[] {
   const { outcome, serial, alone } = race;
-  const serialResults = serial.flatMap(({ results }) => results);
-  const slots = outcome.results.map((result, slot) => {
+  const operations = outcome.results.map((result, slot) => {
     const { rows, results } = itemAt(alone, slot);
-    const isSeen = serialResults.some((other) => areAlike(comparison, race, [result], [other]));
+    const isLike = (other: Result): boolean => areAlike(comparison, race, [result], [other]);
+    const isSeen = serial.some((order) => order.results.some(isLike));
     // A login that is refused even when it runs alone must still count its attempt.
     const isUsual = firstOf(results).isRefused && firstOf(results).status === result.status;
     // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
     const isRefused = result.isRefused ? !isUsual : !isSeen && isRefusal(result.value);
-    const hasLost = isRefused && mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted);
-    return { rows, isRefused, isExplained: isSeen || hasLost };
+    return {
+      rows,
+      isRefused,
+      mayBeRefused: isSeen || mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted),
+      respondsAsFirst: serial.some((order) => isLike(firstOf(order.results))),
+    };
   });
-  const match = (nearest: Reference, refused: typeof slots): Match => {
-    const own = refused.flatMap(({ rows }) => rows);
-    return { nearest, ...effects.withoutTraces(comparison.differences(outcome.rows, nearest.rows), own) };
-  };
-  const partial = slots.flatMap((one, slot) => (one.isRefused ? match(itemAt(alone, 1 - slot), [one]) : []));
-  if (partial.length === slots.length) partial.push(match(NOTHING, slots.slice(0, 1)));
-  return { partial, isExplained: partial.length > 0 && slots.every(({ isExplained }) => isExplained) };
+  const match = (nearest: Reference, own: readonly Row[], explainsResponses: boolean): PartialOrder => ({
+    nearest,
+    explainsResponses,
+    ...effects.withoutTraces(comparison.differences(outcome.rows, nearest.rows), own),
+  });
+  const partial = operations.flatMap(({ rows, isRefused, mayBeRefused }, slot) =>
+    isRefused ? match(itemAt(alone, 1 - slot), rows, mayBeRefused && itemAt(operations, 1 - slot).respondsAsFirst) : [],
+  );
+  if (partial.length < operations.length) return partial;
+  const mayAllBeRefused = operations.every(({ mayBeRefused }) => mayBeRefused);
+  return [...partial, match(NOTHING, firstOf(operations).rows, mayAllBeRefused)];
 }
 
 /** A server error is no deliberate refusal, and a reader has no conflict to lose. A failed assertion is a finding of its own. */
