@@ -127,7 +127,12 @@ describe.skipIf(!hasDatabases)('operations', () => {
     ['row locks', 'lockedOrder/1 lockedOrder/2', { marks: { atomic: true } }],
     ['version columns', 'versionedOrder/1 versionedOrder/2'],
     ['a Redis lock', 'redisLockedOrder/2', { env }],
-    ['a versioned cache', 'versionedStock restockThenRaise', { env, ...one }],
+    [
+      'a versioned cache, on a shared boot',
+      'announced/versionedStock restockThenRaise',
+      { env, ...one },
+      /^0 failures and 0 warnings(?![^]*\db)/,
+    ],
   ])('passes %s', passes);
 
   test('reports the operations and accepted entries that do nothing', async () => {

@@ -7,6 +7,7 @@ import {
   type TestPlace,
 } from '../../process/inline-client/servers-scenario.js';
 import { scenario } from '../../define-scenario.js';
+import { FINDING_PROPERTY } from '../../explanation/story/finding.js';
 import type { Monitor } from '../../properties/property.js';
 import type { Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
@@ -26,7 +27,6 @@ export type Verdict = {
   readonly ignored: readonly string[];
 };
 
-export const PROPERTY = 'matches-a-serial-order';
 /** Runs start on a weekday morning, so that no trial crosses midnight. */
 export const EPOCH_MS = Date.UTC(2025, 0, 15, 9);
 /** A fault starts up to 1 ms after its message was sent, and must get there first. */
@@ -55,7 +55,7 @@ export function operationsScenario(place: TestPlace, { servers }: OperationsDefi
     latencyMs: { min: LATENCY_MS, max: LATENCY_MS },
     setup: () => ({ nodes, epochMs: EPOCH_MS }),
     properties: {
-      always: { [PROPERTY]: savedFinding },
+      always: { [FINDING_PROPERTY]: savedFinding },
       sometimes: { 'trial-ended': () => ({ watches: ['trial-ended'], observe: () => true }) },
     },
     endsWhen: 'trial-ended',

@@ -172,6 +172,7 @@ const routes = {
     await sql('INSERT INTO audit DEFAULT VALUES');
     return status;
   },
+  announced: (route) => sql('NOTIFY calls').then(routes[route]),
   async move() {
     await sql('UPDATE items SET stock = stock - 1');
     await routes.addLine();

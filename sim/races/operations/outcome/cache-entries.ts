@@ -7,6 +7,8 @@ import { SHORT_LIVED_MS_MAX } from './problems.js';
 /** These commands neither read nor replace a key's value. */
 const IGNORES_VALUE = /^(keys|scan|watch|p?expire(at)?)\b/i;
 const REPLACES_VALUE = /^(set(?!.* get\b)|p?setex|mset|del|unlink)\b/i;
+/** The replies of these commands, such as `[nil]` or `0`, are not empty when a key is missing. */
+const REPORTS_MISSING_KEY = /^(mget|exists)\b/i;
 
 /**
  * Whether a key that expires may be derived from other data. A long-lived one must have been looked up first, as a cache does.
@@ -18,9 +20,10 @@ export function isDerived({ row, count }: Difference, ofTrial: readonly Access[]
 }
 
 /** Whether these statements use the key as the trial left it. A lookup that finds nothing is an ordinary cache miss. */
-export function isRead({ row }: Difference, later: readonly Access[]): boolean {
+export function isRead({ row, count }: Difference, later: readonly Access[]): boolean {
   const [first] = usesOf(row.name, later);
-  if (first === undefined) return false;
+  // If the key has a wrong value and is not missing, that value is another difference, with a positive count.
+  if (first === undefined || (count < 0 && REPORTS_MISSING_KEY.test(first.text))) return false;
   const isEmpty = first.reply?.isEmpty === true;
   // `SET … NX` has an empty reply if it finds the key.
   return REPLACES_VALUE.test(first.text) ? isEmpty : !isEmpty;

@@ -6,7 +6,7 @@ import type { Outcome } from '../outcome/collector.js';
 import type { Difference } from '../outcome/comparison.js';
 import { byName, changedCells } from '../outcome/differences.js';
 import type { Problem } from '../outcome/problems.js';
-import { PROPERTY } from '../scenario.js';
+import { FINDING_PROPERTY } from '../../../explanation/story/finding.js';
 import type { Suspect } from '../suspects.js';
 import { isRace, type Polls } from '../trials/trial.js';
 import { placesOf } from './places.js';
@@ -112,7 +112,7 @@ function notesOf({ run, nearest, differences, reader }: Suspect): readonly strin
 /** The explanation that the artifact stores. It repeats the report, so that the debugger agrees with the terminal. */
 function causeOf({ run: { trial } }: Suspect, summary: string, notes: readonly string[], table: StatementTable): Cause {
   const kind = trial.interruption === undefined || isRace(trial) ? 'race' : 'fault';
-  return { ...table, property: PROPERTY, kind, summary: printable(summary), notes };
+  return { ...table, property: FINDING_PROPERTY, kind, summary: printable(summary), notes };
 }
 
 function hasRefusal({ results }: Pick<Outcome, 'results'>): boolean {

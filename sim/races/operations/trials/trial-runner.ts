@@ -82,6 +82,8 @@ export class TrialRunner {
     boot.run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
     // Its background work must not reach into the next trial.
     boot.run.runFor(this.waits.laterMs);
+    // A change log undoes only what it has read. Unread notifications would also count for the next trial.
+    boot.readChanges();
     return boot.run.hasStopped ? [] : this.takeAccesses(startUs);
   }
 
