@@ -104,10 +104,10 @@ export function batched<Input, Element, Checkpoint = Plain>(
       watched.add(closing);
       closing.addEventListener('abort', () => startWithin(0));
     }
-    // If waiting `maxWaitMs` would time the attempt out, wait only for half of its limit.
+    // The wait counts towards the attempt's time limit, so half of that is left for the handler.
     const { timeoutMs = Infinity, heartbeatMs = Infinity } = attempt?.[WORK] ?? {};
     const limitMs = Math.min(timeoutMs, heartbeatMs);
-    const waitMs = maxWaitMs < limitMs ? maxWaitMs : limitMs / 2;
+    const waitMs = Math.min(maxWaitMs, limitMs / 2);
     startWithin(closing?.aborted === true ? 0 : waitMs);
   };
   return async (input, context) => {

@@ -238,6 +238,14 @@ test.each([{ maxAttempts: 1 }, { initialMs: 1 }, { immediately: ['Error'] }])(
   },
 );
 
+test('a batch leaves its handler half of the timeout', async () => {
+  const { scheduler } = await startedScheduler();
+  const push = vi.fn((ids: number[]) => ids);
+  await scheduler.handle('push', batched(push, { maxSize: 20, maxWaitMs: 59_900 })).submit(1);
+  await scheduler.advance('31s');
+  expect(push).toHaveBeenCalledOnce();
+});
+
 test.each<[string, TaskOptions]>([
   ['the scheduler closes', {}],
   ['the wait would use up the timeout', { timeoutMs: 1_000 }],
