@@ -82,7 +82,7 @@ export function checking(check: HandlerCheck): Monitor {
 function failureOf(check: () => unknown): string | undefined {
   try {
     const verdict = check();
-    if (verdict === false) return 'the check returned false';
+    if (verdict !== undefined && !verdict) return `the check returned ${inspect(verdict)}`;
     // `instanceof` would miss a promise from another realm, as under jest, and the check would always pass.
     if (typeof (verdict as Partial<PromiseLike<unknown>> | undefined)?.then !== 'function') return undefined;
     Promise.resolve(verdict).catch(() => undefined);
