@@ -51,6 +51,12 @@ const REDIS = `const dbs = [connectRedis(), connectRedis({ db: 1 })];
   const entries = async (db) => Promise.all((await db.keysBuffer('*')).sort().map(async (key) => [key, await db.dumpBuffer(key), await db.ttl(key) > 0]));
   const dump = async () => JSON.stringify(await Promise.all(dbs.map(entries)));`;
 
+const request = (atMs: number, changes: string) => ({
+  atMs,
+  to: 'db/process',
+  message: { type: 'message', value: { changes } },
+});
+
 describe.skipIf(!hasDatabases)('the change log', () => {
   test.each([
     ['PostgreSQL', postgres({ init: SCHEMA }), POSTGRES, STATEMENTS],
@@ -67,11 +73,6 @@ describe.skipIf(!hasDatabases)('the change log', () => {
         for (const write of trial) await run(write);
         console.log(await dump() !== before);
       }`;
-    const request = (atMs: number, changes: string) => ({
-      atMs,
-      to: 'db/process',
-      message: { type: 'message', value: { changes } },
-    });
     const workload = [
       request(800, 'start'),
       ...trials.flatMap((_, index) => ['read', 'undo'].map((changes) => request(1800 + 1000 * index, changes))),
@@ -84,5 +85,22 @@ describe.skipIf(!hasDatabases)('the change log', () => {
     expect(violation, JSON.stringify(trials)).toBeUndefined();
     const hasRows = observations.filter(({ rows }) => rows).map(({ rows }) => String(rows !== '[]'));
     expect(hasRows, JSON.stringify(trials)).toEqual(lines);
+  });
+
+  test('of PostgreSQL also undoes an update that commits during the restore', async () => {
+    const client = `const db = await connect(); const until = (ms) => sleep(ms - performance.now());
+      await until(1000); await db.query('UPDATE beats SET n = 1; COMMIT; BEGIN; UPDATE beats SET n = 2');
+      await until(2100); await db.query('COMMIT');
+      await until(2500); console.log(await db.value('SELECT n FROM beats'));`;
+    const database = postgres({
+      init: 'CREATE TABLE beats (id int PRIMARY KEY, n int); INSERT INTO beats VALUES (1, 0)',
+    });
+    const workload = [request(800, 'start'), request(1800, 'read'), request(1800, 'undo')];
+    const setup = () => ({ nodes: [{ id: 'db' }, { id: 'app', role: 'client' }], workload });
+    const { lines, observations } = await simulate(
+      databaseScenario(database, { app: client }, { setup, healMs: 3000 }),
+    );
+    expect(observations.flatMap(({ error }) => error ?? [])).toEqual([]);
+    expect(lines).toEqual(['0']);
   });
 });

@@ -66,8 +66,11 @@ export const READ_TABLES = `select coalesce(pg_partition_root(rel), rel::regclas
     floor(extract(epoch from max(at)) * 1000) as "writtenMs"
   from orrery.entries group by rel, shown having sum(sign) <> 0`;
 
-/** A constraint may call a function that uses plain names from any schema on the application's search path. */
+/**
+ * The restore searches all schemas, because a constraint may call a function that relies on the application's search path.
+ * It fails if a periodic job commits to one of its rows meanwhile, so it gets a second attempt, which sees that write too.
+ */
 export const UNDO_TABLES = `select set_config('search_path', array_to_string(array(
     select quote_ident(nspname) from pg_namespace where nspname !~ '^(pg_|orrery$|information_schema$)'
     order by array_position(current_schemas(false), nspname), oid), ','), true);
-  select orrery.undo_tables();`;
+  do $$ begin perform orrery.undo_tables(); exception when others then perform orrery.undo_tables(); end $$;`;
