@@ -2,7 +2,7 @@
 import { utf8 } from './access/wire/exchange.js';
 import { firstOf } from '../../runtime/collections/lists.js';
 
-/** A call of Redis in a Lua script. `words` has the possible values of each word. */
+/** A call of Redis in a Lua script. `words` has the possible values of the command's name and of each argument. */
 interface ScriptCall {
   readonly alias?: string | undefined;
   readonly words: readonly (readonly string[] | undefined)[];
@@ -14,7 +14,7 @@ interface Change {
   readonly value: unknown;
 }
 
-/** What can prove that some keys are a queue. */
+/** The facts from which a queue is recognised. */
 interface Evidence {
   /** The arguments of the trial's commands. */
   readonly namedKeys: readonly string[];
@@ -36,8 +36,8 @@ const OWN_STATE = new RegExp(
 );
 
 /**
- * The scripts compute their keys, so their commands do not show the queue. Both libraries start them with `local rcall = redis.call`,
- * and put the queue's name into each key. This decides only where a job starts and what it is called, and not what a script touches.
+ * Whether a script belongs to Bull or BullMQ. Their scripts start with `local rcall = redis.call`, and each key has the queue's
+ * name. The answer decides only where a job starts and what it is called. It does not change which keys the script touches.
  */
 export function isBullScript(calls: readonly ScriptCall[], keys: readonly string[]): boolean {
   return calls.some(({ alias }) => alias === 'rcall') && keys[0]?.includes(':') === true;

@@ -4,7 +4,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 
 /** Plain data, so it can be sent to another thread. */
 export interface AccessLog {
-  /** In the order in which they were sent. Logging in and similar routine is left out. */
+  /** In the order in which they were sent. A driver's own requests, such as a login, are left out. */
   readonly accesses: readonly Access[];
   /** In the order in which they started. Includes HTTP requests without any access. */
   readonly works: readonly Work[];
@@ -67,13 +67,13 @@ export interface Access {
   /** The same in runs with other interleavings: the work, the shape, and how often the work has used that shape. */
   readonly id: string;
   readonly work: Work;
-  /** Its request started the code that sent it, but that code may have been running another request's task. */
+  /** Set if `work` may be the wrong request, because a queue in memory may have sent the access for another one. */
   readonly mayBeQueued?: true;
   readonly database: NodeId;
   readonly session: string;
   /** For example `api:32768->db:5432`. */
   readonly connection: string;
-  /** Of its first byte, among all that the client wrote to the connection. */
+  /** The position of its first byte among all bytes that the client wrote to the connection. */
   readonly offset: number;
   /** One line for display, with the parameters. */
   readonly text: string;
@@ -89,7 +89,10 @@ export interface Access {
   readonly reply?: Reply;
   /** Set from `BEGIN` or `MULTI` up to and including the access that ends the transaction. */
   readonly transaction?: Transaction;
-  /** `COMMIT` repeats the writes and locks of its transaction, and `ROLLBACK` its locks. `EXEC` has those of the queued commands. */
+  /**
+   * The data that it may have used. `COMMIT` repeats the writes and locks of its transaction, and `ROLLBACK` repeats the locks.
+   * `EXEC` has the touches of the commands that it ran.
+   */
   readonly touches: readonly Touch[];
   /** Set if it gave a Redis key a lifetime, which counts from `started`. */
   readonly expiry?: { readonly key: string; readonly afterMs: number };
@@ -106,9 +109,9 @@ export interface Reply {
   readonly errorCode?: string;
   /** Whether it found or changed no row, or is nil or an empty list. */
   readonly isEmpty: boolean;
-  /** Of the whole result, whereas `text` is cut. */
+  /** The checksum covers the whole result, whereas `text` is cut. */
   readonly checksum: number;
-  /** Of its first byte, among all that the server wrote to the connection. */
+  /** The position of its first byte among all bytes that the server wrote to the connection. */
   readonly offset: number;
   readonly sent: Moment;
   /** Absent if the client never read it. */
@@ -132,8 +135,9 @@ export interface Touch {
   /** Whether it covers all names that start with `name`. */
   readonly isPrefix?: true;
   /**
-   * Two inserts commute, and so do two increments. An insert also shares the unique keys that it must not repeat. `lock` and
-   * `share` are exclusive and shared locks, which a plain read ignores. Listening reads a channel, and notifying writes it.
+   * Two inserts commute, and so do two increments. `lock` and `share` are exclusive and shared locks, which a plain read
+   * ignores. An insert also has a `share` touch for each unique key that it checks. Listening reads a channel, and notifying
+   * writes it.
    */
   readonly mode: 'read' | 'write' | 'insert' | 'increment' | 'lock' | 'share';
   /** Only the rows in which each of these columns has one of the values. The fields of a Redis hash count as rows. */

@@ -22,7 +22,10 @@ export interface Call {
   /** Set if it waited for a lock. */
   readonly wait: { readonly holder?: string | undefined } | undefined;
   origin: Origin;
-  /** The ids of the read and the promise that delivered its reply. With one as `Origin.after`, code has awaited this call. */
+  /**
+   * The ids of the read and of the promise that delivered its reply. Code whose `Origin.after` is one of them has awaited this
+   * call.
+   */
   readonly replyIds: number[];
 }
 

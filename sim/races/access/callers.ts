@@ -7,13 +7,13 @@ import type { Caller } from './access.js';
 import type { Origin, Stack } from './records.js';
 import type { Owned } from './works.js';
 
-/** A line spells a statement out if it contains this many of its first characters. */
+/** A line of code *spells out* a statement if it contains this many of the statement's first characters. */
 const QUOTED_LENGTH = 12;
 
 /** The application's query helpers, each given as the inner part of a stack. */
 export type Wrappers = ReadonlySet<string>;
 
-/** A wrapper sends different statements depending on who calls it. */
+/** Finds the wrappers: the inner parts of stacks that send different statements depending on who calls them. */
 export function findWrappers(statements: readonly Owned[]): Wrappers {
   /** For each inner part of a stack: the whole stacks that end in it, and the shapes that each of them sent. */
   const uses = new Map<string, Map<string, string[]>>();

@@ -7,7 +7,7 @@ import { isBefore, type Access } from './access.js';
 import { endsTransaction, locksOf, touchesConflict } from './conflicts.js';
 import type { Entry } from './transactions.js';
 
-/** Each search scans the whole run, so only this many of the last waits get one. */
+/** Only this many of the last waits are explained, because each search scans the whole run. */
 const SEARCHES_MAX = 50;
 
 /** Fills in `wait.holder` where it is missing. The accesses must already have their transactions. */

@@ -38,7 +38,7 @@ interface Request {
 interface Inbound {
   /** The id of the client's first write since the last response. It becomes `Request.issued`. */
   issued?: number | undefined;
-  /** Of the client's latest write. It becomes `Request.parentKey`. */
+  /** The `recordKey` of the request for which the client made its latest write. It becomes `Request.parentKey`. */
   parentKey?: string;
   /** `issued` of the latest request. A request that is pipelined behind it has no write of its own, and reuses this. */
   lastIssued?: number;
@@ -106,7 +106,10 @@ export class AccessRecorder {
     return { accesses, works: [...all].sort((a, b) => a.started.order - b.started.order), sessions };
   }
 
-  /** Decodes the traffic, and gives each statement an owner. A driver's routine counts only if it waited for a lock. */
+  /**
+   * Decodes the traffic, and gives each statement an owner. A driver's own request, such as a login, counts only if it waited
+   * for a lock.
+   */
   private takeStatements(works: Works, footprintOf: FootprintOf): readonly { owned: Owned; footprint: Footprint }[] {
     const calls = this.connections.flatMap((connection) => connection.take());
     const statements: { owned: Owned; footprint: Footprint }[] = [];

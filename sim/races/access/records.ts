@@ -1,7 +1,10 @@
 // The narration records from which accesses are built. `sim/process/tracing` emits them while a run goes on. All ids of a node
 // come from one counter that starts at 1, so they also give an order.
 
-/** With `omitOwners`, a run gives out no ids. All replies then share this one, so each statement follows the node's last. */
+/**
+ * With the option `omitOwners`, a run assigns no ids, and all replies get this one. Each statement then seems to have awaited
+ * its node's previous one.
+ */
 export const UNTRACKED_REPLY = 0;
 
 /** On whose behalf some code runs. */
@@ -12,15 +15,19 @@ export type Origin = {
   readonly after?: number;
   /** A later reply that other code awaited before it woke this code, as through a pool or a queue. */
   readonly wokenBy?: number;
-  /** The last time that the code settled a caller's promise and went on, by the site that created the promise. */
+  /**
+   * For each place in the code that creates promises: the last time that this code settled such a promise for a caller, and
+   * went on running.
+   */
   readonly delivered?: Readonly<Record<number, Delivery>>;
   /** Only in a narrated run. */
   readonly stack?: Stack;
 };
 
 /**
- * A number identifies a delivery by the loop of a queue. `others-only` marks code that has settled only other requests'
- * promises, as the release of a mutex does. See `memory-queues.ts`.
+ * A *delivery* happens when a queue in memory settles a caller's promise with the result of a task. A number is the id of one.
+ * `others-only` marks code that has settled only other requests' promises, as the release of a mutex does. See
+ * `sim/process/tracing/memory-queues.ts`.
  */
 export type Delivery = number | 'others-only';
 
@@ -57,7 +64,7 @@ export type SettledRecord = {
   readonly origin: Origin;
 };
 
-/** A wait for a connection of a pool has started, or has succeeded if there is no `origin`. */
+/** With an `origin`, some code has started to wait for a connection of a pool. Without one, that wait has succeeded. */
 export type PoolRecord = { readonly type: 'process-pool'; readonly id: number; readonly origin?: Origin };
 
 /** What a queue in memory has revealed about earlier statements. */

@@ -13,7 +13,10 @@ type Answered = Call & { readonly exchange: Required<Pick<Exchange, 'reply'>> };
 
 /** A driver may act on a reply before it has read the final line break. */
 const EARLY_BYTES = 3;
-/** How many exchanges can come between an error and the driver's check of it. */
+/**
+ * A driver may check a failed statement before it reports the error (see `reportedCalls`). At most this many exchanges come in
+ * between.
+ */
 const RETRY_DISTANCE = 100;
 /**
  * A PostgreSQL driver keeps some replies to itself, so a read can have fewer promises than replies. Lower ranks get a

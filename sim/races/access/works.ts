@@ -45,7 +45,7 @@ export class Works {
   private readonly latest = new Map<Work, Owned>();
   /** The loop that took each job. */
   private readonly workers = new Map<Work, Work>();
-  /** The shapes that each request has sent after its response, as `request shape`. */
+  /** Each shape that a request has sent after its response, as the request's id followed by the shape. */
   private readonly afterResponse = new Set<string>();
   /** By session: the work whose transaction is open. */
   private readonly transactions = new Map<string, Work | undefined>();

@@ -10,7 +10,10 @@ import type { Trial } from './trials.js';
 /** Background work has no request and response. It counts as running for this many round trips around each statement. */
 const REACH_TRIPS = 4;
 
-/** @param settleMs About one round trip. */
+/**
+ * Returns the pairs whose two works were running at the same time.
+ * @param settleMs The time of about one round trip.
+ */
 export function concurrentPairs(trial: Trial, settleMs: number): readonly Pair[] {
   const { order } = trial;
   const reachUs = REACH_TRIPS * settleMs * 1000;
@@ -34,8 +37,8 @@ export function concurrentPairs(trial: Trial, settleMs: number): readonly Pair[]
 }
 
 /**
- * Background work may sleep between a read and its write, and then does not count as running. So a missed commit also counts
- * if its work had started before the read, and the reader later writes the same data.
+ * Whether a read that missed a commit lies in the middle of the committing work, and the reader later writes the same data.
+ * This finds background work that sleeps between its own read and write, and so does not count as running.
  */
 function isInterleaved(order: Order, { access: read, commit, sees }: Pair): boolean {
   if (sees || !order.accessesOf(commit.work).some(({ sent }) => sent.order < read.sent.order)) return false;

@@ -13,7 +13,10 @@ const OTHER_WRITES_MAX = 4;
 const WRITES_BETWEEN_MAX = 2;
 const LAST_STATEMENTS = 6;
 
-/** `showsWrites` also shows the works' writes to other data, which a fault may have left half done. */
+/**
+ * Adds the related statements to the table. With `showsWrites`, it also adds writes to other data, which a fault may have left
+ * half done.
+ */
 export function addContext(table: Table, order: Order, { showsWrites = false } = {}): void {
   const { accesses } = order.log;
   // A key statement can come from a passing run, if the failing one never reached it.
@@ -35,7 +38,7 @@ export function addContext(table: Table, order: Order, { showsWrites = false } =
     (one) => !endsTransaction(one) && one.touches.some(({ name }) => dataNames.has(name)),
   );
   table.add(...sameData.slice(0, SAME_DATA_MAX));
-  // The commands that a key `EXEC` ran.
+  // If a key statement is an `EXEC`, add the commands that it ran.
   const redisKeys = keys.filter(({ database }) => order.isRedis(database));
   table.add(...redisKeys.flatMap((key) => order.bodyOf(key).slice(0, SAME_DATA_MAX)));
   table.add(...dataKeys.filter((key) => !isWrite(key)).flatMap((read) => writeAfter(read, order) ?? []));
@@ -46,7 +49,8 @@ export function addContext(table: Table, order: Order, { showsWrites = false } =
   for (const key of keys) if (key.transaction) table.add(order.commitOf(key) ?? key, firstOf(order.bodyOf(key)));
 
   const notRoutine = ofShownWorks.filter((one) => !order.isRoutine(one));
-  // Routes that share a helper make its statements look routine.
+  // If many routes share a helper function, all its statements look routine. Show them anyway if a key statement is one of
+  // them.
   const isInHelper = !showsWrites && dataKeys.some((key) => order.isRoutine(key));
   table.add(...(isInHelper ? ofShownWorks : notRoutine).filter((one) => dataKeys.some((key) => areNearby(key, one))));
   if (showsWrites) table.add(...notRoutine.filter(isWrite).slice(0, OTHER_WRITES_MAX));

@@ -1,4 +1,5 @@
-// Events of the failing run that are easy to overlook. Each sentence says what happened, not that it caused the failure.
+// Describes events of the failing run that are easy to overlook. Each sentence says what happened, and does not claim that it
+// caused the failure.
 //
 // Each `describe…` function looks for one pattern. `table.mention` names a statement, and adds it to the report's table. Some
 // patterns are common in harmless work, so they count only for work that the table already has.
@@ -188,7 +189,8 @@ function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
     if (notify.reply?.isEmpty && notify.touches.some(({ kind }) => kind === 'table')) return [];
     const all = listening.filter((listener) => sharedNames(onChannels(notify, 'write'), listener).length > 0);
     return [...Map.groupBy(all, ({ work }) => work.node)].flatMap(([node, listeners]) => {
-      // A notification is no access. It counts as heard if a connection that was listening read anything later.
+      // The log does not record the receipt of a notification. So it counts as heard if a listening connection read anything
+      // later.
       const isHeard = listeners.some(
         ({ started, connection }) => started.order < sent.order && (lastReadUs.get(connection) ?? 0) > sent.atUs,
       );

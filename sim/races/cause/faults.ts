@@ -25,7 +25,7 @@ export function isDelay({ fault }: PlannedFault): boolean {
   return DELAY.test(fault);
 }
 
-/** The faults, other than delays, that the failure needs: the run passes without any one of them. */
+/** Returns the faults that the failure needs, except for delays. The run passes if any one of them is removed. */
 export function findNeededFaults(trials: Trials, original: Trial): readonly PlannedFault[] {
   const outcomeWith = (faults: readonly PlannedFault[]): string | undefined =>
     trials.run({ ...original.plan, faults })?.outcome;
@@ -88,8 +88,8 @@ export function describeLosses(order: Order, table: Table): readonly string[] {
 }
 
 /**
- * The accesses that lost their connection. If there are none, the last access of each work that was running when a fault
- * started, or had ended less than `usualUs` before, so that its response was still in flight.
+ * Returns the accesses that lost their connection. If there are none, returns the last access of each work that was running
+ * when a fault started. A work still counts as running for `usualUs` after its end, because its response was in flight.
  */
 export function interruptedAccesses(trial: Trial, needed: readonly PlannedFault[], usualUs: number): readonly Access[] {
   const { order } = trial;

@@ -40,7 +40,7 @@ import { describeIdleTransactions, findWait } from './waits.js';
 
 type Finding = Pick<Cause, 'kind' | 'summary' | 'notes'>;
 
-/** The runs that are spent on pairs if a race is unlikely. */
+/** If a race is unlikely, the search for one gets only this many runs. */
 const FEW_RUNS = 12;
 const NAMES_MAX = 3;
 const RESULT_LENGTH_MAX = 120;
@@ -99,7 +99,7 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   return { kind: 'race', summary, notes: [...notes, ...alsoFaults()] };
 }
 
-/** Returns the most telling sentence first. */
+/** Describes what the faults did. The first sentence is the most important one, and becomes the summary. */
 function describeFaults(trials: Trials, faults: readonly PlannedFault[], passing: Trial, table: Table): string[] {
   const { original, settleMs } = trials;
   const { order } = original;
@@ -209,7 +209,8 @@ function describePair(order: Order, pair: Pair, table: Table): string {
   // An SQL write that started first was missed only because it had not been committed yet.
   const wasUncommitted =
     !pair.sees && !order.isRedis(write.database) && isBefore(order.find(write)?.started, access.started);
-  // The leader is the statement that fixed what `access` sees. If it was sent in an earlier step, it took the snapshot.
+  // The leader is the statement that decided what `access` sees (`order.ts`). A leader from an earlier step took the
+  // transaction's snapshot.
   const isSnapshot = order.leaderOf(access).sent.step !== access.sent.step;
   const verb = `${isSnapshot ? 'used a snapshot from' : 'ran'} ${pair.sees ? 'after' : 'before'}`;
   const committed = write !== commit || wasUncommitted ? ' was committed' : '';

@@ -1,4 +1,5 @@
-// Says in plain words what a `late-reply` did.
+// Describes a `late-reply` fault for the report of a cause: which reply was held, for how long, and whether the caller sent its
+// request again.
 import { lateReply } from '../../faults/kinds/database.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { routeOf } from '../ordering/messages.js';

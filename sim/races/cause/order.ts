@@ -12,7 +12,7 @@ import { required } from '../../../runtime/assert.js';
 
 /** Two conflicting accesses of different works, and their order in one run. */
 export interface Pair {
-  /** The same in every run, whatever the order. */
+  /** The id is the same in every run, whichever access comes first. */
   readonly id: string;
   readonly access: Access;
   /** The end of a transaction, or a write outside one. Others see a write only when this has finished. */
@@ -21,7 +21,10 @@ export interface Pair {
   readonly sees: boolean;
 }
 
-/** A shape is routine if more than 70% as many kinds of work send it as send the commonest shape. */
+/**
+ * A shape is *routine* if most kinds of work send it, as they do a session lookup. The measure is the most widely used shape:
+ * if 10 kinds of work send that one, a routine shape needs more than 7.
+ */
 const ROUTINE_SHARE = 0.7;
 const KEEPS_SNAPSHOT = /^(begin|start|set) .*\b(repeatable read|serializable)\b/i;
 
@@ -99,7 +102,10 @@ export class Order {
     return body.length === 0 ? [access] : body;
   }
 
-  /** The order that a pair of any run has in this run. Undefined if this run took a path without the pair. */
+  /**
+   * Whether the pair's access sees its commit in this run. The pair may come from another run. Undefined if this run lacks the
+   * pair.
+   */
   sees(pair: Pick<Pair, 'access' | 'commit'>): boolean | undefined {
     const access = this.find(pair.access);
     const commit = this.find(pair.commit);
@@ -113,7 +119,7 @@ export class Order {
     return finished !== undefined && finished.order < started.order;
   }
 
-  /** Whether this run has the pair in the same order. A run without the pair neither keeps nor reverses it. */
+  /** Whether this run has the pair in the same order. If this run lacks the pair, both `keeps` and `reverses` return false. */
   keeps(pair: Omit<Pair, 'id'>): boolean {
     return this.sees(pair) === pair.sees;
   }
@@ -143,7 +149,7 @@ export class Order {
     return pairs;
   }
 
-  /** The pairs that the other run has in the opposite order, with the order that they have here. */
+  /** Returns this run's pairs that the other run has in the opposite order. */
   reversedIn(other: Order): readonly Pair[] {
     // A failure can end this run before a request has reached its commit. Then only the other run lists the pair. It
     // counts as reversed if the access saw the commit there, because here it cannot have.
@@ -152,7 +158,7 @@ export class Order {
     return [...this.pairs((pair) => other.reverses(pair)), ...missed];
   }
 
-  /** Whether `other` is only another view of `pair`, so that no run can reverse one without the other. */
+  /** Whether two pairs describe the same conflict, so that no run can reverse one without the other. */
   isSameConflict(pair: Pair, other: Pair): boolean {
     const isSame = (a: Access | undefined, b: Access): boolean =>
       a !== undefined && this.leaderOf(this.find(a) ?? a).id === this.leaderOf(this.find(b) ?? b).id;
@@ -177,7 +183,7 @@ function routineShapes({ accesses }: AccessLog): ReadonlySet<string> {
   const kindsOfWork = (uses: Access[]): number => new Set(uses.map(({ work }) => withoutIds(work.label))).size;
   const byShape = Map.groupBy(accesses, ({ shape }) => shape);
   const userCounts = [...byShape].map(([shape, uses]) => ({ shape, count: kindsOfWork(uses) }));
-  // At least 2, so that a statement that only one kind of work sends is never routine.
+  // The measure is at least 2, so that a statement that only one kind of work sends is never routine.
   const most = userCounts.reduce((largest, { count }) => Math.max(largest, count), 2);
   return new Set(userCounts.filter(({ count }) => count > ROUTINE_SHARE * most).map(({ shape }) => shape));
 }

@@ -34,7 +34,7 @@ export class RaceSearch {
    * accumulate. That reduces a race among three requests to one between two.
    */
   private base: Trial;
-  /** By pair id: a control that failed. */
+  /** By pair id: the control of that pair, if the failure still happened in it. */
   private readonly controls = new Map<string, Trial>();
   private readonly tried = new Set<string>();
   /** The cache of `reversed`. */
@@ -72,12 +72,15 @@ export class RaceSearch {
       this.reversed(failing, passing).filter((pair) => !this.isCleared(pair) && hasEffect({ pair, failing, passing }));
     const lists = this.trials.which('passes').map(remainingIn);
     const fewest = lists.sort((a, b) => a.length - b.length)[0] ?? [];
-    // Whether a work sees a commit is best shown by its first statement that could.
+    // For each work and commit, keep only the work's earliest statement.
     fewest.sort((a, b) => a.access.sent.order - b.access.sent.order);
     return uniqueBy(fewest, ({ access, commit }) => `${access.work.id} ${commit.id}`);
   }
 
-  /** The order of experiments decides their cost, and which cause is named if there are several. It proves nothing. */
+  /**
+   * Chooses the pair to test next. The choice affects only the number of experiments, and which cause is named if there are
+   * several.
+   */
   private nextPair(concurrent: readonly Pair[]): Pair | undefined {
     const passing = this.trials.which('passes');
     const pairs = [...passing.flatMap((trial) => this.reversed(this.original, trial)), ...concurrent];
@@ -198,7 +201,10 @@ function earlierStartOf(pair: Pair): number {
   return required(inOrder(pair)[0].started, 'the start of the earlier access of a pair').order;
 }
 
-/** A delay can make a fault miss its statement, and then the order is not what made the run pass. */
+/**
+ * Lists the statements that lost their connection. Two runs must agree in these, because a delay that makes a fault miss its
+ * statement can also make the run pass.
+ */
 function lossesOf({ order }: Trial): string {
   const ids = lostAccesses(order).map(({ id }) => id);
   return ids.sort().join('\n');

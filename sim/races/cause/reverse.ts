@@ -18,7 +18,7 @@ interface Delivery {
   readonly readUs: number;
 }
 
-/** How many statements a request may need to reach a commit that the failing run did not reach. */
+/** If the failing run never reached the awaited commit, a hold allows time for this many further statements. */
 const UNREACHED_STATEMENTS = 20;
 
 /** Repeats a run with the first access of a pair delayed. Returns the new run only if the pair really was reversed in it. */
@@ -32,7 +32,8 @@ export function reverse(trials: Trials, trial: Trial, pair: Pair): Trial | undef
       const next = trials.run(withHold(trial, hold, delivery));
       if (next === undefined || next.order.reverses({ ...pair, sees })) return next;
       const held = next.faults.get(hold.name);
-      // If the hold ended early, its trigger fired too soon, so try it by the clock. Otherwise try another message.
+      // The pair was not reversed. If the hold ended early, its trigger fired too soon, so try the hold with a fixed length.
+      // Otherwise, try holding another message.
       const plannedUs = required(hold.forMs, 'the length of a hold') * 1000;
       if (held === undefined || held.endUs - held.startUs >= plannedUs) break;
     }
@@ -46,13 +47,17 @@ export function delayReply(trials: Trials, trial: Trial, pair: Pair): Trial | un
   const first = trial.order.leaderOf(trial.order.get(earlier));
   const delivery = replyTo(trial, first);
   if (delivery === undefined) return undefined;
-  // The real experiment's statement still has to travel after its hold, so the reply's hold lasts a little longer.
+  // In `reverse`, the held statement still has to travel after its hold. The reply's hold lasts a little longer to make up for
+  // that.
   const lingerMs = Math.ceil(trials.settleMs / 4);
   const holds = holdsUntil(trials, trial, delivery, [first, later], lingerMs);
   return trials.run(withHold(trial, firstOf(holds), delivery));
 }
 
-/** Ways to hold a message of the first access's work until the second has run: by its reply, or else by the clock. */
+/**
+ * Returns the faults that can hold a message until the `later` access has run, best first. One ends at the reply to that
+ * access, and one after a fixed time.
+ */
 function holdsUntil(
   trials: Trials,
   trial: Trial,
@@ -66,11 +71,12 @@ function holdsUntil(
   const settleUs = trials.settleMs * 1000;
   const doneUs = second?.reply?.sent.atUs ?? trial.endUs + UNREACHED_STATEMENTS * settleUs;
   const between = others.filter(({ sent }) => sent.atUs > message.atUs && sent.atUs < doneUs);
-  // The rerun draws new latencies. Allow two round trips, as for a pool that opens a connection, plus the spread of the
-  // statements in between, which grows with the square root of their number.
+  // The rerun draws new latencies, so the hold needs a margin. It allows two round trips, in case a pool opens a connection.
+  // The statements in between add a random delay, which grows with the square root of their number.
   const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
   const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
-  // If the other work has already started, it needs no turn. `aloneMs` then keeps a third request from taking one.
+  // A hold normally lets the next waiting request start. If the other work has already started, that would only let a third
+  // request interfere, so `aloneMs` keeps all waiting requests back during the hold.
   const hasStarted = firstOf(others).work.started.atUs <= message.atUs;
   const byClock: HoldParams = hasStarted ? { aloneMs: forMs } : {};
   const until = second && replyTrigger(trial, second, first.work, delivery);
@@ -98,8 +104,8 @@ function lastMessage({ messages }: Trial, type: string, connection: string, unti
 }
 
 /**
- * The messages whose delay delays an access, best first. Usually that is its own. If `other` later uses the same connection,
- * that would stop `other` too, so the message that woke the access's work is another choice.
+ * The messages that can be held to delay an access, best first. Usually that is the access's own message. But if `other` later
+ * uses the same connection, that hold would stop `other` too. The message that woke the access's work is then a second choice.
  */
 function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly Delivery[] {
   const { work, connection, sent, started = sent, database } = access;
@@ -136,8 +142,8 @@ function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: D
 }
 
 /**
- * Adds a hold to a run's plan. A later hold is dropped, because it would hit another message. A concurrent hold becomes a
- * fixed delay, because it may wait for the work that is now delayed.
+ * Adds a hold to a run's plan, and adjusts the plan's other holds. One that starts later is dropped, because it would now hit
+ * another message. One that overlaps gets a fixed length, because its trigger may depend on the work that is now delayed.
  */
 function withHold({ plan, faults }: Trial, hold: PlannedFault, { message, readUs }: Delivery): FaultPlan {
   const kept = plan.faults.flatMap((fault) => {

@@ -44,7 +44,7 @@ interface Observed {
 const RUNS_MAX = 60;
 const STEPS_MAX = 1_000_000;
 
-/** Asserts that the trial failed. */
+/** The violation of a trial that is known to have failed. */
 export function violationOf({ violation }: Trial): Violation {
   return required(violation, 'the violation of a failing trial');
 }
@@ -66,7 +66,10 @@ export class Trials {
   readonly all: Trial[] = [];
   /** The longest time from one statement of a busy request to the next. */
   readonly settleMs: number;
-  /** Whether `execute` has refused a run. The other limits are counts, which give the same result on every machine. */
+  /**
+   * Whether `execute` has refused a run, for lack of time or of a server. Unlike the limits on runs and steps, that depends on
+   * the machine.
+   */
   isCutShort = false;
   private runsLeft = RUNS_MAX;
   private stepsLeft = STEPS_MAX;

@@ -22,7 +22,7 @@ const TIMEOUTS: readonly (string | undefined)[] = ['55P03', '57014'];
 const STUCK_US = 900_000;
 const MENTIONS_MAX = 3;
 
-/** Finds a wait that goes with the failure. Background work may rightly wait forever, as a standby does for the leader's lock. */
+/** Finds a wait that explains the failure. Not every endless wait does: a standby rightly waits for the leader's lock for ever. */
 export function findWait(trials: Trials): Wait | undefined {
   const passing = trials.which('passes').map(waitsOf);
   const failing = trials.which('fails').map(waitsOf);

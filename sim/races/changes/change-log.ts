@@ -5,21 +5,22 @@ import type { Buffer } from 'node:buffer';
 /** A row that was added or removed. An update is one of each. */
 export interface Row {
   /**
-   * A Redis key has one row for each member of a collection. A `request` went to a sink, and a `result` is an operation's.
-   * A `message` went to a channel of a database. An `uncompared` row only names something that was written and whose contents are unknown.
+   * A `key` row is a Redis key, or one member of a collection. A `request` went to a sink, a `message` went to a channel of a
+   * database, and a `result` is what an operation returned. An `uncompared` row only names something that was written, and has
+   * no contents.
    */
   readonly kind: 'table' | 'key' | 'request' | 'message' | 'result' | 'uncompared';
   readonly name: string;
   /** JSON. */
   readonly value: unknown;
-  /** Negative if it was removed. */
+  /** How many such rows were added. It is negative for removed rows. */
   readonly count: number;
   /** When it was last written, on the wall clock, if that is known. */
   readonly writtenMs?: number;
   readonly ttlMs?: number;
 }
 
-/** The column of a row that has the lifetime of a Redis key or field, in seconds. */
+/** The name of the column that holds the lifetime of a Redis key or field, in seconds. */
 export const LIFETIME = '(lifetime)';
 /** Finds dates, times of day and UUIDs within a string. Their digits are not numbers. */
 export const MOMENTS_AND_UUIDS =
@@ -29,14 +30,17 @@ export function uncompared(name: string): Row {
   return { kind: 'uncompared', name, value: {}, count: 1 };
 }
 
-/** Bytes for one of the simulator's own sessions. `parse` returns undefined until the reply is complete. */
+/** A request that the change log sends on one of its own sessions. `parse` returns undefined until the reply is complete. */
 export interface Call {
   readonly session: string;
   readonly bytes: Buffer;
   parse(received: Buffer): { readonly value: unknown } | undefined;
 }
 
-/** Work that takes simulated time, because a server may wait for its disk or a lock. It throws `ServerError`. */
+/**
+ * A generator that yields calls and gets their replies, because a server may take simulated time to reply. It throws
+ * `ServerError`.
+ */
 export type Calls<T = void> = Generator<Call, T, unknown>;
 
 /** Follows the changes to a server's data. Every write becomes a row, if only an `uncompared` one. */
@@ -46,7 +50,7 @@ export interface ChangeLog {
   read(): Calls<readonly Row[]>;
   /** Restores the data as of `start`, or throws if it cannot. Call `read` first. */
   undo(): Calls;
-  /** Takes output that no call has asked for. Returns the number of bytes that it has used. */
+  /** Takes output that is no reply to a call, such as a notification. Returns how many of the bytes it has consumed. */
   notify?(session: string, received: Buffer): number;
 }
 

@@ -114,7 +114,7 @@ export interface Table {
   readonly family: readonly Relation[];
 }
 
-/** Looks up names. One without a schema stands for that name in all schemas, because a session can change its search path. */
+/** Looks up tables and functions. A name without a schema matches in all schemas, because a session can change its search path. */
 export class Schema {
   private readonly tables = new Map<string, Table>();
   private readonly byName = new Map<string, Table[]>();

@@ -20,7 +20,7 @@ export interface ScriptCall {
   readonly words: readonly Values[];
 }
 
-/** The globals through which a script can neither reach Redis nor change KEYS and ARGV, unless it passes those to them. */
+/** A script may use these globals. They cannot reach Redis, and cannot change KEYS or ARGV unless they get them as arguments. */
 const HARMLESS_GLOBALS = new Set([
   ...['assert', 'error', 'ipairs', 'next', 'pairs', 'pcall', 'select', 'tonumber', 'tostring', 'type', 'unpack'],
   ...['bit', 'cjson', 'cmsgpack', 'math', 'string', 'struct', 'table'],
@@ -90,7 +90,7 @@ export class LuaScript {
       return variables.get(name);
     };
     return this.redisCalls.map(({ base, arguments: given }) => {
-      // Two more words stand for any number, because they are enough for a further key or field.
+      // If the last argument may expand to several, add two unknown ones. That is enough to stand for a further key or field.
       const further = this.mayBeSeveral(given.at(-1)) ? [undefined, undefined] : [];
       return { alias: base.type === 'Identifier' ? base.name : undefined, words: [...given.map(valuesOf), ...further] };
     });

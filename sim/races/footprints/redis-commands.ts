@@ -45,7 +45,7 @@ export function commandFootprint(name: string, args: readonly Argument[], server
 /** Returns undefined if the command has nothing to do with channels. */
 function channelTouches(name: string, args: readonly Argument[]): readonly Touch[] | undefined {
   if (/^s?publish$/.test(name)) return [named('channel', 'write', args[0])];
-  // It lists the subscriptions, which count as reads. Only a write conflicts with those.
+  // `PUBSUB` lists the subscriptions. It counts as a write, so that it conflicts with subscribing, which counts as a read.
   if (name === 'pubsub') return [every('channel', 'write')];
   if (!/^[ps]?(un)?subscribe$/.test(name)) return undefined;
   // These channels report changes of keys.

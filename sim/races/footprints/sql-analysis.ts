@@ -41,7 +41,10 @@ const NOTHING: Bindings = new Map();
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
   isCheckedAtCommit = false;
-  /** Assumed without a `result`, and with DO NOTHING. */
+  /**
+   * Whether a new row may have met an existing one with the same key. That is assumed if the result is unknown, and with `DO
+   * NOTHING`.
+   */
   mayClash: boolean;
   /** The names of the functions that it calls. */
   readonly calls = new Set<string>();

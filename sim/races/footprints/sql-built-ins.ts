@@ -28,7 +28,10 @@ export function builtInTouches(name: string, args: readonly Sql.Node[], scope: S
   return named('lock', name.endsWith('_shared') ? 'share' : 'lock', key ? [`advisory lock ${key}`] : undefined);
 }
 
-/** A setting stays with its connection, which a pool can pass to any request. The application's own have a dot. */
+/**
+ * The touches of settings that other requests can see, because a pool passes a connection on with its settings. Only
+ * `AMBIENT_SETTINGS` and the application's own settings count, whose names have a dot.
+ */
 export function setting(mode: Touch['mode'], names: Values): readonly Touch[] {
   const shared = names
     ?.map((name) => name.toLowerCase())

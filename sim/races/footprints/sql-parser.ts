@@ -23,7 +23,7 @@ declare const WebAssembly: { Module: new (bytes: Uint8Array) => object };
 const SQL_LENGTH_MAX = 1_000_000;
 /** The total length of the texts whose trees are kept. */
 const CACHED_LENGTH_MAX = 2_000_000;
-/** Of the field `error` in a `PgQueryParseResult`. */
+/** The offset of the field `error` in a `PgQueryParseResult`. */
 const ERROR_OFFSET = 8;
 
 const trees = new Map<string, unknown>();

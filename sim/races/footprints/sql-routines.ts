@@ -23,7 +23,7 @@ interface Datum {
   readonly lineno?: number;
 }
 
-/** PostgreSQL's `RawParseMode`. The modes after these are assignments. */
+/** Two values of PostgreSQL's `RawParseMode`. Any higher mode is an assignment. */
 const STATEMENT = 0;
 const EXPRESSION = 2;
 /** The nodes of `EXECUTE`, whose statement is only known at run time. */

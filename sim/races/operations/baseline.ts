@@ -1,7 +1,8 @@
 // Learns what the operations do without concurrency, so that a later difference can be blamed on a race.
 //
 // The rule: run the same serial order twice, and whatever differs is noise. If `order` inserts a row with the id 17 and then
-// one with 18, that column holds generated ids. The second run is *varied* (see `Trial`), to bring out more noise.
+// one with 18, that column holds generated ids. The second run is *varied*: it starts later, runs more slowly and draws other
+// random values, which brings out more noise.
 //
 // The exception is a difference that comes from the servers' memory, such as a counter in a variable. It shows on a used boot,
 // but not between two fresh ones. Every trial of such an operation then needs a fresh boot, which is slow.
@@ -18,7 +19,7 @@ import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
 import { isSerial, statusesOf, type Trial, type TrialRun } from './trials/trial.js';
 
-/** The runs of one serial order. Data is named as in the `accept` option. */
+/** The runs of one serial order. `drifting` and `unstable` name data as the `accept` option does. */
 export interface Repetition {
   readonly runs: Readonly<NonEmpty<TrialRun>>;
   /** Set if the order has another outcome when the servers remember an earlier trial, with the data that differs then. */
@@ -28,23 +29,23 @@ export interface Repetition {
 }
 
 export class Baseline {
-  /** The test's `accept` entries, and those that `idle` adds. */
+  /** The test's `accept` entries, and the entries that `idle` adds for data that idle servers change. */
   readonly accepted: AcceptList;
   readonly comparison: Comparison;
   readonly effects: Effects;
   readonly idle: IdleWork;
-  /** What Orrery cannot compare, and who first wrote it. */
+  /** Each write that Orrery cannot compare, with the operations of the first trial that made it. */
   readonly uncompared = new Map<string, string>();
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
   /** The operations that have used a Redis key in some serial order. */
   readonly keyUsers = new Set<string>();
-  /** Why the connections of each refused operation may have failed. */
+  /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
   private readonly aloneByOperation = new Map<string, Repetition>();
   /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
-  /** The operations whose refusal `effects` has seen. */
+  /** The operations whose refusal `learnRefusals` has already examined. */
   private readonly refused = new Set<string>();
   /** The cache of `withJobsLast`. */
   private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
@@ -60,7 +61,7 @@ export class Baseline {
     this.idle = new IdleWork(lab, this.comparison, this.accepted);
   }
 
-  /** Every trial of the search goes through this method, so that each adds to what is known. */
+  /** Runs a trial, and learns from it. Every trial of the search goes through this method. */
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     if (kind !== 'fresh' || !isSerial(trial)) return this.runAndLearn(trial, kind);
     const { operations, isAcross = false, isVaried = false, isOnTime, isBrief } = trial;
@@ -68,6 +69,12 @@ export class Baseline {
     const run = this.freshRuns.get(key) ?? (await this.runAndLearn(trial, kind));
     this.freshRuns.set(key, run);
     return run;
+  }
+
+  async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {
+    const runs: TrialRun[] = [];
+    for (const trial of trials) runs.push(await this.run(trial, kind));
+    return runs;
   }
 
   forgetFreshRuns(): void {
@@ -94,12 +101,15 @@ export class Baseline {
     return repetition;
   }
 
-  /** Asserts that `watchAlone` has run for the operation. */
+  /** The runs of an operation by itself. `watchAlone` must have been called for it. */
   aloneOf(name: string): Repetition {
     return required(this.aloneByOperation.get(name), 'the run of an operation by itself');
   }
 
-  /** Runs a serial order again, and learns its noise. If a difference remains on a used boot, two fresh boots decide. */
+  /**
+   * Runs a serial order again, and learns its noise. If the runs still differ on a used boot, it runs the order on two fresh
+   * boots, to see whether the servers' memory is the reason.
+   */
   async repeat(first: TrialRun, kind: BootKind): Promise<Repetition> {
     if (first.failure !== undefined) return { runs: [first], unstable: [] };
     const used: NonEmpty<TrialRun> = kind === 'used' ? await this.repeatOnUsedBoot(first) : [first];
@@ -132,7 +142,7 @@ export class Baseline {
     }
   }
 
-  /** For each serial run with a periodic job between its operations, the order in which that job follows both. */
+  /** For each serial run in which a periodic job ran between the operations, returns a run in which that job follows both. */
   async withJobsLast(serial: readonly TrialRun[]): Promise<readonly TrialRun[]> {
     const record = (trial: Trial): Promise<TrialRun> => this.run(trial, 'recorded');
     for (const run of serial) {
@@ -163,7 +173,7 @@ export class Baseline {
     this.lab.noteLag(run, rows);
   }
 
-  /** A replica may write an id that it drew when it started. Only a run on another replica shows that this is noise. */
+  /** A replica may write a random id that it generated at start-up. Only a run on another replica shows that this id is noise. */
   private async learnReplicaIds(first: TrialRun): Promise<void> {
     const { noise } = this.comparison;
     const usesReplica = first.spans.some(({ messages }) => messages.some(({ at }) => at.node.endsWith('-1')));

@@ -1,6 +1,7 @@
-// The kinds of check that a test with `operations` makes. Each pair of operations runs concurrently (`pay + refund`). An operation
-// is interrupted (`pay interrupted`), gets late replies (`pay delayed`), or is sent twice (`pay repeated`).
-// `isAcross` sends the second operation to another replica.
+// The kinds of check that a test with `operations` makes. Each pair of operations runs concurrently (`pay + refund`). An
+// operation is interrupted (`pay interrupted`), gets late replies (`pay delayed`), or is sent twice (`pay repeated`).
+//
+// Throughout, `isAcross` means that the second operation goes to another replica than the first.
 import { changesData } from '../access/conflicts.js';
 import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
@@ -14,10 +15,10 @@ import type { Interruption, Trial, TrialRun } from './trials/trial.js';
 
 /** A group of trials, and the serial orders with which they are compared. */
 export interface Check {
-  /** Also the name of its findings. */
+  /** For example `pay + refund`. The check's findings have this name too. */
   readonly name: string;
   readonly operations: readonly string[];
-  /** A `brief` check repeats a `pair` check, for the keys that expire before an ordinary trial ends. */
+  /** A `brief` check repeats a `pair` check with shorter trials, to compare the Redis keys that expire during an ordinary trial. */
   readonly kind: 'pair' | 'brief' | EffectKind;
   orders(isAcross: boolean): readonly Trial[];
   /** @param serial The runs of `orders`. */
@@ -25,6 +26,7 @@ export interface Check {
   problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
 }
 
+/** The checks of a single operation, which must have its effect exactly once. */
 export const EFFECT_KINDS = ['interrupted', 'delayed', 'repeated'] as const;
 type EffectKind = (typeof EFFECT_KINDS)[number];
 
@@ -37,7 +39,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
   const orders = [[a, b]];
   if (a !== b) orders.push([b, a]);
   const rivalOf = (name: string, asFirst: TrialRun, asSecond: TrialRun): Rival => {
-    // Its run alone counts too, because the first run of all had to open its connections.
+    // The operation's run alone may have been its slowest, because the first run of all had to open the connections.
     const [alone] = baseline.aloneOf(name).runs;
     const spans = [firstOf(asFirst.spans), itemAt(asSecond.spans, 1), firstOf(alone.spans)];
     return {
@@ -62,7 +64,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
       });
       // The first trial that shows a race is reported, and one hold is easier to read than two.
       held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
-      // This one also reaches races on the servers' memory, which no statement shows.
+      // Starting both operations together can also find a race in the servers' memory, which no statement shows.
       return [...held, { operations: [a, b], isAcross, startsTogether: true }];
     },
     problemOf: (run, serial) =>
@@ -76,7 +78,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
   };
 }
 
-/** Whether an operation has no effect, and reads what the other one writes after its response. */
+/** Whether `reader` has no effect, and reads data that the background work of `writer` writes after its response. */
 function observes(reader: string, writer: string, baseline: Baseline): boolean {
   const [read] = baseline.aloneOf(reader).runs;
   const [{ accesses, spans }] = baseline.aloneOf(writer).runs;
@@ -90,12 +92,15 @@ function observes(reader: string, writer: string, baseline: Baseline): boolean {
   );
 }
 
-/** Repeats a pair with trials that end early. Undefined unless it sets a key that an ordinary trial outlasts, such as a rate limit. */
+/**
+ * Repeats a pair with trials that end early. Returns undefined unless the pair sets a key that expires during an ordinary
+ * trial, such as a rate limit.
+ */
 export function briefCheck(pair: Check, baseline: Baseline, lab: Lab): Check | undefined {
   const shortLifetimesMs = ({ accesses }: TrialRun): number[] =>
     accesses.flatMap(({ expiry }) => expiry?.afterMs ?? []).filter((afterMs) => afterMs <= lab.period.lengthMs);
   if (!pair.operations.some((name) => shortLifetimesMs(baseline.aloneOf(name).runs[0]).length > 0)) return undefined;
-  // A key that may expire within a serial order would make it differ from the concurrent runs.
+  // If a key expired during a serial order, that order would differ from the concurrent runs without any race.
   const outlastsRun = (run: TrialRun): boolean =>
     shortLifetimesMs(run).every((afterMs) => afterMs > 2 * (run.endMs - run.startMs));
   const leavesKey = ({ rows }: TrialRun): boolean => rows.some(({ ttlMs = Infinity }) => ttlMs <= lab.period.lengthMs);
@@ -131,7 +136,8 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
     orders: () => [{ operations: [name] }],
     trials(serial, isAcross) {
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
-      // The interruptions are tried only once: across replicas if there are any.
+      // With replicas, this method is called for both values of `isAcross`. The interruptions are tried only across replicas
+      // then.
       const interruptions = isAcross === hasReplicas ? interruptionsOf(firstOf(serial)) : [];
       return [...(isRepeated ? [trial] : []), ...interruptions.map((interruption) => ({ ...trial, interruption }))];
     },

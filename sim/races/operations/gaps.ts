@@ -5,10 +5,10 @@ import type { Baseline } from './baseline.js';
 import { stepsOf } from './trials/interruptions.js';
 
 export interface Gap {
-  /** The operation or check. */
+  /** The name of the operation or check. */
   readonly name: string;
   readonly text: string;
-  /** The entries of `accept` that accept it. */
+  /** The entries that the user can add to `accept` to accept this gap. */
   readonly entries: readonly string[];
 }
 
@@ -17,7 +17,7 @@ export function unstableGap(name: string, entries: readonly string[]): Gap {
   return { name, text: `${name} cannot be checked, because ${reason}. Make that data repeatable.`, entries };
 }
 
-/** Undefined if the operation has succeeded in some trial, and reaches a database or another server. */
+/** The gap of an operation that always fails, or that reaches no database or other server. Undefined for any other operation. */
 export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
   const [run] = baseline.aloneOf(name).runs;
   const { status, reason } = firstOf(run.results);
@@ -34,7 +34,7 @@ export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
   return gap('reaches nothing', 'it never reached a database or another server.');
 }
 
-/** The writes that no comparison has seen. */
+/** The gaps for writes that were left out of the comparison. */
 export function uncomparedGaps({ uncompared, idle, accepted }: Baseline): readonly Gap[] {
   const unsupported = [...uncompared].filter(([entry]) => !accepted.applyToName(entry));
   const gap = ([entry, name]: readonly [string, string], why: string): Gap => ({

@@ -1,8 +1,11 @@
 // Learns what the servers do while no operation runs, so that it is not blamed on an operation.
 //
-// Suppose they poll a queue every second, write `stats.updated_at` every 10 s, and clean up once, after 15 s. Then the poll's
-// shape goes into `polls`, `stats.updated_at` is no longer compared, and the trials start after the clean-up.
-// Data that an operation writes too must not be exempt in silence. It is compared again, or else listed in `hiddenWrites`.
+// Suppose that they poll a queue every second, write `stats.updated_at` every 10 s, and clean up once, after 15 s. Then the
+// poll's shape goes into `polls`, the trials start after the clean-up, and `stats.updated_at` is *exempt*: it is no longer
+// compared.
+//
+// An exemption must not hide what an operation writes. Such data is compared again if idle servers change it only rarely.
+// Otherwise it goes into `hiddenWrites`, which fails the test.
 import type { Access } from '../access/access.js';
 import { changesData } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
@@ -25,9 +28,9 @@ const IDLE_TRIAL: Trial = { operations: [], waitsFully: true };
 export class IdleWork {
   /** The shapes of the statements that idle servers send. */
   readonly polls = new Set<string>();
-  /** The entries that this class has added to `accepted`, because idle servers change that data. */
+  /** The exempt data, by its entry in `accepted`. It `isRarelyChanged` if the first, short idle run left its table unchanged. */
   readonly exempted = new Map<string, Change & { readonly isRarelyChanged: boolean }>();
-  /** The exempt entries that an operation writes too, with that operation. */
+  /** For each exempt entry that an operation writes too: the name of that operation. */
   readonly hiddenWrites = new Map<string, string>();
 
   constructor(
@@ -36,7 +39,10 @@ export class IdleWork {
     private readonly accepted: AcceptList,
   ) {}
 
-  /** Watches a new boot in one short run and some long ones, and sets the start of the trials. Returns a run that failed. */
+  /**
+   * Watches a new boot in one short idle run and up to three long ones, and chooses when trials start. Returns a run only if it
+   * failed.
+   */
   async watch(run: (trial: Trial) => Promise<TrialRun>): Promise<TrialRun | undefined> {
     const { period } = this.lab;
     period.startMs = 0;
@@ -64,7 +70,7 @@ export class IdleWork {
       if (isRarelyChanged && ownRows.some(({ name }) => name === table)) this.compareAgain(entry);
   }
 
-  /** Notes the exempt data that a serial trial writes with statements that idle servers never send. */
+  /** Finds the exempt data that a serial trial writes with statements of its own, which idle servers never send. */
   noteOwnWrites({ trial, accesses }: TrialRun): void {
     if (trial.operations.length === 0) return;
     const own = accesses.filter(({ shape }) => !this.polls.has(shape));
@@ -75,7 +81,7 @@ export class IdleWork {
     }
   }
 
-  /** Notes the exempt data that an operation writes just as idle servers do. `runs` are its runs alone. */
+  /** Finds the exempt data that an operation writes with the same statements as idle servers. `runs` are its runs alone. */
   async noteSharedWrites(
     name: string,
     runs: readonly TrialRun[],
@@ -96,7 +102,7 @@ export class IdleWork {
         run.accesses.some((access) => isInTime(run, access.sent.atUs / 1000) && writes(access, change));
       if (runs.every(hasRow)) this.noteHidden(change, name);
       else if (runs.every(hasStatement)) {
-        // A frequent job may have sent it by chance. Only a recorded boot knows the senders.
+        // A frequent job may have sent the statement during the operation. Only a recorded boot knows who sent each statement.
         recorded ??= await record({ operations: [name], timing: { delayMs: 0, pauseMs: 0 } });
         const startUs = recorded.startMs * 1000;
         const own = recorded.accesses.filter(({ work }) => work.kind === 'request' && work.started.atUs >= startUs);
@@ -153,7 +159,7 @@ function isIn(name: string, { table }: Change): boolean {
   return name === table || (table.includes('<') && new AcceptList([patternOf(table)]).applyToName(name));
 }
 
-/** Exempting data hides its races. So it takes a row that was added after the trials start: a sweeper's deletions do not count. */
+/** An exemption hides races, so it needs a row that idle servers added after the trials start. Deleted rows are not enough. */
 function needsExemption(table: string, changes: readonly Difference[], startMs: number): boolean {
   // The entry for a key that starts with masked noise, as `<new>:cart` does, would match unrelated keys.
   if (table.startsWith('<')) return false;

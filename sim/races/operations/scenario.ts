@@ -17,31 +17,35 @@ import { allRows, Collector } from './outcome/collector.js';
 import { Comparison } from './outcome/comparison.js';
 import { Noise, type SavedNoise } from './outcome/noise.js';
 
-/** Ends the workload of a saved trial. The run fails if it has the outcome that was found to be wrong. */
+/** The last message of a saved trial. It describes the wrong outcome, and a replay fails if it has that outcome again. */
 export type Verdict = {
   readonly type: 'trial-ended';
   readonly message: string;
-  /** Of the wrong outcome, after masking `noise` and leaving out the `ignored` entries of `accept`. */
+  /** The digest of the wrong outcome. It is computed after masking `noise` and leaving out the `ignored` data. */
   readonly digest: string;
   readonly noise: SavedNoise;
+  /** The entries of `accept` that applied when the trial was saved. */
   readonly ignored: readonly string[];
 };
 
 /** Runs start on a weekday morning, so that no trial crosses midnight. */
 export const EPOCH_MS = Date.UTC(2025, 0, 15, 9);
-/** A fault starts up to 1 ms after its message was sent, and must get there first. */
+/** The latency of every message. A fault starts up to 1 ms after its message was sent, so a faster message would escape it. */
 const LATENCY_MS = 1.2;
-/** A boot ends when its trials do, and an artifact is cut there. */
+/** Only an upper limit. The search stops each boot itself, and an artifact records where its run ends. */
 const DURATION_MS = 86_400_000;
 
-/** The scenario of a `simulateServers` test of either kind. */
+/** The scenario of a `simulateServers` test, which has either `operations` or a `client`. */
 export function testScenario(place: TestPlace, definition: ServersDefinition | OperationsDefinition): Scenario {
   return 'operations' in definition && definition.operations !== undefined
     ? operationsScenario(place, definition)
     : serversScenario(place, definition as ServersDefinition);
 }
 
-/** Boots the servers and runs `setup`. The trials come from the workload and the plan. */
+/**
+ * This scenario only boots the servers and runs `setup`. A trial adds its operations to the workload, and its faults to the
+ * plan.
+ */
 export function operationsScenario(place: TestPlace, { servers }: OperationsDefinition): Scenario {
   const client = new URL('./programs/client.js', import.meta.url);
   const sink = new URL('./programs/sink.js', import.meta.url);

@@ -4,30 +4,25 @@
 // interrupted by the other. A trial whose outcome breaks the rule of `outcome/problems.ts` is a *suspect*. It becomes a *finding*,
 // and fails the test, if it repeats on a fresh boot of the servers.
 //
-// A *check* is one group of trials, such as `pay + refund`, with its serial orders. `complete` takes it through two steps:
-// `examine` collects the suspects, and `confirm` repeats them. `Baseline` runs the trials, on a boot of some `BootKind`.
+// A *check* is one group of trials, such as `pay + refund`, with its serial orders (`checks.ts`). `complete` takes it through
+// two steps: `examine` collects the suspects, and `confirm` repeats them. A *boot* is one start of the servers. It is *fresh*
+// for its first trial, and *used* after that.
 import type { Cause } from '../access/cause.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { assert } from '../../../runtime/assert.js';
-import { Baseline, type Repetition } from './baseline.js';
+import { Baseline } from './baseline.js';
 import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
+import { Examination } from './examination.js';
 import { uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
 import { allRows } from './outcome/collector.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
 import type { Coverage, SearchResult } from './report/report.js';
-import {
-  assertionSuspects,
-  errorSuspect,
-  serverErrorWarnings,
-  suspectOf,
-  withLaterReads,
-  type Suspect,
-} from './suspects.js';
+import { addsTo, assertionSuspects, errorSuspect, suspectOf, withLaterReads, type Suspect } from './suspects.js';
 import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
-import type { Trial, TrialRun } from './trials/trial.js';
+import { hasFailed, type TrialRun } from './trials/trial.js';
 
 export interface SearchHost {
   /** Called before each trial. The search stops if it throws. */
@@ -38,10 +33,9 @@ export interface SearchHost {
   keep(name: string, result: RunResult, cause: Cause | undefined): Promise<readonly string[]>;
 }
 
-type Repetitions = Omit<Repetition, 'runs'> & { readonly runs: readonly TrialRun[] };
-
 /** How long a trial waits for background work at most, unless the test sets `healMs`. */
 const HEAL_MS = 10_000;
+/** A check tries this many shared boots before each of its trials gets a fresh one. */
 const USED_BOOTS_MAX = 2;
 
 /** Runs all checks of a test. Its fields hold what is known so far. */
@@ -106,6 +100,7 @@ export class OperationSearch implements SearchResult {
     this.addGaps(usable);
   }
 
+  /** Runs each operation alone. Returns those that neither crash nor hang, and that leave the same data each time. */
   private async usableOperations(): Promise<readonly Operation[]> {
     const usable: Operation[] = [];
     for (const operation of this.operations) {
@@ -164,72 +159,24 @@ export class OperationSearch implements SearchResult {
     this.lab.retire();
   }
 
-  /** Runs the trials of a check. It gives up on a used boot if a serial order has another outcome there than on a fresh one. */
-  private async examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
-    const { baseline, hasReplicas, failedRestores } = this;
-    const { name } = check;
+  /** Collects the suspects of a check, and counts its trials for the report. */
+  private examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
+    const { baseline, hasReplicas, findings, failedRestores } = this;
     const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
-    if (check.kind !== 'brief') this.coverage.set(name, coverage);
-    const serial = await this.runAll(check.orders(hasReplicas), kind);
-    const failed = serial.find(hasFailed);
-    if (failed !== undefined) return [errorSuspect(name, failed)];
-    await baseline.learnRefusals(serial, kind);
-    const allowed = new Set(serial);
-    const suspects: Suspect[] = [];
-    const isNew = (suspect: Suspect | undefined): suspect is Suspect =>
-      suspect !== undefined && addsTo([...this.findings, ...suspects], suspect);
-    const add = (found: readonly (Suspect | undefined)[]): void => {
-      for (const suspect of found) if (isNew(suspect)) suspects.push(suspect);
-    };
-    add(serial.flatMap((run) => assertionSuspects(check, run)));
-    // `isAcross` sends the second operation to another replica.
-    for (const isAcross of hasReplicas ? [true, false] : [false]) {
-      let hasRepeated = false;
-      for (const trial of check.trials(serial, isAcross)) {
-        let run = await baseline.run(trial, kind);
+    // A *brief* check repeats a pair with shorter trials. It has the pair's name, and must not replace the pair's numbers.
+    if (check.kind !== 'brief') this.coverage.set(check.name, coverage);
+    return new Examination(check, kind, baseline, {
+      hasReplicas,
+      findings,
+      allowedRuns: (isAcross) => this.allowedRuns(check, isAcross),
+      warn: (texts) => this.warn(check.name, texts),
+      onUnstable: (entries) => this.reportUnstable(check.name, entries),
+      onTrial: ({ trial, interrupted }) => {
         coverage.trials++;
         coverage.usedFreshBoots ||= this.failedRestores > failedRestores;
-        if (trial.interruption !== undefined && run.interrupted === undefined) coverage.missed++;
-        add(assertionSuspects(check, run));
-        const first = suspectOf(check, run, [...allowed]);
-        if (first === undefined) this.warn(name, serverErrorWarnings(check, run, serial));
-        if (!isNew(first)) continue;
-        // The trial differs from all serial runs. That may be noise that only this pair has, or unfinished background
-        // work. So at the first such trial, repeat the serial orders, and allow those outcomes too.
-        if (!hasRepeated) {
-          const { runs, needsFreshBoots, unstable } = await this.repeatOrders(check, isAcross, kind);
-          const broken = runs.find(hasFailed);
-          if (broken !== undefined) return [...suspects, errorSuspect(name, broken)];
-          if (unstable.length > 0) {
-            // A brief trial cuts background work short. The pair's own check has compared that data.
-            if (check.kind !== 'brief') this.reportUnstable(name, unstable);
-            return suspects;
-          }
-          if (needsFreshBoots) return 'needs-fresh-boots';
-          for (const each of runs) allowed.add(each);
-          hasRepeated = true;
-        }
-        // The trial's own background work may have been cut short too. Trials on fresh boots always wait fully.
-        if (kind === 'used' && !trial.waitsFully) run = await baseline.run({ ...trial, waitsFully: true }, kind);
-        const suspect = suspectOf(check, run, [...allowed]);
-        if (isNew(suspect)) add([await withLaterReads(suspect, check, [...allowed], baseline, kind)]);
-      }
-    }
-    return suspects;
-  }
-
-  /** Repeats the serial orders with the longest wait, and returns all their runs. If one goes wrong, returns only that one. */
-  private async repeatOrders(check: Check, isAcross: boolean, kind: BootKind): Promise<Repetitions> {
-    const runs: TrialRun[] = [];
-    for (const order of check.orders(isAcross)) {
-      const first = await this.baseline.run({ ...order, waitsFully: true }, kind);
-      const repetition = await this.baseline.repeat(first, kind);
-      const { needsFreshBoots, unstable } = repetition;
-      if (needsFreshBoots || unstable.length > 0 || repetition.runs.some(hasFailed)) return repetition;
-      runs.push(...repetition.runs);
-    }
-    if (kind === 'fresh') runs.push(...(await this.allowedRuns(check, isAcross)));
-    return { runs, unstable: [] };
+        if (trial.interruption !== undefined && interrupted === undefined) coverage.missed++;
+      },
+    }).run();
   }
 
   /** Repeats each suspect on a fresh boot, and reports it if it is still wrong. Returns false if one did not repeat. */
@@ -248,7 +195,10 @@ export class OperationSearch implements SearchResult {
     return isConfirmed;
   }
 
-  /** @param run The suspect's trial on a fresh boot. */
+  /**
+   * Checks a suspect against serial orders on fresh boots. Returns undefined if its outcome is allowed there.
+   * @param run The suspect's trial on a fresh boot.
+   */
   private async judgeAgain(check: Check, known: Suspect, run: TrialRun): Promise<Suspect | undefined> {
     if (known.kind === 'assertion')
       return assertionSuspects(check, run).find(({ operation }) => operation === known.operation);
@@ -264,7 +214,7 @@ export class OperationSearch implements SearchResult {
    * operations without changing what they do, the order with that job after both is allowed too.
    */
   private async allowedRuns(check: Check, isAcross: boolean): Promise<readonly TrialRun[]> {
-    const serial = await this.runAll(check.orders(isAcross), 'fresh');
+    const serial = await this.baseline.runAll(check.orders(isAcross), 'fresh');
     const jobsLast = check.kind === 'pair' ? await this.baseline.withJobsLast(serial) : [];
     if (jobsLast.some((run) => check.problemOf(run, serial)?.kind === 'data'))
       this.warn(check.name, [
@@ -279,7 +229,10 @@ export class OperationSearch implements SearchResult {
     await this.report(suspect, await this.endRecording(suspect));
   }
 
-  /** Ends the recorded boot with a `Verdict`, which makes its run a replayable failure. The suspect must be its latest trial. */
+  /**
+   * Ends the boot that has just run the suspect's trial. The `Verdict` makes that run fail, so that it can be saved and
+   * replayed.
+   */
   private endRecording(suspect: Suspect): Promise<RunResult> {
     const { comparison, accepted } = this.baseline;
     const rows = allRows(suspect.run);
@@ -300,12 +253,6 @@ export class OperationSearch implements SearchResult {
     );
     findings.push(finding);
     this.host.announce(`found ${finding.summary}`);
-  }
-
-  private async runAll(trials: readonly Trial[], kind: BootKind): Promise<TrialRun[]> {
-    const runs: TrialRun[] = [];
-    for (const trial of trials) runs.push(await this.baseline.run(trial, kind));
-    return runs;
   }
 
   /** Returns whether the test accepts the findings of a check, and notes for the report that it had one. */
@@ -355,14 +302,4 @@ export class OperationSearch implements SearchResult {
   private addGap(gap: Gap): void {
     this.gaps.set(gap.text, gap);
   }
-}
-
-function hasFailed({ failure }: TrialRun): boolean {
-  return failure !== undefined;
-}
-
-/** Whether a suspect shows something that the known ones do not: other wrong data, or its check's first error. */
-function addsTo(known: readonly Pick<Suspect, 'name' | 'kind' | 'entries'>[], suspect: Suspect): boolean {
-  if (suspect.kind === 'error') return !known.some(({ name, kind }) => kind === 'error' && name === suspect.name);
-  return suspect.entries.some((entry) => !known.some(({ entries }) => entries.includes(entry)));
 }

@@ -6,9 +6,9 @@ import { assertionProblems, type Problem } from './outcome/problems.js';
 import type { BootKind } from './trials/lab.js';
 import type { TrialRun } from './trials/trial.js';
 
-/** A trial whose outcome is not allowed. Its `entries` are those of `accept`, such as `pay + refund: orders.state`. */
+/** A trial whose outcome is not allowed. Its `entries` can be added to `accept`, as in `pay + refund: orders.state`. */
 export interface Suspect extends Problem {
-  /** Of its check, such as `pay + refund`. */
+  /** The name of its check, such as `pay + refund`. */
   readonly name: string;
   readonly run: TrialRun;
   /** The operation that later reads the wrong data, if all of that data expires. */
@@ -25,14 +25,17 @@ export function errorSuspect(name: string, run: TrialRun): Suspect {
   return { name, run, kind: 'error', differences: [], entries: [] };
 }
 
-/** An assertion may fail because its operation was interrupted, so only those of a pair count. */
+/**
+ * Failed assertions count only in a pair's check. The other checks interrupt the operation, which may rightly break an
+ * assertion.
+ */
 export function assertionSuspects({ name, kind }: Check, run: TrialRun): readonly Suspect[] {
   return kind === 'pair' ? assertionProblems(run).map((problem) => named(name, run, problem)) : [];
 }
 
 /**
- * Clears a suspect that differs from a serial order only in cache entries that nothing reads. Each operation follows a trial
- * of its own, because one of them may remove the entry that another would read.
+ * Returns undefined if a suspect differs from a serial order only in cache entries that no later operation reads. The trial is
+ * repeated for each later operation, because one of them may remove the entry that another would read.
  */
 export async function withLaterReads(
   suspect: Suspect,
@@ -61,7 +64,7 @@ export async function withLaterReads(
   return undefined;
 }
 
-/** For an allowed outcome: the server errors that stand for a refusal, and that no serial order gives. */
+/** Warns of each server error in an allowed outcome, unless a serial order has it too. Such an error stands for a refusal. */
 export function serverErrorWarnings({ kind }: Check, run: TrialRun, serial: readonly TrialRun[]): readonly string[] {
   if (kind !== 'pair') return [];
   const known = serial.flatMap(({ results }) => results);
@@ -76,4 +79,10 @@ export function serverErrorWarnings({ kind }: Check, run: TrialRun, serial: read
 
 function named(name: string, run: TrialRun, problem: Problem): Suspect {
   return { ...problem, name, run, entries: problem.entries.map((part) => `${problem.operation ?? name}: ${part}`) };
+}
+
+/** Whether a suspect shows something that the known ones do not: other wrong data, or its check's first error. */
+export function addsTo(known: readonly Pick<Suspect, 'name' | 'kind' | 'entries'>[], suspect: Suspect): boolean {
+  if (suspect.kind === 'error') return !known.some(({ name, kind }) => kind === 'error' && name === suspect.name);
+  return suspect.entries.some((entry) => !known.some(({ entries }) => entries.includes(entry)));
 }

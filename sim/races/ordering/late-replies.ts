@@ -1,11 +1,14 @@
-// A slow outside service. The fault `late-reply` holds a sink's reply, and `giveUpUsOf` reads from a run with that fault
-// when the caller stopped waiting.
+// Simulates a slow outside service. The fault `late-reply` holds a sink's reply. `giveUpUsOf` examines a run with that fault,
+// and finds when the caller stopped waiting.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { lateReply } from '../../faults/kinds/database.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import type { LoggedActivity, Message } from './messages.js';
 
-/** Outlasts timeouts of up to two minutes. The 300 s after which `fetch` gives up by itself count as no timeout. */
+/**
+ * The longest hold. It outlasts a timeout of two minutes. It stays below the 300 s after which `fetch` gives up by itself,
+ * because the application did not choose that timeout.
+ */
 export const LATE_REPLY_MAX_MS = 125_000;
 
 /** A request to a sink, and the first write of its reply. */
@@ -16,13 +19,13 @@ export interface OutsideCall {
 
 /** What a run without the fault shows about a call. */
 export interface UsualCall extends OutsideCall {
-  /** When the work that made the call started. An earlier timer is not its timeout. */
+  /** When the work that made the call started. A timer that was set before then cannot be the call's timeout. */
   readonly workStartUs: number;
   /** How many requests of this kind the sink got in the whole run. */
   readonly usualCount: number;
 }
 
-/** The hold also ends when the caller closes the connection. */
+/** Holds a reply for `forMs`, or until the caller closes the connection. */
 export function lateReplyFault({ at, peer }: Message, forMs = LATE_REPLY_MAX_MS): PlannedFault {
   return { name: lateReply.name, fault: lateReply.name, at, target: { kind: 'node', node: peer }, forMs, params: {} };
 }
@@ -39,12 +42,12 @@ export function requestsLike(
 }
 
 /**
- * When the caller gave up on a held reply, or undefined if it kept waiting. There are three signs, and the last one counts:
- * the caller closes the connection, a timer of its work wakes the application (as in `Promise.race`), or the request is
- * sent again.
+ * Returns when the caller gave up on a held reply, or undefined if it kept waiting. The caller has given up when it closes the
+ * connection. If it does not close it, the time is that of the latest other sign: a timer of its work wakes the application (as
+ * in `Promise.race`), or the request is sent again.
  *
- * @param activities Of the run in which the reply was held.
- * @param callers The servers. One that waits for the caller can have the timeout too.
+ * @param activities The activities of the run in which the reply was held.
+ * @param callers All servers, because the timeout may be in a server that waits for the caller.
  */
 export function giveUpUsOf(
   { request, reply, workStartUs, usualCount }: UsualCall,

@@ -49,7 +49,7 @@ export function isMessage<T extends PlacedActivity>(activity: T): activity is T 
   return activity.offset !== undefined;
 }
 
-/** Asserts that a message is an HTTP request, and returns how the application called it. */
+/** Returns how the application made an HTTP request. The message must be one. */
 export function httpCallOf({ call }: Write): NonNullable<Write['call']> {
   return required(call, 'the call of an HTTP request');
 }
@@ -96,7 +96,10 @@ export function crashFault({ at }: Message, node: NodeId): PlannedFault {
   return { name: 'crash', fault: 'crash', at, target, forMs: DOWN_MS, params: { loss: 'process' } };
 }
 
-/** Work that only waits for the network is never silent for this long: a round trip, a late read and a disk sync. */
+/**
+ * The silence after which work counts as finished. Work that is still running is silent for at most a round trip, a delayed
+ * read and a disk sync.
+ */
 export function settleMsOf({ latency, latencyMs, minLatencyMs = 1 }: Scenario, { nodes }: Setup): number {
   const models =
     typeof latency === 'function'

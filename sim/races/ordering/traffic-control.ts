@@ -16,7 +16,7 @@ import { required } from '../../../runtime/assert.js';
 import { countKey, isMessage, type HoldParams, type Write } from './messages.js';
 import { RequestQueue } from './request-queue.js';
 
-/** Busy pollers are never silent, so work also counts as settled after this many times the usual silence. */
+/** Busy pollers are never silent. So background work also counts as done this many times `settleUs` after the turn has changed. */
 const SETTLE_FACTOR_MAX = 8;
 /** A request waits at most this long for its turn, because the running one may be a long poll that waits for it. */
 const WAIT_MAX_US = 1_500_000;
@@ -35,7 +35,10 @@ interface Hold {
   hasFollower: boolean;
   /** How many requests have ended or blocked during the hold. */
   turns: number;
-  /** Set once the activity `params.until` has happened, to its time plus `params.lingerMs`. For a late reply: when its caller gave up. */
+  /**
+   * When to release the message, once that is known. It is `params.lingerMs` after the activity `params.until`, or the moment
+   * at which the caller of a late reply closed its connection.
+   */
   releaseUs?: number | undefined;
 }
 
@@ -59,7 +62,7 @@ export class TrafficControl {
   private lastTrafficUs = 0;
   private lastTurnChangeUs = 0;
   private lastAdmissionUs = 0;
-  /** Until then, a hold keeps all waiting requests from their turn. */
+  /** Until this time, no waiting request gets a turn, because of a hold's `aloneMs`. */
   private aloneUntilUs = 0;
 
   /**
@@ -135,7 +138,7 @@ export class TrafficControl {
     return isRunning ? timeoutUs : Math.min(timeoutUs, Math.max(fromUs, this.settledUs));
   }
 
-  /** Only the side that opened a connection reports its close. */
+  /** Ends a late reply when its caller closes the connection. Only the side that opened a connection reports `socket:close`. */
   private noteClose({ connection, atUs }: PlacedActivity): void {
     for (const hold of this.holds)
       if (hold.fault.entry === lateReply && hold.message.connection === connection) hold.releaseUs ??= atUs;

@@ -31,12 +31,15 @@ import { Workload, type SearchOptions } from './workload.js';
 
 /** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
 const BLOCK_SEEDS = 40;
-/** With the orders 0 and 1, these are all orders of three requests. */
+/**
+ * An order is a number that selects a permutation (see `RequestQueue.admit`). Orders 0 to 5 are all permutations of three
+ * requests.
+ */
 const SHARED_ORDERS = [2, 3, 4, 5] as const;
 const WORKLOADS_MAX = 3;
 /**
- * How long a hold may wait for a key to expire. A longer wait would make the clients of correct programs time out. A
- * scenario that injects failures can pause a node for 40 s anyway.
+ * How long a hold may wait for a key to expire, if the scenario injects only delays or also failures. A longer wait would make
+ * the clients of correct programs time out. A scenario with failures can pause a node for 40 s anyway.
  */
 const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
 /**
@@ -49,7 +52,7 @@ const FIXED_SHARE_MAX = 0.75;
 
 interface SeededTrial extends Trial {
   readonly seed: number;
-  /** Absent for a spare trial, which the coverage does not count. */
+  /** The name under which the coverage counts the trial. A spare trial, which has no known conflict, has none. */
   readonly name: string | undefined;
 }
 
@@ -76,7 +79,7 @@ export class Block {
   private readonly firstSeed: number;
   /** The seeds that the search may plan. */
   private readonly seeds: readonly number[];
-  /** Without one, the search only tries late replies, and requests do not take turns. */
+  /** Without a database, the search tries only late replies, and requests do not take turns. */
   private readonly hasDatabase: boolean;
   private found: BlockPlans | undefined;
 
@@ -94,7 +97,10 @@ export class Block {
     this.seeds = all.filter((_, place) => !random.includes(place % 5));
   }
 
-  /** @param load Gets the result of `derive`, from any thread. It is called at most once. */
+  /**
+   * Returns the plan of one seed, unless the seed stays random.
+   * @param load Gets the result of `derive`, from any thread. It is called at most once.
+   */
   search(seed: number, load: () => BlockPlans): SearchedSeed {
     if (!this.seeds.includes(seed)) return {};
     this.found ??= load();
@@ -104,7 +110,10 @@ export class Block {
     return plan === undefined ? { facts } : { plan, facts: { ...facts, trial: name } };
   }
 
-  /** If seeds draw different workloads, the block observes further ones while it has seeds left. */
+  /**
+   * Observes a workload, and derives the plans of the block. If each seed draws another workload, it observes up to three,
+   * until it has enough trials.
+   */
   derive(observe: Observe): BlockPlans {
     const { scenario, firstSeed, seeds } = this;
     const trials: SeededTrial[] = [];
@@ -174,7 +183,7 @@ export class Block {
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
-    // So may a client that calls `Math.random`.
+    // The workload is also random if a client calls `Math.random`.
     const machineRandom = watchMathRandom(options.clients, () => (isRandom = true));
     const hasReplicas = setup.nodes.some(({ hostName }) => hostName !== undefined);
     const runWith = (routing: Routing, ...faults: FaultPlan['faults']): ObservedRun => {
@@ -224,7 +233,7 @@ export class Block {
     const { entries, maxDown } = this.paletteFor(setup);
     const losesConnections = entries.some(({ name }) => name === 'reset');
     const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
-    // A script's fault phase spans the whole workload, and says nothing about the length of a delay.
+    // With scripted faults, `faultMs` covers the whole workload, so it is no limit for the length of one delay.
     const holdMaxMs = isScripted(scenario) ? Math.min(scenario.faultMs, EXPIRY_MAX_MS.delays) : scenario.faultMs;
     const usualExpiryMs = EXPIRY_MAX_MS[faultKindOf(losesConnections)];
     return {

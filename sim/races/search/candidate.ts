@@ -5,7 +5,10 @@ import type { Statement } from './timeline.js';
 /** The order in which candidates are tried. A `spare` has no known conflict, and only fills seeds that are left over. */
 export const TIER = Object.freeze({ first: 0, second: 1, third: 2, spare: 100 });
 
-/** A way to change an observed run: it forces another `order`, or the `loss` of a connection. The best ones become trials. */
+/**
+ * A proposed change to an observed run. It forces another `order`, or the `loss` of a connection. The best candidates become
+ * trials.
+ */
 export interface Candidate {
   readonly kind: 'order' | 'loss';
   /** For example `POST /a held at UPDATE items while POST /b runs`. */
@@ -14,7 +17,7 @@ export interface Candidate {
   readonly group: string;
   readonly tier: number;
   readonly statement: Statement;
-  /** Absent if it needs a longer wait than the scenario allows. */
+  /** Undefined if the candidate needs a longer wait than the scenario allows. */
   readonly faults: readonly PlannedFault[] | undefined;
 }
 

@@ -1,5 +1,5 @@
-// The orders in which work is held until a lock, a lease or a cached value has expired. For example, A takes a lock with
-// `SET lock NX PX 4000` and reads a row. Its UPDATE is held for 4 s, so B gets the lock too, and changes the row first.
+// Proposes holds that last until a lock, a lease or a cached value has expired. For example, A takes a lock with `SET lock NX
+// PX 4000` and reads a row. Its UPDATE is held for 4 s, so B gets the lock too, and changes the row first.
 //
 // There are three patterns: a lock in Redis, a lease in a row, and a key that expires between two uses. Each starts its hold
 // with `aloneMs`, in which no other request gets a turn, so that the rivals run only after the expiry.
@@ -102,7 +102,7 @@ function leaseExpiries(place: Place, earlierConflicts: readonly Statement[]): re
   return [place.candidate(how, TIER.second, place.hold(place.messageToHold, { aloneMs }))];
 }
 
-/** Whether it has `now()`, `current_timestamp`, an ISO date or a time in milliseconds. */
+/** Whether a statement contains `now()`, `current_timestamp`, an ISO date or a time in milliseconds. */
 function storesTime({ accesses }: Statement): boolean {
   return accesses.some(({ text }) => /now\(\)|_timestamp\b|\d{4}-\d\d-\d\dT|\b1\d{12}\b/i.test(text));
 }

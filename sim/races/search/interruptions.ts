@@ -1,5 +1,5 @@
-// The usual order: one piece of work is held at a statement while its rivals run. The most promising place lies between two
-// statements that both conflict with the rivals, as between the SELECT and the UPDATE of a lost update.
+// Proposes the most common kind of trial: one piece of work is held at a statement while its rivals run. The most promising
+// place lies between two statements that both conflict with the rivals, as between the SELECT and the UPDATE of a lost update.
 import { conflicts, isWrite, locksOf } from '../access/conflicts.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
@@ -12,7 +12,8 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
   // If the last rival touches nothing of the held work, it may as well run afterwards.
   const isContested = place.isConflict && place.rivals.added.some((one) => place.conflictsWithRest(one));
   if (isContested) return [holdBefore(place), ...holdAfter(place)];
-  // Even without a known conflict, keep a spare: state in memory, or a path that no observed run took, may conflict.
+  // Without a known conflict, propose a *spare*, which only fills a leftover seed. It may still find a race in memory, or on a
+  // path that no observed run took.
   return place.statement.work.kind === 'request' ? [spareAt(place)] : [];
 }
 
@@ -52,7 +53,10 @@ function holdAfter(place: Place): readonly Candidate[] {
   return [place.candidate('held after {statement} while {rivals} can run', tier, place.hold(statement.reply))];
 }
 
-/** Whether the rivals would wait for the transaction's locks before they use the statement's data, as they would at its commit. */
+/**
+ * Whether the rivals would wait for the held transaction's locks before they reach the statement's data. A hold here then adds
+ * little to a hold at the commit.
+ */
 function isBehindLock({ statement, earlier, rivals }: Place): boolean {
   if (isVisible(statement)) return false;
   const transactionOf = ({ accesses }: Statement): string | undefined => lastOf(accesses).transaction?.first;

@@ -1,5 +1,5 @@
-// The places at which a lost connection can leave work half done, or make a caller repeat it. For example, a connection that
-// breaks after an INSERT hides that the INSERT took effect, and a retry inserts the row again.
+// Proposes lost connections that can leave work half done, or make a caller repeat it. For example, a connection that breaks
+// after an INSERT hides that the INSERT took effect, and a retry inserts the row again.
 import { isWrite } from '../access/conflicts.js';
 import { crashFault, isMessage, resetFault, type Message } from '../ordering/messages.js';
 import type { PlannedFault } from '../../faults/plan.js';
@@ -14,16 +14,16 @@ type Responses = ReadonlyMap<string, readonly Message[]>;
 
 interface Loss {
   readonly statement: Statement;
-  /** Comes between the work and the statement in the description. */
+  /** The middle of the description, such as `losing its connection before`. */
   readonly what: string;
   readonly tier: number;
   readonly fault: PlannedFault;
 }
 
-/** In tiers. */
+/** A loss that is unlikely to matter drops by this many tiers. */
 const UNLIKELY_PENALTY = 2;
 
-/** The last losses come first, because later work can repair the damage of earlier ones. */
+/** Returns the candidates with the latest first, because later work can repair the damage of an earlier loss. */
 export function lossesOf(timeline: Timeline, workload: Workload): readonly Candidate[] {
   const sent = timeline.activities.filter(isMessage).filter(({ type }) => type === 'socket:response');
   const responses = groupBy(sent, ({ connection }) => connection);

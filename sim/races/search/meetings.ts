@@ -1,5 +1,5 @@
-// The orders that need two holds, because the first piece of work must wait until a later one has reached a statement. For
-// example, two `INSERT … WHERE NOT EXISTS` only both insert if they run in the same instant.
+// Proposes the trials that need two holds, because the first piece of work must wait until a later one has reached a statement.
+// For example, two `INSERT … WHERE NOT EXISTS` both insert only if they run in the same instant.
 //
 // Each function below proposes candidates for one such pattern, or none if the `Place` does not fit. They use two tools.
 // `barrier` releases several statements together. `place.handOver(held, later)` stops this work at `held` until the rival
@@ -28,7 +28,10 @@ function barrier(place: Place, statements: readonly Statement[]): readonly Plann
     .map((hold, n) => ({ ...hold, name: `hold-${n + 1}` }));
 }
 
-/** A statement outside a transaction reads before it commits. Another one sees the old rows if it starts in between. */
+/**
+ * Runs two writes in the same instant. A statement outside a transaction reads before it commits, so another one that starts in
+ * between sees the old rows.
+ */
 function simultaneousWrites(place: Place): readonly Candidate[] {
   const { statement, rivals, workload } = place;
   if (workload.options.pipelined.has(statement.database) || !isWrite(statement) || !isVisible(statement)) return [];
@@ -38,7 +41,10 @@ function simultaneousWrites(place: Place): readonly Candidate[] {
   return [place.candidate('sending {statement} at the same time as {rivals}', TIER.first, faults)];
 }
 
-/** The statement after which a request asks the pool for a second connection, although it needs its first one again. */
+/**
+ * Whether the request's next statement takes a second connection from the pool, while a transaction or a lock keeps the first
+ * one in use.
+ */
 function isBeforeSecondSession(statement: Statement): boolean {
   const { chain, index, accesses, database, message } = statement;
   const next = chain[index + 1];

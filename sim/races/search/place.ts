@@ -11,7 +11,10 @@ import { shortName, type Candidate } from './candidate.js';
 import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals, type Workload } from './workload.js';
 
-/** In tiers: how much later a candidate is tried if it is routine, if it is an aside, and for each rival after the first. */
+/**
+ * By how many tiers a candidate drops: if its statement is routine, if its requests only set up or check the concurrent ones
+ * (an *aside*), and for each rival after the first.
+ */
 const PENALTY = Object.freeze({ routine: 1, aside: 0.5, furtherRival: 0.5 });
 const PENALISED_RIVALS_MAX = 3;
 
@@ -131,7 +134,7 @@ export function foundNothing(statement: Statement | undefined): boolean {
   return statement?.accesses.every(({ reply }) => reply?.isEmpty !== false) ?? true;
 }
 
-/** Whether its effect is complete when it replies, because it is not in the middle of a transaction. */
+/** Whether others see a statement's effect as soon as it has replied. That is so unless it leaves a transaction open. */
 export function isVisible({ accesses }: Statement): boolean {
   return !leavesTransactionOpen(lastOf(accesses));
 }

@@ -23,7 +23,7 @@ export interface ObservedRun {
 }
 
 export interface ClientRequest {
-  /** The same in all runs of a workload. */
+  /** The id is the same in all runs of a workload, such as `POST /orders #2`. */
   readonly id: string;
   /** For example `POST /orders/*`. */
   readonly route: string;
@@ -131,7 +131,10 @@ export function requestsOf(activities: readonly LoggedActivity[], clients: Reado
   return requests.map((one) => ({ ...one, batch: countUpTo(requests, ({ startUs }) => startUs, one.message.atUs) }));
 }
 
-/** The request during whose turn the work of this first access started. */
+/**
+ * Finds the client's request that caused a work, given the work's first access. Usually it is the request during whose turn the
+ * work started.
+ */
 function requestBehind({ work, reply }: Access, requests: readonly ClientRequest[]): ClientRequest | undefined {
   if (work.kind === 'background') return undefined;
   // A blocking pop is sent long before its job exists.

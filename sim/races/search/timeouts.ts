@@ -1,8 +1,8 @@
 // Lets each call to a sink time out. The sink has done its work by then, so a retry can repeat the effect.
 //
-// An observed run does not show a call's timeout. So a *probe* repeats the run with the reply held for a long time, and the
-// trial holds it until the probe's caller gave up. A caller that never does gets no trial: a long wait would only test the
-// patience of the test's client.
+// An observed run does not show a call's timeout. So a *probe* repeats the run with the reply held for a long time, and notes
+// when the caller gives up. The trial then holds the reply for that long. A caller that never gives up gets no trial, because a
+// long wait would only make the test's client time out.
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import { giveUpUsOf, lateReplyFault, requestsLike, type UsualCall } from '../ordering/late-replies.js';
@@ -22,9 +22,9 @@ interface ObservedCall extends UsualCall {
   readonly description: string;
 }
 
-/** Further calls of a group are held for the longest timeout that these probes have shown. */
+/** Only this many calls of a group get a probe. The others are held for the longest timeout that those probes have shown. */
 const PROBES_PER_GROUP = 4;
-/** A poller calls for as long as the run lasts. */
+/** Only this many calls of a group get a trial, because a poller keeps calling for as long as the run lasts. */
 const CALLS_PER_GROUP = 20;
 /** A reply that the caller has abandoned arrives this long afterwards, when the caller has moved on. */
 const LINGER_MS = 1_000;
@@ -40,7 +40,7 @@ export function timeoutTrialsOf({ timelines, options }: Workload, probe: Probe):
 }
 
 function trialsOfGroup(calls: readonly ObservedCall[], callers: ReadonlySet<NodeId>, probe: Probe): readonly Trial[] {
-  /** Zero if the caller kept waiting. */
+  /** The timeout of each probed call, or zero if the caller kept waiting. */
   const probedMs = calls.slice(0, PROBES_PER_GROUP).map((call) => {
     const giveUpUs = giveUpUsOf(call, probe(call.timeline.routing, lateReplyFault(call.reply)), callers);
     return giveUpUs === undefined ? 0 : Math.ceil((giveUpUs - call.reply.atUs) / 1000);
@@ -55,7 +55,10 @@ function trialsOfGroup(calls: readonly ObservedCall[], callers: ReadonlySet<Node
   });
 }
 
-/** The servers' calls that a sink answered. A test that asks a sink for its data must not be kept waiting. */
+/**
+ * The servers' calls that a sink answered. The client's own calls are left out, because a test may ask a sink what it has
+ * received.
+ */
 function callsOf(timeline: Timeline, { sinks, callers, settleMs }: SearchOptions): readonly ObservedCall[] {
   const { activities, requests } = timeline;
   const unanswered = new Map<string, Message>();
@@ -85,7 +88,7 @@ function callsOf(timeline: Timeline, { sinks, callers, settleMs }: SearchOptions
   return calls;
 }
 
-/** Background work has no visible start. It counts from the last time that its node's sockets were silent for `settleUs`. */
+/** Estimates when the background work that sent a request started: at the end of its node's last silence of `settleUs`. */
 function busySinceUs(request: Message, activities: readonly LoggedActivity[], settleUs: number): number {
   let sinceUs = request.call?.atUs ?? request.atUs;
   for (let index = countUpTo(activities, ({ atUs }) => atUs, sinceUs) - 1; index >= 0; index--) {

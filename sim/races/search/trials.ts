@@ -30,8 +30,9 @@ interface Proposal extends Candidate {
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
 const POLLS_MAX = 2;
 /**
- * A *family* is the start-up, or the candidates of one kind for one kind of work on one database. It drops by a tier over this
- * many trials, so that a start-up or a queue cannot crowd out the requests.
+ * A candidate drops by one tier for every so many better ones in its *family*, so that a start-up or a queue cannot crowd out
+ * the requests. All candidates during start-up are one family. The others are grouped by their kind, their kind of work and
+ * their database.
  */
 const FAMILY_SHARE = 12;
 

@@ -18,7 +18,7 @@ export interface SearchOptions {
   readonly pipelined: ReadonlySet<NodeId>;
   /** The longest silence of work that only waits for the network: a round trip, a late read and a disk sync. */
   readonly settleMs: number;
-  /** The longest that a message is held for other work, and for a key to expire. */
+  /** The longest hold that waits for other work. `expiryMaxMs` is the longest hold that waits for a key to expire. */
   readonly holdMaxMs: number;
   readonly expiryMaxMs: number;
   readonly losesConnections: boolean;
@@ -30,15 +30,15 @@ export interface SearchOptions {
 
 /** Other work that can run while a statement is held. */
 export interface Rivals {
-  /** `background` ends with a round of background work, which may come after some requests. */
+  /** `background` if the last rival is a job or a poller. Some requests may run before it. */
   readonly kind: 'requests' | 'background';
   /** For descriptions, such as `POST /a and POST /b`. */
   readonly names: string;
   /** The requests among them, in the order of their turns. */
   readonly requests: readonly ClientRequest[];
-  /** What they did in any observed run. */
+  /** The statements of all these rivals, in any observed run. */
   readonly statements: readonly Statement[];
-  /** What the last rival did in any observed run. The choice "B and C" adds only this to the choice "B". */
+  /** The statements of the last rival, in any observed run. They are all that the rivals "B and C" add to the rival "B". */
   readonly added: readonly Statement[];
   /** The last rival's statements in this run. */
   readonly last: readonly Statement[];
@@ -57,7 +57,10 @@ const REQUESTS_MAX = 4;
 /** How far the search looks from a statement, so that its cost stays linear. */
 export const NEARBY_STATEMENTS = 100;
 const RIVAL_STATEMENTS_MAX = 4 * NEARBY_STATEMENTS;
-/** A shape is routine if at least 60% of the routes send it, and at least 80% as many as send the commonest shape. */
+/**
+ * A shape is *routine* if most routes send it, as they do a session lookup. It needs 60% of all routes. It also needs 80% of
+ * the count of the most widely used shape: if 10 routes send that one, it needs 8.
+ */
 const ROUTINE_SHARE = Object.freeze({ ofRoutes: 0.6, ofMost: 0.8 });
 /** A client that sleeps for longer after a response is waiting for the background work to finish. */
 const SLEEP_MAX_US = 1_000_000;
@@ -106,7 +109,7 @@ export class Workload {
     return work.kind === 'request' && !endsTransaction(firstOf(accesses)) && this.routineShapes.has(shape);
   }
 
-  /** Whether it waits for data, as a blocking pop does. It then takes effect at its reply. */
+  /** Whether a Redis command waits for data, as a blocking pop does. Such a command takes effect at its reply. */
   isIdleWait({ database, reply, message }: Statement): boolean {
     const { pipelined, settleMs } = this.options;
     const isAnsweredSoon = reply !== undefined && reply.atUs - message.atUs <= settleMs * 1000;
@@ -266,7 +269,10 @@ export class Workload {
   }
 }
 
-/** Whether its work sent something else, or responded, while it or the previous statement had no reply yet. */
+/**
+ * Whether a statement's work did not wait for each reply: it went on before this statement's reply, or sent this one before the
+ * previous reply.
+ */
 function isUnawaited({ work, chain, index, endUs, message }: Statement): boolean {
   const wentOn = [work.ended, chain[index + 1]?.message].some((event) => event !== undefined && event.atUs < endUs);
   const previous = chain[index - 1];
@@ -283,7 +289,7 @@ export function roundOf({ chain, index, shape, work }: Statement): readonly Stat
   });
 }
 
-/** The items before the first one that is an end. */
+/** The items before the first one for which `isEnd` is true. */
 function takeUntil<T>(items: readonly T[], isEnd: (item: T, index: number) => boolean): readonly T[] {
   const end = items.findIndex(isEnd);
   return end < 0 ? items : items.slice(0, end);

@@ -1,15 +1,22 @@
-// Notices the writes that are not compared. The server keeps its schema, roles and settings in catalogs, so any such write
-// changes a catalog, whichever statement made it. The server itself lists the catalogs, which includes those of later versions.
+// Notices the writes that Orrery cannot compare, such as `ALTER TABLE` or `CREATE ROLE`. PostgreSQL keeps its schema, roles and
+// settings in system catalogs, so every such write changes a catalog. The list of catalogs comes from the server, so it also
+// covers later versions of PostgreSQL.
 import { FORMATS } from './session.js';
 
-/** `ANALYZE` writes the statistics, `pg_shdepend` follows from other catalogs, and large objects are compared. */
+/**
+ * The catalogs that are not followed. `ANALYZE` writes the statistics, `pg_shdepend` is derived from other catalogs, and
+ * `copies.ts` compares the large objects.
+ */
 const OTHER_CATALOGS = '^pg_(statistic|statistic_ext_data|shdepend|largeobject|largeobject_metadata)$';
 /** These columns describe how rows are stored. `VACUUM`, `TRUNCATE`, `REINDEX` and `REFRESH` change them. */
 const STORAGE_COLUMNS = `{relfilenode, relpages, reltuples, relallvisible, relallfrozen, relfrozenxid, relminmxid, reltoastrelid,
   relhasindex, relhasrules, relhastriggers, relhassubclass, relispopulated, indcheckxmin, atthasmissing, attmissingval,
   datfrozenxid, datminmxid}`;
 
-/** The server's state outside its catalogs. A session on a template database would block `CREATE DATABASE`, so those are not followed. */
+/**
+ * The server's state outside its catalogs. For a template database, only the writes are counted, because a session on it would
+ * block `CREATE DATABASE`.
+ */
 const SERVER_STATE = `
   select 'pg_prepared_xacts' as name, gid as value from pg_prepared_xacts
   union all select 'pg_replication_slots', slot_name from pg_replication_slots
@@ -18,9 +25,11 @@ const SERVER_STATE = `
     + pg_stat_get_db_tuples_deleted(oid))::text from pg_database where datistemplate and datname <> current_database()`;
 
 /**
- * A relation's `stamp` is cheap, and changes with every write. Its `digest` changes only with its contents, so replacing a
- * function by the same one is no change. Both only count the rows from `initdb`, which are older than `template0`.
- * `orrery.marks` names what was written in a way that leaves no other trace, as by `ALTER TABLE … USING`.
+ * Each catalog has two checksums. The `stamp` is cheap, and changes with every write. The `digest` changes only with the
+ * contents, so replacing a function by the same one is no change. The rows from `initdb` are many, so both checksums only count
+ * them.
+ *
+ * `orrery.marks` lists the relations that were written without any other sign, as by `ALTER TABLE … USING`.
  */
 export const INSTALL_CATALOGS = `
   create unlogged table orrery.catalogs (rel regclass, name text, stamp text, digest text, first_digest text);
@@ -61,7 +70,10 @@ export const INSTALL_CATALOGS = `
   end $$;
   create event trigger orrery_rewrite on table_rewrite execute function orrery.note_rewrite();`;
 
-/** Comes after all other installation. The catalogs that all databases share are followed through only one of them. */
+/**
+ * Takes the first checksums, so it must run after all other installation. Only one database `includesShared`, and follows the
+ * catalogs that all databases share.
+ */
 export function startCatalogs(includesShared: boolean): string {
   return `insert into orrery.catalogs select oid, case when relisshared then relname else 'pg_catalog' end from pg_class
       where relnamespace = 'pg_catalog'::regnamespace and relkind = 'r' and relname !~ '${OTHER_CATALOGS}'
@@ -70,7 +82,10 @@ export function startCatalogs(includesShared: boolean): string {
     update orrery.catalogs set first_digest = digest;`;
 }
 
-/** Only its own session can read a temporary table. One that still has rows would also pass them to the next trial. */
+/**
+ * Returns the query that names the uncompared writes. These include a temporary table that still has rows, because only its own
+ * session can read it, and the next trial would inherit the rows.
+ */
 export function readUncompared(includesShared: boolean): string {
   return `select orrery.compare_catalogs();
     select name from orrery.catalogs where digest <> first_digest

@@ -2,7 +2,10 @@
 // That happens only if their `stamp` (see catalogs.ts) has changed.
 import { FORMATS } from './session.js';
 
-/** A source's `query` returns its rows as JSON. `orrery.differences` keeps the result of the latest comparison. */
+/**
+ * `orrery.sources` lists the views and the two catalogs of large objects, each with a `query` that returns its rows as JSON.
+ * `orrery.differences` keeps the result of the latest comparison.
+ */
 export const INSTALL_COPIES = `
   create unlogged table orrery.sources as
     select oid::regclass as rel, oid::regclass::text as name, relispopulated as was_populated, '' as stamp,

@@ -1,6 +1,8 @@
-// Finds what `NOTIFY` and `pg_notify` have sent. A session can listen only to channels that it knows by name, so this reads the
-// server's queue of notifications instead. The server writes a page of that queue to its file only when it needs the buffer.
-// So each reading first sends enough *padding* to fill all buffers. The padding also separates one trial from the next.
+// Finds what `NOTIFY` and `pg_notify` have sent. A session can listen only to channels that it knows by name, so this module
+// reads the server's queue of notifications from disk instead.
+//
+// The server writes a page of that queue to disk only when it needs the page's buffer. So the module first sends *padding*:
+// enough notifications of its own to fill all buffers. The padding also separates one trial from the next.
 import type { Calls, Row } from '../change-log.js';
 import { connect, query } from './session.js';
 
@@ -9,7 +11,9 @@ const SESSION = 'the queue of notifications';
 /**
  * An entry of the queue has four 32-bit numbers: its length, its database, its transaction and its sender. Its channel and
  * payload follow, each with a closing zero. An entry without a database fills the end of a page.
- * A serializable transaction can still fail after it has queued its notifications.
+ *
+ * The entries of aborted transactions are skipped, because a serializable transaction can fail after it has queued its
+ * notifications.
  */
 const INSTALL = `
   create function orrery.pad(round int) returns void language plpgsql as $$ begin
@@ -68,7 +72,10 @@ export class Notifications {
     }));
   }
 
-  /** The server keeps what a listener has not received, and a listener receives nothing during a transaction. */
+  /**
+   * Stops the server from deleting the queue. It keeps the entries that a listener has not received, and a listener receives
+   * nothing during a transaction.
+   */
   private *keepQueue(): Calls {
     yield* query(SESSION, 'begin');
   }

@@ -16,7 +16,10 @@ const READ_ROWS = `${COMPARE_COPIES} ${READ_TABLES} union all ${READ_COPIES} ord
 type ChangedRow = { name: string; shown: string; count: number; writtenMs: number | null };
 
 export class PostgresLog implements ChangeLog {
-  /** For each database of the server, the sequences that `undo` must reset. A database's session has its name. */
+  /**
+   * For each database of the server: the ids of the sequences that `undo` must reset. The key also names the database's
+   * session.
+   */
   private readonly databases = new Map<string, readonly number[]>();
   private readonly notifications = new Notifications();
   /** The name of something that has changed and cannot be restored. */

@@ -1,8 +1,10 @@
 // Follows the sequences. Most of them generate ids, where a gap means nothing, so only the rows that get the ids are compared.
 //
-// The rule: a sequence generates ids if a column owns it or has it in its default, or if the trial has stored each value that it
-// drew. If the trial has stored none, the sequence is a counter, and its advance is compared. Any other change is uncompared: a
-// call of `setval`, a restart, or values of which only some were stored. Only ids are not reset between trials.
+// The rule: a sequence generates ids if a column owns it or uses it in its default, or if the trial has stored each value that
+// it drew. If the trial has stored none of the values, the sequence is a counter, and the number of values is compared.
+//
+// Any other change cannot be compared: a call of `setval`, a restart, or values of which only some were stored. Every sequence
+// is reset between trials, unless it generates ids.
 import { MOMENTS_AND_UUIDS, uncompared, type Row } from '../change-log.js';
 
 /** A sequence that has changed. `last` is the latest value that was drawn, and `steps` is the number of values. */
@@ -17,9 +19,11 @@ export interface Move {
 }
 
 /**
- * Advances the sequences, so that new ids can be recognised. Each skips `skippedIds` values, so that a varied boot gets
- * other ids. Each id column's sequence also moves to its own range: new users may start at 10,001, and new orders at
- * 20,001. Equal numbers in two tables are then the same id. A sequence with a low maximum gets no range.
+ * Advances the sequences, so that new ids can be recognised. Each sequence skips `skippedIds` values, so that two boots can get
+ * different ids.
+ *
+ * A sequence that a column owns also moves to a range of its own, unless its maximum is too low. New users may then start at
+ * 10,001, and new orders at 20,001, so equal numbers in two tables are the same id.
  */
 function spreadSequences(skippedIds: number): string {
   return `select setval(seqrelid, next::bigint) from (
@@ -71,7 +75,10 @@ export function undoSequences(resetIds: readonly number[]): string {
     delete from orrery.marks;`;
 }
 
-/** Returns undefined if the sequence has only generated ids. `rows` are the trial's other changes. */
+/**
+ * The row that stands for a sequence's change. Returns undefined if the sequence has only generated ids. `rows` are the trial's
+ * other changes.
+ */
 export function sequenceRow(move: Move, rows: readonly Row[]): Row | undefined {
   const { name, wasSet, fillsColumn } = move;
   const steps = Number(move.steps);

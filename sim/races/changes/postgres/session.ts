@@ -3,7 +3,10 @@ import type { Buffer } from 'node:buffer';
 import { message, repliesIn, resultOf, startUp } from '../../../database/engines/postgres-client.js';
 import type { Calls } from '../change-log.js';
 
-/** Clauses for a function that turns rows into text, or back. The text must not depend on the session. */
+/**
+ * Fixes the formats of an SQL function that converts rows to or from text, so that the text does not depend on the session's
+ * settings.
+ */
 export const FORMATS = `set timezone = 'UTC' set datestyle = 'ISO' set intervalstyle = 'postgres'
   set extra_float_digits = 1 set bytea_output = 'hex'`;
 

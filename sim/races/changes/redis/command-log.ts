@@ -1,7 +1,7 @@
 // Follows the commands that a Redis server runs, also within scripts. The server says which of them write.
 //
-// The rule: the effect of a command with keys shows in its keys. Any other command that writes or administers the server is
-// uncompared, unless it is listed here.
+// The rule: a command with keys needs nothing here, because its keys are compared. Any other command that writes or administers
+// the server is *uncompared*, which fails the test. `WRITES_ALL_KEYS` and `HARMLESS` list the exceptions.
 import type { Calls, Row } from '../change-log.js';
 import { append } from '../../../../runtime/collections/lists.js';
 import { decoded } from './members.js';
@@ -10,11 +10,11 @@ import { command } from './session.js';
 /** As `COMMAND INFO` returns it. */
 type Info = readonly [name: string, arity: number, flags: readonly string[], firstKey: number];
 
-/** What the commands since the last reading did. */
+/** What the commands did since the last call of `take`. */
 export interface Commands {
-  /** All arguments of the commands that write, so also their keys. */
+  /** The arguments of all commands that write. They include the written keys. */
   readonly written: ReadonlySet<string>;
-  /** The same for the commands that may put a list into any order. */
+  /** The arguments of the commands that may reorder a list, as `LSET` and `LINSERT` do. */
   readonly edited: ReadonlySet<string>;
   /** The arguments of all commands. */
   readonly named: ReadonlySet<string>;
@@ -28,15 +28,18 @@ const WRITES_ALL_KEYS = /^(flushall|flushdb|swapdb)$/;
 /** These count as administration, but change no data and no setting. */
 const HARMLESS =
   /^(client|slowlog|latency|monitor|role|(bg|last)?save|bgrewriteaof|pfselftest)\b|\|(get|list|log|users|getuser|dryrun)$/;
-/** With these commands, a list serves as a queue or a log. */
+/** These commands do not reorder a list. They treat it as a queue or a log. */
 const USES_ENDS_OF_LIST = /push|pop|move|^l(trim|rem)$|expire|^persist$/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b' };
 
 export class CommandLog {
   private readonly infos = new Map<string, Info | undefined>();
-  /** How often each command had succeeded at the last reading. `MONITOR` omits administration, but these counts do not. */
+  /**
+   * How often each command had succeeded at the last `take`. `MONITOR` omits administrative commands, but these counts include
+   * them.
+   */
   private counts: ReadonlyMap<string, number> = new Map();
-  /** The arguments that each command has had since the last reading. */
+  /** By command: the arguments of each of its calls since the last `take`. */
   private readonly args = new Map<string, (readonly string[])[]>();
   private published: Row[] = [];
 

@@ -12,13 +12,19 @@ export interface KeyChange {
   readonly savedMs: number;
   readonly writtenMs: number;
   readonly readMs: number;
-  /** See `Commands.edited`. */
+  /** Whether a command may have reordered the key's list. */
   readonly wasEdited: boolean;
 }
 
-/** A shorter lifetime depends too much on the timing of a trial. Only the fact that it expires is compared. */
+/**
+ * Lifetimes are compared from this length on. A shorter one depends too much on timing, so only the fact that the key expires
+ * is compared.
+ */
 const COMPARED_LIFETIME_MS_MIN = 450_000;
-/** The server's clock is read a moment apart from the simulator's, because a write waits for the disk. */
+/**
+ * Deadlines that differ by at most this much are equal. The simulator learns of a write a moment late, because the write waits
+ * for the disk.
+ */
 const CLOCK_ERROR_MS = 50;
 
 export function keyRows(change: KeyChange): readonly Row[] {
@@ -51,7 +57,10 @@ export function keyRows(change: KeyChange): readonly Row[] {
   return [...[...rows.values()].filter(({ count }) => count !== 0), ...unknown];
 }
 
-/** The members for the lifetimes whose deadline has moved, before and after. A new lifetime counts from the last write. */
+/**
+ * Returns the old and the new lifetimes whose deadline has moved, each as a row's value. A new lifetime counts from the key's
+ * last write.
+ */
 function changedLifetimes(
   old: Entry | undefined,
   current: Entry | undefined,
@@ -70,7 +79,7 @@ function changedLifetimes(
   return [members(oldMs, 0), members(newMs, readMs - writtenMs)];
 }
 
-/** By field. The key's own lifetime has none. */
+/** The lifetime of each field of a hash, in ms. The key's own lifetime is stored under `undefined`. */
 function lifetimesOf(entry: Entry | undefined): ReadonlyMap<string | undefined, number> {
   const ofFields = entry?.expiringFields.map(([field, , ttlMs]) => [field, ttlMs] as const) ?? [];
   return new Map<string | undefined, number>(
@@ -86,7 +95,7 @@ function nameOf({ key, database }: Entry): string {
   return (database === 0 ? '' : `${database}:`) + decoded(key);
 }
 
-/** An entry of `accept` must also match the keys of other trials. */
+/** Replaces the ids in a key's name by `*`, so that the name also matches the keys of other trials when it is added to `accept`. */
 function withoutIds(name: string): string {
   return name.replace(/[^:]+/g, (part) => (/\d/.test(part) ? '*' : part));
 }

@@ -19,7 +19,7 @@ type Stream = readonly [
   idempotence: readonly number[],
 ];
 
-/** No run takes this long, so an id from an earlier time was chosen by the application. */
+/** A stream's generated ids start with the current time. An id that is older than this was chosen by the application. */
 const RUN_MS_MAX = 86_400_000;
 const HYPERLOGLOG = { headerBytes: 16, registers: 16_384, denseBits: 6 };
 
@@ -33,8 +33,9 @@ export function membersOf(type: string, contents: unknown, nowMs: number): reado
 }
 
 /**
- * Describes the order of a changed list. Items that were pushed to the same end have no order, as the rows of a table have none.
- * The whole order counts if the list was edited in place, or if its earlier items have changed places.
+ * Describes the order of a changed list. The order of items that were pushed to the same end does not count, just as the order
+ * of a table's rows does not. The whole order counts if the list was edited in place, or if its earlier items have changed
+ * places.
  */
 export function orderMembers(
   before: readonly string[],

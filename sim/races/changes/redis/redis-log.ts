@@ -1,6 +1,6 @@
-// The change log of Redis. It saves all keys at the start, and learns from client-side caching which keys are written later,
-// also by scripts. `CommandLog` adds the writes that caching does not report. A trial's changes are the differences in those
-// keys, and undoing restores their saved dumps.
+// The change log of Redis. It saves all keys at the start. Redis then reports each written key through `CLIENT TRACKING`, also
+// for scripts, and `CommandLog` adds the writes that tracking misses. A trial's changes are the differences in those keys. To
+// undo them, the log restores the saved dumps.
 import { Buffer } from 'node:buffer';
 import { parseReply } from '../../../database/engines/redis-client.js';
 import type { DatabaseParams } from '../../../database/params.js';
@@ -13,7 +13,10 @@ import { keyRows } from './key-rows.js';
 import { decoded, pairsOf } from './members.js';
 import { command, logIn } from './session.js';
 
-/** `undo` renews the keys that expire, so that every trial finds the same lifetimes. Of more `keys`, only those that expire `withinMs`. */
+/**
+ * `undo` renews the keys that expire, so that every trial finds the same lifetimes. If there are more than `keys` of them, it
+ * renews only those that expire within `withinMs`.
+ */
 const RENEWAL = { keys: 100, withinMs: 30_000 };
 
 export class RedisLog implements ChangeLog {
@@ -25,7 +28,7 @@ export class RedisLog implements ChangeLog {
   /** For each saved key that expires or has a field that does: when it was saved or restored, and its shortest lifetime. */
   private readonly expiring = new Map<string, { readonly savedMs: number; readonly ttlMs: number }>();
   private canFieldsExpire = false;
-  /** When the data was last as of `start`. */
+  /** When the data was last saved or restored. */
   private restoredMs = 0;
   /** A command that has run and cannot be undone. */
   private lasting: string | undefined;
@@ -65,7 +68,7 @@ export class RedisLog implements ChangeLog {
   *read(): Calls<readonly Row[]> {
     const commands = yield* this.commands.take();
     this.lasting ??= commands.uncompared[0];
-    // Caching reports neither `SWAPDB` nor a change of a stream's groups.
+    // Tracking reports neither `SWAPDB` nor a change of a stream's groups.
     for (const key of commands.hasWrittenAllKeys ? this.saved.keys() : commands.written)
       if (this.saved.has(key) && !this.changed.has(key)) this.changed.set(key, this.restoredMs);
     const changed = [...this.changed];
@@ -108,7 +111,7 @@ export class RedisLog implements ChangeLog {
     return this.changed.size === 0 ? [] : yield* readEntries([...this.changed.keys()], this.canFieldsExpire);
   }
 
-  /** The fields that a hash has now, or had at the start. `name` is that of a row, so it may start with a database. */
+  /** The fields that a hash has now, or had at the start. `name` is a row's name, so it may start with the number of a database. */
   private fieldsOf(name: string, current: ReadonlyMap<string, readonly Entry[]>): readonly string[] {
     const keys = [name, name.replace(/^\d+:/, '')].map((key) => Buffer.from(key).toString('latin1'));
     const entries = keys.flatMap((key) => [...(current.get(key) ?? []), ...(this.saved.get(key) ?? [])]);

@@ -29,7 +29,7 @@ export class AcceptList {
     this.patterns.delete(entry);
   }
 
-  /** Returns whether all findings of a check are accepted. Its name has a form such as `a + b` or `a interrupted`. */
+  /** Returns whether all findings of a check are accepted. `name` has a form such as `a + b` or `a interrupted`. */
   applyToFinding(name: string): boolean {
     // `order*` is meant for tables, and must not hide the findings of an operation called `order`.
     return this.useEntries(bothOrders(name), (entry) => / \+ | (interrupted|delayed|repeated)$/.test(entry));

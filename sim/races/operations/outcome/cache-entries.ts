@@ -11,15 +11,18 @@ const REPLACES_VALUE = /^(set(?!.* get\b)|p?setex|mset|del|unlink)\b/i;
 const REPORTS_MISSING_KEY = /^(mget|exists)\b/i;
 
 /**
- * Whether a key that expires may be derived from other data. A long-lived one must have been looked up first, as a cache does.
- * So a voucher that was issued twice counts, although no operation reads it.
+ * Whether a key that expires may be a cache entry. A long-lived key is one only if the trial looked it up, as a cache does. So
+ * a voucher that was issued twice counts as a race, although no operation reads it.
  */
 export function isDerived({ row, count }: Difference, ofTrial: readonly Access[]): boolean {
   if (count < 0 || (row.ttlMs ?? Infinity) <= SHORT_LIVED_MS_MAX) return true;
   return usesOf(row.name, ofTrial).some(({ touches }) => touches.every(({ mode }) => mode === 'read'));
 }
 
-/** Whether these statements use the key as the trial left it. A lookup that finds nothing is an ordinary cache miss. */
+/**
+ * Whether a later operation reads the value that the trial left in the key. A lookup that finds nothing is an ordinary cache
+ * miss.
+ */
 export function isRead({ row, count }: Difference, later: readonly Access[]): boolean {
   const [first] = usesOf(row.name, later);
   // If the key has a wrong value and is not missing, that value is another difference, with a positive count.

@@ -18,10 +18,10 @@ export interface Outcome {
 export class Collector {
   isSetUp = false;
   results: Result[] = [];
-  /** The databases' reports that nobody has taken. */
+  /** The reports of the databases' change logs. `Boot` removes each one when it has read it. */
   readonly reports: (ChangeReport & { readonly node: string })[] = [];
   private rows: Row[] = [];
-  /** The requests to sinks that have their effect only once, however often they are sent. */
+  /** Identifies each idempotent request that a sink has received in this trial, so that a repeat is not counted. */
   private readonly requests = new Set<string>();
 
   constructor(private readonly setup: Setup) {}
@@ -90,7 +90,7 @@ export function allRows({ rows, results }: Outcome): readonly Row[] {
   return [...rows, ...resultRows(results)];
 }
 
-/** Which replica took a job or wrote a row is noise. programs/replica.ts gives them these names. */
+/** Masks the host names that programs/replica.ts gives the replicas, because it does not matter which replica did the work. */
 function withoutReplicas(text: string): string {
   return text.replace(/-replica-\d+/g, '-replica-N');
 }

@@ -10,7 +10,7 @@ import type { AcceptList } from './accept-list.js';
 import type { FlatRow } from './fields.js';
 import type { Noise } from './noise.js';
 
-/** A row without its noise. `count` says how many more of them one outcome has than another. */
+/** A row without its noise. `count` is how many more such rows the actual outcome has than the expected one. */
 export interface Difference extends FlatRow {
   readonly row: Row;
   readonly count: number;
@@ -26,7 +26,8 @@ export class Comparison {
   ) {}
 
   differences(actual: readonly Row[], expected: readonly Row[]): readonly Difference[] {
-    // One wrong row changes the names of all ids around it, so the earliest round shows it best.
+    // Return the differences of the first round that has any. In later rounds, one wrong row changes the names of all related
+    // ids.
     let actualNames = new Map<string, string>();
     let expectedNames = new Map<string, string>();
     for (let round = 0; ; round++) {
@@ -39,7 +40,7 @@ export class Comparison {
     }
   }
 
-  /** Rows without differences have the same digest. */
+  /** Two sets of rows have the same digest if `differences` finds none between them. */
   digest(rows: readonly Row[]): string {
     let masked = this.masked(rows, new Map());
     for (let round = 0; round < NAMING_ROUNDS; round++) masked = this.masked(rows, masked.names);

@@ -6,7 +6,7 @@ import type { Difference } from './comparison.js';
 export interface Change {
   /** For example `items.stock`, `orders` or `cart:*`. */
   readonly entry: string;
-  /** The `name` of its differences. */
+  /** The name of the table, key or request, with its noise masked. */
   readonly table: string;
   /** Unset if whole rows differ. */
   readonly column?: string;

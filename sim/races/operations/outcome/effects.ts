@@ -11,18 +11,24 @@ export interface Mismatch {
 }
 
 export class Effects {
-  /** By entry: the most values or rows that a refused request has changed there. */
+  /** For each entry, such as `audit_log`: the largest number of values or rows that a refused request has changed in it. */
   private readonly refusedSizes = new Map<string, number>();
 
   constructor(private readonly comparison: Comparison) {}
 
-  /** Takes the rows of a serial order whose second operation was refused, and those of its first operation alone. */
+  /**
+   * Learns what a refused request writes. `withRefusal` has the rows of a serial order whose second operation was refused, and
+   * `without` has the rows of the first operation alone.
+   */
   learnRefusal(withRefusal: readonly Row[], without: readonly Row[]): void {
     for (const { entry, size } of changesOf(this.comparison.differences(withRefusal, without)))
       this.refusedSizes.set(entry, Math.max(size, this.refusedSizes.get(entry) ?? 0));
   }
 
-  /** Leaves out an operation's traces. `own` is all that it writes when it runs alone. */
+  /**
+   * Removes the differences that are only an operation's traces. `own` has the rows that the operation writes when it runs
+   * alone.
+   */
   withoutTraces(all: readonly Difference[], own: readonly Row[]): Mismatch {
     const ownChanges = changesOf(this.comparison.differences(own, []));
     const isTrace = ({ entry, isTimestamp }: Change): boolean => {

@@ -4,7 +4,7 @@ import { LIFETIME, parseJson, type Row } from '../../changes/change-log.js';
 
 /** A scalar in a row, or a part of a name that may be an id. */
 export interface Field {
-  /** Noise is learnt for each path. It has the table, the column, the place in any JSON, and the type. */
+  /** Where the field is: its table, its column, its place in any JSON, and its type. Noise is learnt for each path. */
   readonly path: string;
   readonly type: 'time' | 'lifetime' | 'number' | 'text' | 'flag';
   readonly text: string;
@@ -32,7 +32,7 @@ const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/;
 /** Replaces each field of a row with what `reader` returns for it. */
 export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRow {
   const columns: [string, string][] = [];
-  /** Goes from a path into a JSON key or a part of the name. A part that is not a word is itself a field. */
+  /** Extends a path by a JSON key or a part of the row's name. If that part is not a fixed word, it is read as a field. */
   const descend = (path: string, part: string, isFixed: boolean): readonly [path: string, shown: string] =>
     isFixed || reader.isWord(part) ? [`${path}/${part}`, part] : [`${path}/*`, reader.read(field(path, 'id', part))];
 

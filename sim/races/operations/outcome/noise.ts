@@ -19,11 +19,17 @@ const ID_KEY = /(^|[_-])(id|pk)s?$|[a-z]I[dD]s?$|^ID$/;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Longer values, such as signed tokens and sentences, can be equal merely because they were made in the same second. */
 const SHORT_ID = /^\S{1,64}$/;
-/** Within a longer string, a shorter value may be a duration or a code that equals another by chance. */
+/**
+ * A part of a string counts as an id only if it has this form. A shorter part may be a duration or a code that matches by
+ * chance.
+ */
 const ID_WITHIN_TEXT = /^[\w-]{5,64}$/;
-/** A lifetime is rounded to `stepMs`. If two runs differ by more than `jitterMs`, it is rounded to days like a deadline. */
+/**
+ * The lifetime of a Redis key is rounded to `stepMs`. If it differs by more than `jitterMs` between two runs, it is rounded to
+ * days.
+ */
 const LIFETIMES = { stepMs: 300_000, jitterMs: 5_000 };
-/** Part of a string that may have been drawn at random. */
+/** Matches a string that may be random: it has six or more word characters, with a digit or a capital among them. */
 const RANDOM_PART = /(?=[\w-]*(\d|[a-z][A-Z]))[\w-]{6}/;
 const RECENT_MS = 60_000;
 const DAY_MS = 86_400_000;
@@ -42,7 +48,7 @@ export class Noise {
   private readonly ignored: Set<string>;
   /** The values that existed before a trial or are the same in each, with their paths. They are never renamed. */
   private readonly constants: Set<string>;
-  /** By path: how the strings look that contain generated values. */
+  /** For each path: the templates of its strings that contain generated values (see `templates.ts`). */
   private readonly templates: Map<string, readonly string[]>;
 
   constructor(saved?: SavedNoise) {
@@ -78,7 +84,7 @@ export class Noise {
     }
   }
 
-  /** Compares two runs of the same order. */
+  /** Learns the noise from the rows of two runs of the same serial order. */
   learn(first: readonly Row[], second: readonly Row[], { isSameBoot }: { readonly isSameBoot: boolean }): void {
     const repeated = wordsOf(second);
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
@@ -143,7 +149,7 @@ export class Noise {
     });
   }
 
-  /** Learns how the values of two runs differ at one path. */
+  /** Learns from the values of two runs at one path: whether a lifetime is partly random, and the templates of strings. */
   private learnFromPairs(path: string, first: readonly Field[], second: readonly Field[]): void {
     if (first.length !== second.length) return;
     const type = first[0]?.type;
@@ -201,7 +207,10 @@ function wordsOf(rows: readonly Row[]): ReadonlySet<string> {
   return words;
 }
 
-/** A string that is not a short word such as `paid`, or a number under a key such as `order_id`. */
+/**
+ * Whether a value may be a generated id: any string except a short word such as `paid`, or a number under a key such as
+ * `order_id`.
+ */
 function looksGenerated({ type, text, key }: Field): boolean {
   return type === 'text' ? !/^([a-z_ -]{0,15}|[A-Z_]{0,15})$/.test(text) : type === 'number' && ID_KEY.test(key);
 }

@@ -38,17 +38,23 @@ export interface Problem extends Mismatch {
   readonly nearest?: Reference;
   /** The operation whose assertion failed. */
   readonly operation?: string;
-  /** The serial orders that differ only in keys that expire. There is no problem if nothing reads the keys of one of them. */
+  /**
+   * The serial orders from which the trial differs only in keys that expire. The trial passes if, for one of these orders, no
+   * later operation reads those keys.
+   */
   readonly cacheMatches?: readonly Match[];
 }
 
-/** What has been learnt about the service. */
+/** What the serial runs have shown about the service's noise and traces. */
 export interface Knowledge {
   readonly comparison: Comparison;
   readonly effects: Effects;
 }
 
-/** Two concurrent operations. The lists of operations are by slot. */
+/**
+ * The outcome of two concurrent operations, and the outcomes of their serial orders. `alone` has each one's run by itself, by
+ * slot.
+ */
 export interface Race {
   readonly outcome: Outcome;
   readonly serial: readonly Reference[];
@@ -59,7 +65,7 @@ export interface Race {
   readonly wasAborted: boolean;
 }
 
-/** A key that expires within this time is never a lasting record. */
+/** A key that expires within this time is taken for a lock or a cache entry, and never for a lasting record. */
 export const SHORT_LIVED_MS_MAX = 300_000;
 /** Conflict, Locked, Too Many Requests and Service Unavailable. */
 const RETRY_STATUSES = new Set([409, 423, 429, 503]);
@@ -128,7 +134,11 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
   return [...partial, match(NOTHING, firstOf(operations).rows, mayAllBeRefused)];
 }
 
-/** A server error is no deliberate refusal, and a reader has no conflict to lose. A failed assertion is a finding of its own. */
+/**
+ * Whether a refusal may be the result of a lost conflict. A server error is not, and neither is the refusal of an operation
+ * that only reads, unless the status or the database asks for a retry. A failed assertion is allowed here, because it is
+ * reported separately.
+ */
 function mayLoseConflict({ status = 0, isAssertion }: Result, onlyReads: boolean, wasAborted: boolean): boolean {
   return isAssertion === true || wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
 }
@@ -147,7 +157,9 @@ function areAlike(comparison: Comparison, { observers }: Race, a: readonly Resul
 }
 
 /**
- * An operation must have its effect once. If it was refused and not repeated, it may have none.
+ * Checks an operation that was interrupted or repeated. It must have its effect once, or none if it was refused and not
+ * repeated.
+ * @param whole The runs in which the operation had its whole effect.
  * @param isStrict Whether its traces count too, except for short-lived keys.
  */
 export function effectProblem(
@@ -165,8 +177,8 @@ export function effectProblem(
     return { nearest, ...mismatchOf(differences.filter(({ row }) => (row.ttlMs ?? Infinity) > SHORT_LIVED_MS_MAX)) };
   });
   if (matches.some(isEqual)) return undefined;
-  // The entry names the whole state, as in `items.stock without orders`. Otherwise a harmless interruption at the first write,
-  // after which everything is missing, would stand for all later ones.
+  // The entry names both what was written and what is missing, as in `items.stock without orders`. If it named only what is
+  // missing, accepting a harmless interruption at the first write would also accept all later ones.
   const sides = allowed.includes(NOTHING) ? [lastOf(matches), firstOf(matches)] : [firstOf(matches)];
   return {
     ...nearestOf(matches),

@@ -18,7 +18,7 @@ export interface Column {
 
 export interface Layout {
   readonly columns: readonly Column[];
-  /** Says which operation was left out. */
+  /** Has a sentence if a nested request has taken an operation's column. */
   readonly notes: readonly string[];
 }
 
@@ -98,7 +98,10 @@ function rootOf(work: Work, run: TrialRun): Work {
   return parent === undefined || parent.started.atUs < run.startMs * 1000 ? work : rootOf(parent, run);
 }
 
-/** A nested request that nobody waited for, and that ran a statement before a conflicting one of its operation. */
+/**
+ * Finds a *callback*, which is a nested request that outlasted its sender's own request, as a webhook does. It must have run a
+ * statement before a conflicting statement of the operation that caused it.
+ */
 function racingCallbackOf(accesses: readonly Access[]): Work | undefined {
   const isOvertaking = (early: Access): boolean =>
     accesses.some(

@@ -18,7 +18,7 @@ export interface Finding {
   readonly operations: readonly string[];
   readonly kind: Problem['kind'];
   readonly summary: string;
-  /** The heading of the findings that have the same kind and tables. */
+  /** The heading under which the report groups the findings with the same kind and tables. */
   readonly cause: string;
   /** The statements to blame, for the heading. */
   readonly places: readonly string[];
@@ -32,7 +32,7 @@ const ROWS_MAX = 8;
 const LINE_LENGTH_MAX = 160;
 const VALUE_LENGTH_MAX = 40;
 const PLACES_MAX = 4;
-/** Such a word is an id or a hash if it has several digits. */
+/** A word of this length is taken for an id or a hash if it has several digits, and is then shortened. */
 const LONG_WORD = /[\w-]{24,}/g;
 const SHORT_ID_LENGTH = 8;
 

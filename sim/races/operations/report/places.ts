@@ -1,12 +1,13 @@
-// Names the statements that a finding's heading blames. For a race, these are two that conflict: in a lost update, the SELECT
-// and the other request's UPDATE that followed it. The statement that was held only made room for them.
+// Names the statements that a finding's heading blames. For a race, these are two statements that conflict. In a lost update,
+// they are the SELECT and the other request's UPDATE that followed it. The held statement is not blamed, because the hold only
+// let these two meet.
 import { isBefore, startOf, type Access } from '../../access/access.js';
 import { endsTransaction, readsWriteOf, sharedNames } from '../../access/conflicts.js';
 import { isRace, type TrialRun } from '../trials/trial.js';
 import { interruptedAccess, lineOf } from './statements.js';
 
 /**
- * @param tables Those with wrong rows.
+ * @param tables The tables in which the trial left wrong rows.
  * @param shown The statements that the finding shows.
  */
 export function placesOf(run: TrialRun, tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
@@ -23,7 +24,8 @@ function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): read
       .filter((second) => second.work.id !== first.work.id && isBefore(startOf(first), startOf(second)))
       .flatMap((second) => sharedNames(first, second).map((name) => ({ first, second, name }))),
   );
-  // A read that a write overtook is the usual cause. Among those, prefer one on the wrong data, and then the earliest.
+  // The usual cause is a read that ran before another request's write. Prefer such a pair, then one on the wrong data, and then
+  // the earliest.
   const scoreOf = ({ first, second, name }: (typeof pairs)[number]): number =>
     2 * Number(readsWriteOf(first, second)) + Number(tables.has(name));
   const [best] = pairs.sort((a, b) => scoreOf(b) - scoreOf(a) || startOf(a.first).order - startOf(b.first).order);

@@ -24,7 +24,7 @@ interface Entry {
 
 const COLUMN_WIDTH = 62;
 const STATEMENTS_MAX = 10;
-/** A read and a write of each operation. */
+/** It takes this many statements to show a race: a read and a write of each operation. */
 const RACE_STATEMENTS = 4;
 /** Statements with lower ranks are shown first. */
 const RANK = Object.freeze({ interrupted: 0, waiting: 1, onWrongTable: 2, other: 3 });
@@ -58,8 +58,8 @@ export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: re
 /** Keeps a poller only if it was interrupted, or went on to write the wrong rows. */
 function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[]): readonly Access[] {
   const faultedAccess = interruptedAccess(run, accesses);
-  // A poller that sees the operations' rows sends statements that are not in `polls`. If a request was interrupted, the
-  // race was between requests, so drop such statements after the operations have ended.
+  // Once a poller finds the operations' rows, it sends statements that `polls` does not list. If the interrupted statement was
+  // a request's, the poller had no part in the race, so drop those that it sent after the operations had ended.
   const isBetweenRequests = faultedAccess !== undefined && !isBackground(faultedAccess, run);
   const endUs = Math.max(...run.spans.map(({ endMs }) => endMs * 1000));
   const isInvolved = (access: Access): boolean =>
@@ -140,7 +140,7 @@ function entriesOf(access: Access, shown: readonly Access[], notes: readonly str
 interface SideBySide {
   readonly shown: readonly Access[];
   readonly lines: readonly string[];
-  /** The same statements for the artifact, and the sentences above them. */
+  /** The same statements in the form that the artifact stores, with the sentences that are printed above them. */
   readonly stored: StatementTable & { readonly notes: readonly string[] };
 }
 

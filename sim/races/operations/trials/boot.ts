@@ -21,7 +21,7 @@ import type { Command } from '../programs/protocol.js';
 import type { Verdict } from '../scenario.js';
 
 const SEED = 1;
-/** A varied boot skips this many values of each sequence, so that its new ids differ from those of other boots. */
+/** A boot for a varied trial skips this many values of each sequence, so that its new ids differ from the ids of other boots. */
 const VARIED_SKIPPED_IDS = 7;
 const SETUP_MS_MAX = 3_600_000;
 const REPORT_MS_MAX = 60_000;
@@ -74,7 +74,7 @@ export class Boot {
     return this.failure();
   }
 
-  /** Lets the servers idle until this time, and undoes their changes. */
+  /** Lets the servers idle until `atMs`, and then undoes their changes. */
   idleUntil(atMs: number): 'done' | 'cannot-undo' {
     if (atMs <= this.run.nowMs) return 'done';
     this.run.runFor(atMs - this.run.nowMs);
@@ -110,7 +110,7 @@ export class Boot {
     return this.run.hasStopped ? this.run.stop().violations[0]?.message : undefined;
   }
 
-  /** Makes the run fail, unless it has failed by itself. */
+  /** Ends the run with the violation that `verdict` describes, unless a process has already failed. */
   fail(verdict: Verdict): RunResult {
     this.command({ observe: verdict });
     this.run.runFor(REPORT_MS_MAX);

@@ -11,8 +11,8 @@ interface Group {
 }
 
 /**
- * Tests a statement against many others without visiting each. It misses no conflict. It can report one too many if rows
- * are selected by several columns, because it keeps each column's values separately.
+ * Tests a statement against many others without visiting each of them. The index misses no conflict. It can report a false one
+ * if rows are selected by several columns, because it stores each column's values separately.
  */
 export class ConflictIndex {
   private readonly all: readonly Group[];

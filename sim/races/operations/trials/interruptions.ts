@@ -9,7 +9,10 @@ import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Interruption, Place, Polls, TrialRun } from './trial.js';
 
-/** A message of an operation, with the statements in it. A request to another server has none. */
+/**
+ * A message that a server sent for an operation, with the statements in it. An HTTP request to another server has no
+ * statements.
+ */
 export interface Step {
   readonly place: Place;
   readonly peer: string;
@@ -54,8 +57,8 @@ export interface Rival {
 }
 
 /**
- * Holds an operation between each two of its conflicts with a rival. Before the first, the order would be serial. A *meeting*
- * also holds a statement of the rival, and releases both together.
+ * Returns a hold before each step that conflicts with the rival, except the first. A hold there would only give a serial order.
+ * A *meeting* also holds a statement of the rival, and releases both statements together.
  */
 export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): readonly Interruption[] {
   const rivalSteps = rival.steps.flat();
@@ -84,7 +87,7 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   });
 }
 
-/** Loses each write. If the write completes a transaction or needs none, also loses its reply, and may crash its sender. */
+/** Breaks the connection before each write. If the write commits, further trials lose its reply, and may crash its sender. */
 export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
   const writes = steps.filter(
     ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
@@ -123,7 +126,7 @@ function usesRedis({ accesses }: Step): boolean {
   return accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
 }
 
-/** Whether it is an SQL write that needs no later message to commit. */
+/** Whether a step has an SQL write that commits without a later message. */
 function commitsItself(step: Step): boolean {
   const isWhole = ({ transaction }: Access): boolean =>
     !transaction || step.accesses.some(({ id }) => id === transaction.first);

@@ -11,20 +11,21 @@ import { Boot } from './boot.js';
 import { TrialRunner, type Waits } from './trial-runner.js';
 import type { Trial, TrialRun } from './trial.js';
 
-/** `used` takes any boot. A `recorded` boot is fresh, and can become an artifact. */
+/** A `used` trial may share its boot with earlier ones. A `recorded` boot is fresh, and keeps what an artifact needs. */
 export type BootKind = 'used' | 'fresh' | 'recorded';
 
 /** A boot is replaced before the tokens from `setup` are likely to expire, and before its memory has grown much. */
 const BOOT_MAX = { ms: 600_000, trials: 1_000 };
-/** Work that nobody awaited gets at least this long. */
+/** A trial waits at least this long for background work. */
 const SETTLE_MS_MIN = 20;
-/** A poller may have been just about to fire when the work was timed. */
+/** A trial waits this many times as long as the background work has taken before, because a poller may start it later this time. */
 const SETTLE_FACTOR = 3;
-/** The time that a trial on a fresh boot allows for its operations at first, besides their background work. */
+/** At first, a trial on a fresh boot allows this much time for its operations, in addition to their background work. */
 const OPERATIONS_MS = 4_000;
+/** If a trial overruns `period`, the new length is this many times that trial's length. */
 const GROWTH_FACTOR = 1.5;
 
-/** Trials on fresh boots have become longer, so they cannot be compared with the earlier ones. */
+/** Thrown when `period` has grown. Later trials on fresh boots cannot be compared with the earlier, shorter ones. */
 export class TrialsLengthened extends Error {}
 
 export class Lab {
@@ -37,9 +38,9 @@ export class Lab {
   /** Changes before this time count as part of `setup`. */
   private setupUntilMs = 0;
   private boot: Boot | undefined;
-  /** On the current boot. */
+  /** Whether the current boot has run an operation, and not only idle trials. */
   private hasRunOperation = false;
-  /** Undefined if the current boot must not run another trial. */
+  /** The time until which the current boot may start another trial. Undefined if it must not run any more. */
   private usableUntilMs: number | undefined;
   /** By operation: the longest time from its return to its last write, which is how long its background work takes. */
   private readonly lagsMs = new Map<string, number>();
@@ -97,7 +98,7 @@ export class Lab {
     return Math.min(this.healMs, Math.ceil(SETTLE_MS_MIN + SETTLE_FACTOR * lagMs));
   }
 
-  /** Learns how long to wait for the last operation of a serial trial that wrote these rows. */
+  /** Learns how long the background work of a serial trial's last operation takes, from the times at which `rows` were written. */
   noteLag({ trial, spans }: TrialRun, rows: readonly Row[]): void {
     const name = lastOf(trial.operations);
     const endMs = EPOCH_MS + lastOf(spans).endMs;
@@ -148,7 +149,7 @@ export class Lab {
     this.trialsOfBoot = 0;
     this.hasRunOperation = false;
     this.boot = new Boot(this.scenario, kind === 'recorded', (error) => {
-      // What idle servers did at their start costs only one more boot.
+      // If the idle servers' start-up changes cannot be undone, that costs only one more boot, and needs no warning.
       if (this.hasRunOperation) this.onFailedRestore(error);
     });
     const failure = this.boot.prepare(this.healMs, this.setupUntilMs, isVaried);

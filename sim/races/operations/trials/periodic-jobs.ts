@@ -13,7 +13,7 @@ import { statusesOf, type Polls, type Trial, type TrialRun } from './trial.js';
 /** The statements of a request, of a job, or of one round of background work. */
 interface Round {
   readonly accesses: readonly Access[];
-  /** All other work is part of an operation. */
+  /** False for a request, job or background work that an operation caused. */
   readonly isPeriodic: boolean;
   readonly startMs: number;
   readonly endMs: number;
@@ -26,7 +26,10 @@ type Recorder = (trial: Trial) => Promise<TrialRun>;
 const MARGIN_MS = 20;
 const ATTEMPTS_MAX = 2;
 
-/** Repeats a serial run with the shortest possible pause. Undefined if no job ran in its pause, or the new run is rejected. */
+/**
+ * Repeats a serial run with the shortest possible pause between its operations. Returns undefined if no job ran in the original
+ * pause, or if the new run is rejected.
+ */
 export async function runWithJobLast(serial: TrialRun, polls: Polls, record: Recorder): Promise<TrialRun | undefined> {
   if (!hasJobInPause(serial, polls)) return undefined;
   let delayMs = 0;
@@ -56,8 +59,9 @@ function hasJobInPause({ spans: [first, second], accesses }: TrialRun, polls: Po
 }
 
 /**
- * Whether the job changes what the operations themselves do. An operation that is sent twice may make other writes without
- * the job, such as an update in place of an insert, but must not repeat a write or a request.
+ * Whether the job changes what the operations themselves do: their statuses, their writes or their requests. If one operation
+ * is sent twice, it may make a different write without the job, such as an update in place of an insert. It must not make the
+ * same write or request more often.
  */
 function jobStopsSecond(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: Round[], polls: Polls): boolean {
   if (statusesOf(jobBetween) !== statusesOf(jobLast)) return true;
@@ -85,7 +89,10 @@ function ownEndMs(rounds: readonly Round[]): number {
   return rounds.reduce((latest, { isPeriodic, endMs }) => (isPeriodic ? latest : Math.max(latest, endMs)), 0);
 }
 
-/** Leaves out the periodic rounds that changed nothing, such as that of a replica that did not get the lock. */
+/**
+ * Splits the statements into rounds. Leaves out a periodic round that changed nothing, as on a replica that did not get the
+ * lock.
+ */
 function roundsOf(all: readonly Access[], polls: Polls): Round[] {
   const isPoll = ({ shape }: Access): boolean => polls.has(shape);
   const statements = all.filter(({ touches }) => touches.length > 0);
@@ -141,7 +148,10 @@ function firstMoment({ accesses }: Round): Moment {
   return onlyTakesLock ? (first.reply ?? first).sent : startOf(first);
 }
 
-/** A write lasts until its reply, but `COMMIT` may release its locks earlier. Undefined if the round never ended. */
+/**
+ * When a round ended, if it did. A write counts until its reply, but `COMMIT` only until its start, because it may release its
+ * locks before it replies.
+ */
 function lastMoment({ accesses }: Round): Moment | undefined {
   const last = lastOf(accesses);
   return last.wait || hasWritten(last) ? last.reply?.sent : last.started;

@@ -12,7 +12,10 @@ export interface IdleEvent {
 
 export interface QuietPeriod {
   readonly startMs: number;
-  /** If not, the period avoids only the jobs that ran once, and a longer watch may find a better one. */
+  /**
+   * False if no free period was seen. The period then avoids only the jobs that ran once, and a longer watch may find a better
+   * one.
+   */
   readonly isCertain: boolean;
 }
 
@@ -44,7 +47,8 @@ export function quietPeriod(events: IdleEvent[], fromMs: number, untilMs: number
   if (startMs + lengthMs <= untilMs) return { startMs, isCertain: true };
   // No such period was seen. Avoid at least the jobs that ran only once.
   const oneOffs = jobs.filter((bursts) => bursts.length === 1).flat();
-  // A poller that has started late never ends, so the trials start once it runs.
+  // A burst that lasts until the end of the watch is a poller that started late. It cannot be avoided, so the trials start
+  // after its first round.
   for (const burst of oneOffs) if (burst.lastMs >= untilMs - lengthMs) burst.lastMs = burst.firstMs;
   return { startMs: startAfter(oneOffs), isCertain: false };
 }

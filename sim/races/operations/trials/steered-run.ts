@@ -21,7 +21,10 @@ import { resultOf } from '../../../world/run-in-progress.js';
 import { World } from '../../../world/world.js';
 import { assert, required } from '../../../../runtime/assert.js';
 
-/** A run can hold messages only if its initial plan has such a fault. This one's trigger never happens. */
+/**
+ * A run can hold messages only if its initial plan has a `hold-message` fault. So the plan gets one whose trigger never
+ * happens.
+ */
 const NEVER = { on: 'socket:request', subject: 'nothing', occurrence: 1 };
 const PLACEHOLDER = { name: 'placeholder', fault: 'hold-message', at: NEVER, forMs: 1, params: {} };
 

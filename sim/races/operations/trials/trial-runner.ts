@@ -12,22 +12,29 @@ const RESPONSE_MS_MAX = 120_000;
 const VARIED = { laterMs: 1_100, extraMs: 3 };
 /** Long enough for a held message to reach its receiver. */
 const ARRIVAL_MS = 3;
+/** No caller is assumed to have a shorter timeout. */
 const TIMEOUT_MS_MIN = 100;
 
 type Hold = Interruption & { readonly kind: 'hold' };
 
-/** How long to wait for background work after the first operation, the last one and the `later` one, and how long the trial lasts at least. */
+/**
+ * How long a trial waits for background work: after its first operation (`betweenMs`), after its last one (`afterMs`), and
+ * after `Trial.later` (`laterMs`). The trial lasts at least `leastMs`.
+ */
 export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'laterMs' | 'leastMs', number>>;
 
 /** Starts a trial's operations, counts the servers' messages until the planned one comes, and injects the fault there. */
 export class TrialRunner {
-  /** By slot. `finish` sets `endMs`. */
+  /** One for each operation that has started. `finish` sets `endMs`. */
   private readonly spans: { startMs: number; endMs?: number; messages: Span['messages'][number][] }[] = [];
   /** How often each subject has been sent since the latest operation started. */
   private readonly counts = new Map<string, number>();
   /** The next fault. If its place is a reply, `replyConnection` is set once the request has been sent. */
   private awaited: { readonly kind: Interruption['kind']; readonly place: Place; replyConnection?: string } | undefined;
-  /** The messages that got a fault: one of the first operation, and at a meeting also one of the second. */
+  /**
+   * The messages that got a fault. The first belongs to the first operation. A hold with a `meeting` adds one of the second
+   * operation.
+   */
   private readonly interrupted: Message[] = [];
   /** Once an operation has timed out, the trial waits for no other. */
   private isStuck = false;
@@ -136,7 +143,7 @@ export class TrialRunner {
     const { run } = this.boot;
     this.runUntilHeld();
     if (this.interrupted.length === 0) return;
-    // What happens before any timeout, such as a concurrent request of the same kind, is no sign of giving up.
+    // A request of the same kind that comes before any timeout could fire is a concurrent call, and not a retry.
     run.runFor(TIMEOUT_MS_MIN);
     const sent = this.counts.get(place.subject);
     const isAwaited = !this.hasEnded(0);
@@ -205,7 +212,7 @@ export class TrialRunner {
 function faultFor(kind: Interruption['kind'], message: Message, trial: Trial): PlannedFault {
   if (kind !== 'hold') return kind === 'reset' ? resetFault(kind, message) : crashFault(message, message.at.node);
   if (isRace(trial)) return holdFault(kind, message);
-  // `holdReply` decides when it ends.
+  // Drop the fault's length, because `holdReply` decides when the hold ends.
   const { forMs: _, ...open } = lateReplyFault(message);
   return open;
 }

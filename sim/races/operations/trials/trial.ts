@@ -10,9 +10,9 @@ export type Polls = ReadonlySet<string>;
 export interface Place {
   /** As in `db (UPDATE carts)`. */
   readonly subject: string;
-  /** Counted from the start of the operation. */
+  /** Which message with this subject it is, counted from 1 since the start of the operation. */
   readonly occurrence: number;
-  /** Stands for the reply to the message. */
+  /** If set, the place is the reply to that message. */
   readonly isReply?: boolean;
 }
 
@@ -20,8 +20,10 @@ export interface Place {
 export type Interruption =
   | { readonly kind: 'reset' | 'crash'; readonly place: Place }
   /**
-   * It waits until the second one has reached `meeting`, has ended `settleMs` ago, or has taken `limitMs`. Without a second
-   * operation, the place is a reply, which waits until the caller gives up or `limitMs` has passed.
+   * The message at `place` is held while the second operation runs. The hold ends when that operation sends the message at
+   * `meeting`, or `settleMs` after it has returned, and after `limitMs` at the latest.
+   *
+   * Without a second operation, the place is a reply. It is held until its caller gives up, for at most `limitMs`.
    */
   | {
       readonly kind: 'hold';
@@ -42,13 +44,13 @@ export interface Trial {
   /** How long to wait before the first operation and between the two, to avoid a periodic job. */
   readonly timing?: { readonly delayMs: number; readonly pauseMs: number };
   readonly interruption?: Interruption;
-  /** Runs later, more slowly and with other random values, which shows the noise. */
+  /** The trial starts later, runs more slowly and gets other random values, so that its noise differs from an ordinary trial's. */
   readonly isVaried?: boolean;
   /** Starts a varied trial without the usual delay, so that periodic jobs run at the same points as in the original. */
   readonly isOnTime?: boolean;
-  /** Waits for `healMs`, however long the operations' background work has taken before. */
+  /** The trial waits the whole `healMs` for background work, even if that work has been faster before. */
   readonly waitsFully?: boolean;
-  /** Ends as soon as the background work usually has, even on a fresh boot, so that short-lived keys still exist. */
+  /** The trial ends after the usual time of its background work, even on a fresh boot, so that short-lived keys still exist. */
   readonly isBrief?: boolean;
   /** An operation that runs once the outcome has been taken, to show what it reads. */
   readonly later?: string;
@@ -66,13 +68,13 @@ export interface Span {
 
 export interface TrialRun extends Outcome {
   readonly trial: Trial;
-  /** On the clock of its boot. */
+  /** When the trial started, on the clock of its boot. */
   readonly startMs: number;
   readonly endMs: number;
   readonly spans: readonly Span[];
-  /** Empty on a recorded boot, which keeps them for its report. */
+  /** The trial's statements. On a recorded boot, they usually stay in the run's own log for the report, and this list is empty. */
   readonly accesses: readonly Access[];
-  /** Those of the trial's `later` operation. */
+  /** The statements of the trial's `later` operation. */
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
   readonly interrupted: Write | undefined;
@@ -91,4 +93,8 @@ export function statusesOf({ results }: Outcome): string {
 /** Whether two operations run concurrently. */
 export function isRace({ operations, interruption, startsTogether }: Trial): boolean {
   return operations.length > 1 && (interruption?.kind === 'hold' || startsTogether === true);
+}
+
+export function hasFailed({ failure }: TrialRun): boolean {
+  return failure !== undefined;
 }

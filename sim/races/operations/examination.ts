@@ -1,0 +1,123 @@
+// Runs the trials of one check, and collects its *suspects*: the trials whose outcome no serial order gives.
+//
+// A trial that differs from the serial orders may still be harmless, so three explanations are ruled out first. The pair may
+// have noise that neither operation has alone (`repeatOrders`). The trial may have ended before its background work did. Or
+// the difference may be a cache entry that nothing reads. `recheck` tests the last two.
+import type { Baseline } from './baseline.js';
+import type { Check } from './checks.js';
+import type { Finding } from './report/finding.js';
+import {
+  addsTo,
+  assertionSuspects,
+  errorSuspect,
+  serverErrorWarnings,
+  suspectOf,
+  withLaterReads,
+  type Suspect,
+} from './suspects.js';
+import type { BootKind } from './trials/lab.js';
+import { hasFailed, type TrialRun } from './trials/trial.js';
+
+interface ExaminationHost {
+  readonly hasReplicas: boolean;
+  /** The findings so far. A suspect that only repeats them is dropped. */
+  readonly findings: readonly Finding[];
+  /** Runs the serial orders on fresh boots, including those in which a periodic job comes last. */
+  allowedRuns(isAcross: boolean): Promise<readonly TrialRun[]>;
+  warn(texts: readonly string[]): void;
+  /** Called with the data that differs between two runs of the same serial order. */
+  onUnstable(entries: readonly string[]): void;
+  onTrial(run: TrialRun): void;
+}
+
+/** `cannot-compare` means that a serial order failed or does not repeat. */
+type Ending = 'done' | 'cannot-compare' | 'needs-fresh-boots';
+
+export class Examination {
+  private readonly suspects: Suspect[] = [];
+  /** The serial runs with which each trial is compared. */
+  private readonly allowed = new Set<TrialRun>();
+
+  constructor(
+    private readonly check: Check,
+    private readonly kind: BootKind,
+    private readonly baseline: Baseline,
+    private readonly host: ExaminationHost,
+  ) {}
+
+  /** Returns `needs-fresh-boots` if a serial order has another outcome on a used boot than on a fresh one. */
+  async run(): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
+    const { check, kind, baseline, host } = this;
+    const serial = await baseline.runAll(check.orders(host.hasReplicas), kind);
+    const failed = serial.find(hasFailed);
+    if (failed !== undefined) return [errorSuspect(check.name, failed)];
+    await baseline.learnRefusals(serial, kind);
+    this.allow(serial);
+    this.add(serial.flatMap((run) => assertionSuspects(check, run)));
+    let ending = await this.runTrials(serial, host.hasReplicas);
+    if (ending === 'done' && host.hasReplicas) ending = await this.runTrials(serial, false);
+    return ending === 'needs-fresh-boots' ? ending : this.suspects;
+  }
+
+  /** @param isAcross Whether the second operation goes to another replica. */
+  private async runTrials(serial: readonly TrialRun[], isAcross: boolean): Promise<Ending> {
+    const { check, kind, baseline, host } = this;
+    let hasRepeatedOrders = false;
+    for (const trial of check.trials(serial, isAcross)) {
+      const run = await baseline.run(trial, kind);
+      host.onTrial(run);
+      this.add(assertionSuspects(check, run));
+      const suspect = suspectOf(check, run, [...this.allowed]);
+      if (suspect === undefined) host.warn(serverErrorWarnings(check, run, serial));
+      if (!this.isNew(suspect)) continue;
+      if (!hasRepeatedOrders) {
+        const ending = await this.repeatOrders(isAcross);
+        if (ending !== 'done') return ending;
+        hasRepeatedOrders = true;
+      }
+      await this.recheck(run);
+    }
+    return 'done';
+  }
+
+  /** Repeats the serial orders with the longest wait for background work, to learn their noise. Allows their outcomes too. */
+  private async repeatOrders(isAcross: boolean): Promise<Ending> {
+    const { check, kind, baseline, host } = this;
+    for (const order of check.orders(isAcross)) {
+      const first = await baseline.run({ ...order, waitsFully: true }, kind);
+      const { runs, unstable, needsFreshBoots } = await baseline.repeat(first, kind);
+      const failed = runs.find(hasFailed);
+      if (failed !== undefined) this.suspects.push(errorSuspect(check.name, failed));
+      // The trials of a brief check end early, so their unfinished background work may differ. The pair's own check compares it.
+      else if (unstable.length > 0 && check.kind !== 'brief') host.onUnstable(unstable);
+      if (failed !== undefined || unstable.length > 0) return 'cannot-compare';
+      if (needsFreshBoots) return 'needs-fresh-boots';
+      this.allow(runs);
+    }
+    if (kind === 'fresh') this.allow(await host.allowedRuns(isAcross));
+    return 'done';
+  }
+
+  /** Adds a trial to the suspects if it still differs after its background work has ended, and not only in unread cache entries. */
+  private async recheck(first: TrialRun): Promise<void> {
+    const { check, kind, baseline } = this;
+    const { trial } = first;
+    // A trial on a fresh boot has already had the longest wait.
+    const run = kind === 'used' && !trial.waitsFully ? await baseline.run({ ...trial, waitsFully: true }, kind) : first;
+    const allowed = [...this.allowed];
+    const suspect = suspectOf(check, run, allowed);
+    if (this.isNew(suspect)) this.add([await withLaterReads(suspect, check, allowed, baseline, kind)]);
+  }
+
+  private allow(runs: readonly TrialRun[]): void {
+    for (const run of runs) this.allowed.add(run);
+  }
+
+  private add(found: readonly (Suspect | undefined)[]): void {
+    for (const suspect of found) if (this.isNew(suspect)) this.suspects.push(suspect);
+  }
+
+  private isNew(suspect: Suspect | undefined): suspect is Suspect {
+    return suspect !== undefined && addsTo([...this.host.findings, ...this.suspects], suspect);
+  }
+}
