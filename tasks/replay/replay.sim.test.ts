@@ -144,10 +144,11 @@ class Execution {
       // Each call has its own result, so a step that ran again would show in the trace.
       return attempt <= failures ? fail(`error ${result}`) : result;
     };
-    const undo = (_result: unknown, { idempotencyKey }: StepContext) => {
+    const undo = (_result: unknown, { idempotencyKey, fencingToken, attempt }: StepContext) => {
       world.used(`${run.id} ${id}`, idempotencyKey);
       world.called(`${run.id} undo ${id}`);
-      world.undoneMs.set(`${run.id} ${id}`, Date.now());
+      const key = `${run.id} ${id}`;
+      world.undos.set(key, [...(world.undos.get(key) ?? []), `${fencingToken} ${attempt}`]);
     };
     return run.step(name, work, { retry: { maxAttempts: 2, initialMs: ms || 1 }, ...(hasUndo && { undo }) });
   }
@@ -172,8 +173,8 @@ class World {
   readonly calls = new Map<string, number[]>();
   /** The idempotency keys of each step and its compensation, without repeats in a row. */
   readonly keys = new Map<string, string[]>();
-  /** When each compensation was last called. Its result is not recorded. */
-  readonly undoneMs = new Map<string, number>();
+  /** The fencing token and the attempt of each call of a compensation. They identify it, as its result is dropped. */
+  readonly undos = new Map<string, string[]>();
   #count = 0;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
@@ -228,10 +229,12 @@ function expectAgreement(world: World, trial: Trial): void {
     expect(new Set(ended.map(({ kind, step }) => `${kind} ${step}`)).size).toBe(ended.length);
     const payloads = ended.flatMap(({ kind, value }) => (kind === 'signal' && value !== undefined ? [value] : []));
     expect(new Set(payloads).size).toBe(payloads.length);
-    for (const { kind, step, value, error, startedMs } of ended) {
+    for (const { kind, step, value, error, attempts, writer } of ended) {
       // The recorded call of a step or a compensation is its last call.
       if (kind === 'step' && error === undefined) expect(world.calls.get(`${runId} step ${step}`)!.at(-1)).toBe(value);
-      if (kind === 'undo' && error === undefined) expect(world.undoneMs.get(`${runId} ${step}`)).toBe(startedMs);
+      if (kind !== 'undo' || error !== undefined) continue;
+      const [undos, recorded] = [world.undos.get(`${runId} ${step}`)!, `${writer.fencingToken} ${attempts}`];
+      expect(undos.indexOf(recorded)).toBe(undos.length - 1);
     }
   }
 }

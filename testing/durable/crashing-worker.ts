@@ -51,7 +51,9 @@ export interface WorkerListener {
 }
 
 /** A record, and the run that wrote it. */
-export type WrittenRecord = JournalRecord & { readonly writer: { readonly id: string; readonly taskId: string } };
+export type WrittenRecord = JournalRecord & {
+  readonly writer: { readonly id: string; readonly taskId: string; readonly fencingToken: number };
+};
 
 /** The signal that is aborted when the worker of the running code crashes. */
 const workerOfCode = new AsyncLocalStorage<AbortSignal>();
@@ -222,7 +224,7 @@ export class CrashingWorker {
     const reply = await new Promise<JournalReply>((resolve) => host.journal.call(work, append, resolve));
     if (reply.kind !== 'appended') return reply;
     for (const record of records) {
-      this.records.push({ ...record, writer: { id, taskId } });
+      this.records.push({ ...record, writer: { id, taskId, fencingToken: work.fencingToken } });
       if (record.type === 'value') this.#count(`${name} ${record.key.split(' ', 1)[0]}`);
     }
     for (const childId of childIds) this.listener.childCreated(childId);
