@@ -90,6 +90,50 @@ describe('a wait that has lost a race', () => {
   });
 });
 
+describe('a step that has lost a race', () => {
+  /** Its first attempt fails, and the second is due after 100 ms. */
+  const charge = (...[run, effect]: Parameters<Body>) =>
+    run.step('charge', ({ attempt }) => (attempt === 1 ? fail('lost') : effect('charged')), {
+      retry: { initialMs: 100, jitterPercent: 0 },
+      undo: () => effect('refunded'),
+    });
+  const declined = (run: DurableContext) => run.step('reserve', () => delay(10).then(() => fail('no')), ONCE);
+
+  test.each<[string, Body]>([
+    ['race', (run, effect) => Promise.race([charge(run, effect), run.sleep('deadline', { ms: 10 })])],
+    ['rejected Promise.all', (run, effect) => Promise.all([charge(run, effect), declined(run)]).catch(String)],
+  ])('in a %s starts no further attempt, and is compensated', async (_name, lose) => {
+    const { outcome } = await trialOf((run, effect) =>
+      Promise.resolve(lose(run, effect)).then(() => slow(run, 'mail', 500)),
+    );
+    expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: ['refunded'] });
+  });
+
+  test('starts none if its run resumes after both the winner and the attempt were due', async () => {
+    const [journal, effect] = [new TestJournal(), vi.fn()];
+    const body = async (run: DurableContext) => {
+      const ship = run.step('ship', () => (effect(), fail('busy')), { retry: { initialMs: 20_000 } });
+      await Promise.race([ship, run.sleep('deadline', { ms: 5_000 })]);
+      await run.step('refund', () => 1);
+    };
+    await journal.execute(body);
+    expect([(await journal.execute(body, { nowMs: () => 60_000 })).type, effect.mock.calls.length]).toEqual([
+      'returned',
+      1,
+    ]);
+  });
+
+  test('goes on when it is awaited again', async () => {
+    const { outcome } = await trialOf(async (run, effect) => {
+      const charged = charge(run, effect);
+      await Promise.race([charged, run.sleep('deadline', { ms: 10 })]);
+      await slow(run, 'remind', 500).then(() => effect('reminded'));
+      await charged;
+    });
+    expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: ['reminded', 'charged'] });
+  });
+});
+
 describe('a function that ends before its work', () => {
   const each = (work: (name: string) => Promise<unknown>) => ['a', 'b'].forEach((name) => void work(name));
 

@@ -105,6 +105,18 @@ export class Operation {
     return this.kind === 'step' || this.kind === 'undo';
   }
 
+  /**
+   * Whether it stands still while it is the loser of a race: a `waitFor`, or a step between two attempts. A step with a
+   * turn from an earlier run must end, because later outcomes wait for it.
+   */
+  get canBeSetAside(): boolean {
+    return this.kind === 'signal' || (this.isBetweenAttempts && !this.hasTurn);
+  }
+
+  get isBetweenAttempts(): boolean {
+    return this.kind === 'step' && this.retryAtMs !== undefined;
+  }
+
   /** Whether the outcome comes from an earlier run. */
   get isKept(): boolean {
     return this.ended !== undefined && this.ended === this.earlier?.outcome;

@@ -200,11 +200,11 @@ class Execution {
   }
 
   /**
-   * Whether the function awaits a foreign promise: no open operation can resume it, except for `waitFor` calls that
-   * have lost a race. Also true during the turn that a late call has opened.
+   * Whether the function awaits a foreign promise: no open operation can resume it, except for those that stand
+   * still because they have lost a race. Also true during the turn that a late call has opened.
    */
   #awaitsForeignPromise(): boolean {
-    return this.#isResumable() && (this.#open.size === this.#waits.abandonedCount || this.#function.isInTurn);
+    return this.#isResumable() && (this.#open.size === this.#waits.abandoned.size || this.#function.isInTurn);
   }
 
   /** Gives the function each outcome whose turn has come. */
@@ -398,7 +398,7 @@ class Execution {
   #windDown({ cause }: Stopped): void {
     this.#isWoundDown = true;
     // The oldest children are running. Cancelling them first would free their slots for the others.
-    for (const operation of [...this.#runnable, ...[...this.#waits.operations].reverse()]) {
+    for (const operation of [...this.#runnable, ...[...this.#waits.operations].reverse(), ...this.#waits.abandoned]) {
       const { kind, step, started, request, attempts } = operation;
       if (kind === 'undo') continue;
       if (started?.taskId !== undefined && !this.#cancelled.has(step))
@@ -458,11 +458,20 @@ class Execution {
     const holdsSteps = this.#decisions.size > 0 || this.#waits.holdsSignal || this.#mustYield();
     for (const operation of this.#runnable) {
       if (this.#isOver() || (holdsSteps && operation.runsCode) || this.#compensations.blocks(operation)) continue;
+      if (operation.isBetweenAttempts && this.#holdsRetry(operation)) continue;
       if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
       if (operation.kind === 'step' && !this.#window.admit(operation, this.#port.shortage === undefined)) continue;
       this.#runnable.delete(operation);
       this.#launcher.launch(operation);
     }
+  }
+
+  /** A step that has lost a race goes back to waiting. Any other is held while an outcome may still decide its race. */
+  #holdsRetry(step: Operation): boolean {
+    if (!step.canBeSetAside || !step.readers.isAbandoned) return this.#waits.isEnding;
+    this.#runnable.delete(step);
+    this.#waits.add(step, step.retryAtMs);
+    return true;
   }
 
   /**

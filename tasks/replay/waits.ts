@@ -38,8 +38,10 @@ export class Waits {
   readonly #receivedIds = new Set<string>();
   /** The messages that have not been taken, oldest first. */
   readonly #messages = new Set<SignalMessage | ChildMessage>();
-  /** The `waitFor` calls that have lost a race. They neither take a signal nor time out until they are awaited again. */
+  /** The losers of races. Until it is awaited again, a `waitFor` cannot end, and a step starts no further attempt. */
   readonly #abandoned = new Set<Operation>();
+  /** The sleeps, `waitFor` calls and children that `takeReady` has returned, until their outcomes are applied. */
+  readonly #ending = new Set<Operation>();
   #nextTimerNumber = 0;
 
   get operations(): Iterable<Operation> {
@@ -50,8 +52,13 @@ export class Waits {
     return this.#timerIds.size;
   }
 
-  get abandonedCount(): number {
-    return this.#abandoned.size;
+  get abandoned(): ReadonlySet<Operation> {
+    return this.#abandoned;
+  }
+
+  /** Whether the function is about to get the outcome of a wait. */
+  get isEnding(): boolean {
+    return this.#ending.size > 0;
   }
 
   /** Whether a child could still be open when another wait ends. */
@@ -87,9 +94,9 @@ export class Waits {
   }
 
   add(operation: Operation, untilMs: number | undefined): void {
-    const { kind, readers } = operation;
-    if (kind !== 'signal') return this.#startWaiting(operation, untilMs);
-    // A `waitFor` moves into `#abandoned` when it loses a `Promise.race`, and out again if the function awaits it later.
+    const { canBeSetAside, readers } = operation;
+    if (!canBeSetAside) return this.#startWaiting(operation, untilMs);
+    // It moves into `#abandoned` when it loses a `Promise.race`, and out again if the function awaits it later.
     readers.changed = () => {
       this.remove(operation);
       this.add(operation, untilMs);
@@ -101,6 +108,7 @@ export class Waits {
   remove(operation: Operation): void {
     operation.readers.changed = undefined;
     this.#abandoned.delete(operation);
+    this.#ending.delete(operation);
     const id = this.#timerIds.get(operation);
     if (id === undefined) return;
     this.#timerIds.delete(operation);
@@ -127,6 +135,7 @@ export class Waits {
     if (ready === undefined || this.holdsSignal) return undefined;
     if (ready.message !== undefined) this.#messages.delete(ready.message);
     this.remove(ready.operation);
+    if (!ready.operation.runsCode) this.#ending.add(ready.operation);
     return ready;
   }
 
