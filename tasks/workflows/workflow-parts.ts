@@ -36,6 +36,7 @@ interface StepFunction {
   readonly work: TaskFunction;
   /** Whether its input is a step's result, and not the workflow's input. */
   readonly hasOwnInput: boolean;
+  readonly isUndo?: true;
 }
 
 const RUN_LEVEL_OPTION = 'applies to the whole run, not to a step; pass it to Scheduler.workflow or to submit';
@@ -83,6 +84,21 @@ function takesOnlyInput(source: string): boolean {
   return atMostOneParameter.test(source) && !/\barguments\b|\[native code\]/.test(source);
 }
 
+/** A run keeps the steps that it was submitted with, so it may lack one that a deploy has put before `work`. */
+function afterDependencies({ id, after, when = 'succeeded' }: Position, work: TaskFunction): TaskFunction {
+  const isMet = (state: string | undefined): boolean => {
+    if (when === 'failed' || when === 'always') return state !== undefined;
+    return state === 'SUCCEEDED' || (state === 'SKIPPED' && when === 'not-failed');
+  };
+  return (input, context) => {
+    const unmet = after.find((earlier) => !isMet(context.steps[earlier]?.state));
+    if (unmet === undefined) return work(input, context);
+    throw new PermanentFailure(
+      `not started: step ${id} now comes after step ${unmet}, but this run was submitted with other steps; check its effects, and submit it again`,
+    );
+  };
+}
+
 /** A step that calls `work`, and the compensation in `options.undo` if there is one. */
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
@@ -97,8 +113,10 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   };
   return {
     functions: (owner) => [
-      { name: `${owner}+${id}`, work, hasOwnInput: false },
-      ...(undo === undefined ? [] : [{ name: undoId(`${owner}+${id}`), work: undoWork, hasOwnInput: false }]),
+      { name: `${owner}+${id}`, work: afterDependencies(position, work), hasOwnInput: false },
+      ...(undo === undefined
+        ? []
+        : [{ name: undoId(`${owner}+${id}`), work: undoWork, hasOwnInput: false, isUndo: true as const }]),
     ],
     definition(owner, input) {
       const name = `${owner}+${id}`;
@@ -147,10 +165,13 @@ export function workflowPart(
     functions: (owner) =>
       parts
         .flatMap((part) => part.functions(`${owner}+${position.id}`))
-        .map(({ name, work, hasOwnInput }) => ({
-          name,
-          work: withInput(work),
-          hasOwnInput: hasOwnInput || inputFrom !== undefined,
+        .map((one) => ({
+          ...one,
+          // An inner step can hide the outcome of an outer one with the same id, so any state is accepted.
+          work: one.isUndo
+            ? withInput(one.work)
+            : afterDependencies({ ...position, when: 'always' }, withInput(one.work)),
+          hasOwnInput: one.hasOwnInput || inputFrom !== undefined,
         })),
     definition(owner, input) {
       const steps = parts.map((part) =>
