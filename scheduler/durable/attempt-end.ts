@@ -11,7 +11,7 @@ import {
   withStableKeys,
 } from '../model/durable/durable-run.js';
 import type { DurableEnd } from '../model/durable/protocol.js';
-import { withEffect } from '../model/run/attempt-effect.js';
+import { mayHaveHappened, withEffect } from '../model/run/attempt-effect.js';
 import { attemptFailed, cancelled, isTerminal } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { snoozed } from '../model/run/snooze.js';
@@ -28,15 +28,16 @@ import { workTypeOf } from '../model/routing/offer.js';
 export const NEEDS_DISPATCHER =
   'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
 
-const STEP_WAS_NOT_DURABLE =
-  'this step was not durable in an earlier run, so it would get other idempotency keys; check its effects, and name it in `repeat`';
+const WAS_NOT_DURABLE =
+  'its handler was not durable in an earlier attempt, so it would get other idempotency keys; check its effects, and retry with `fresh`, or name the step in `repeat`';
 
 /** `hasUnreadSignal` looks for this in stored runs. */
 const UNREAD_SIGNAL = 'the function returned without reading a signal from submitWithSignal';
 const UNREAD_REMEDY =
-  'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step. To avoid this, give each signal a key, or set dedupeWhileOpen';
+  'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step';
+const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}. To avoid this, give each signal a key, or set dedupeWhileOpen`;
 
-export const UNREAD_SIGNAL_REASON: string = `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}`;
+export const SWALLOWED_SIGNAL_REASON: string = `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}. To avoid this, await each waitFor, or pass it directly to the race`;
 
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
@@ -51,8 +52,7 @@ export function afterDurableEnd(
     before.task.durable === true ? withoutLastStep(before) : { ...before, task: { ...before.task, durable: true } };
   const failed = (detail: string, from = run): RunRecord =>
     withEffect(attemptFailed(from, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true);
-  if (before.task.durable !== true && before.stepsBefore !== undefined && before.retryOf !== undefined)
-    return failed(STEP_WAS_NOT_DURABLE, before);
+  if (before.task.durable !== true && hasCalledPlainHandler(before)) return failed(WAS_NOT_DURABLE, before);
   switch (end.kind) {
     case 'suspended':
       return suspended(run, atMs, end.untilMs ?? Infinity, reason);
@@ -72,6 +72,18 @@ export function afterDurableEnd(
       return { ...after, undo: { state: end.undo, outcome: end.kind, detail: shortened(reason) } };
     }
   }
+}
+
+/**
+ * Whether a plain handler has used the key of a run that is not marked as durable. A lost attempt proves nothing,
+ * because it may only have been about to mark the run.
+ */
+function hasCalledPlainHandler({ history, snooze, stepsBefore, retryOf }: RunRecord): boolean {
+  // A step has `retryOf` if it may have had an effect in an earlier run of its workflow.
+  if (stepsBefore !== undefined && retryOf !== undefined) return true;
+  // An amendment is a snooze too, but it leaves the first attempt unstarted.
+  if (snooze?.attempt === 1 && snooze.isUnstarted !== true) return true;
+  return history.some((attempt) => attempt.outcome !== 'lost' && mayHaveHappened(attempt));
 }
 
 /** Adds the hints for the next attempt, the circuit breaker and the retry budget to the result of `afterDurableEnd`. */

@@ -29,6 +29,8 @@ export const RUN_ENDED = 'ended';
 export const LONG_SIGNAL = 'long';
 /** This comes next in the id of a signal that its run must read in order to succeed. */
 export const REQUIRED_SIGNAL = 'required';
+/** This comes next instead if the signal starts another run, unless a wait takes it. */
+export const REPEATABLE_SIGNAL = 'repeatable';
 const PAGE = 32;
 /** A page ends after the sequence that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
@@ -96,13 +98,18 @@ function requiredPrefixes(runId: string): readonly string[] {
   return ['', LONG_SIGNAL].map((start) => inboxKey(runId, start + REQUIRED_SIGNAL));
 }
 
-export function isRequiredSignal(messageId: string): boolean {
-  return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + REQUIRED_SIGNAL));
+function hasMark(messageId: string, mark: string): boolean {
+  return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + mark));
+}
+
+/** Whether the signal came with a submission that has joined an open run. */
+export function isSubmittedSignal(messageId: string): boolean {
+  return hasMark(messageId, REQUIRED_SIGNAL) || hasMark(messageId, REPEATABLE_SIGNAL);
 }
 
 /** The same signal, which its run need not read. */
 export function notRequired(message: InboxMessage): InboxMessage {
-  return isRequiredSignal(message.id) ? { ...message, id: message.id.replace(REQUIRED_SIGNAL, '') } : message;
+  return hasMark(message.id, REQUIRED_SIGNAL) ? { ...message, id: message.id.replace(REQUIRED_SIGNAL, '') } : message;
 }
 
 /** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */

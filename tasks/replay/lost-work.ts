@@ -1,4 +1,4 @@
-import { isRequiredSignal } from '../../scheduler/durable/index.js';
+import { isSubmittedSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 import type { Races } from './races.js';
 import type { Readers } from './readers.js';
@@ -36,7 +36,7 @@ export class LostWork {
   get hasLostRequiredSignal(): boolean {
     const swallowed = [...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : []));
     const lost = [...swallowed, ...this.#unread.filter(({ readers }) => !readers.isRead)];
-    return lost.some(({ isKept, outcome }) => !isKept && isRequiredSignal(outcome.messageId ?? ''));
+    return lost.some(({ isKept, outcome }) => !isKept && isSubmittedSignal(outcome.messageId ?? ''));
   }
 
   /** Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed. */

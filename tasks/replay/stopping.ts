@@ -1,5 +1,5 @@
 import { assert } from '../../runtime/assert.js';
-import { isChildRunId, UNREAD_SIGNAL_REASON } from '../../scheduler/durable/index.js';
+import { isChildRunId, SWALLOWED_SIGNAL_REASON } from '../../scheduler/durable/index.js';
 import { whyNotKept } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import type { Stopped } from '../../service/journal/records.js';
@@ -92,5 +92,5 @@ export function finalOutcome(
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
   // A signal that was taken but never read fails the run like one that is still in the inbox: without compensations.
-  return durable.hasLostRequiredSignal ? { type: 'failed', reason: UNREAD_SIGNAL_REASON } : end;
+  return durable.hasLostRequiredSignal ? { type: 'failed', reason: SWALLOWED_SIGNAL_REASON } : end;
 }

@@ -339,13 +339,14 @@ describe.each([
       Promise.race([(async () => await run.waitFor('paid'))(), run.sleep('deadline', { ms: 10 })]),
   ],
 ])('if the wait that takes a signal %s', (_how, wait) => {
-  test('a signal from submitWithSignal fails the run as an unread one does', async () => {
+  test.each([{}, { dedupeWhileOpen: true }])('a signal from submitWithSignal fails the run: %o', async (options) => {
     const { scheduler, calls, undoable } = await open();
-    const order = scheduler.durable('order', async (_input: null, run) => {
+    const body = async (_input: null, run: DurableContext) => {
       await wait(run);
       await run.sleep('pack', { ms: 9_000 });
       return undoable(run, 'ship');
-    });
+    };
+    const order = scheduler.durable('order', body, options);
     const first = await order.submit(null, { key: 'k' });
     await scheduler.advance('1s');
     await order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });

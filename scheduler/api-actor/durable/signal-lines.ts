@@ -13,7 +13,7 @@ import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
-import { LONG_SIGNAL, messageIdOf, putMessage, REQUIRED_SIGNAL } from '../../store/inbox.js';
+import { LONG_SIGNAL, messageIdOf, putMessage, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../store/inbox.js';
 import { inboxKey, openKey, signalDedupeKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
@@ -98,7 +98,7 @@ export function signalWrites({ executionId, task }: RunRecord, signal: Signal, a
 /** The messages of one transaction are ordered by their ids, so an id includes the index in the group. */
 function idOf(request: Addressed, atMs: number, index: number): string {
   const { id, key = '' } = request.signal;
-  const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + (isRequired(request) ? REQUIRED_SIGNAL : '');
+  const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + markOf(request);
   return start + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
 }
 
@@ -129,8 +129,9 @@ function isRepeatable({ signal, submission }: Addressed): boolean {
 }
 
 /** A submission promises that a run gets its signal. If no other run can, this one must read it or fail. */
-function isRequired(request: Addressed): boolean {
-  return request.submission !== undefined && !isRepeatable(request);
+function markOf(request: Addressed): string {
+  if (request.submission === undefined) return '';
+  return isRepeatable(request) ? REPEATABLE_SIGNAL : REQUIRED_SIGNAL;
 }
 
 /** Stores the submission that a signal came with. See `durable/unread-signals.ts`. */
@@ -211,7 +212,7 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
     const isAlone = isLongSignal(request.signal) || request.reserveHolders !== undefined;
     if (index > 0 && (bytes > BATCH_BYTES || isAlone)) break;
     // Ids that start differently would not keep the order of the group.
-    if (waiting[0] !== undefined && isRequired(request) !== isRequired(waiting[0])) break;
+    if (waiting[0] !== undefined && markOf(request) !== markOf(waiting[0])) break;
     size++;
     receipts.push(...own);
     then.push(...writes);

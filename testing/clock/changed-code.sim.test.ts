@@ -1,0 +1,59 @@
+import { expect, test, vi } from 'vitest';
+import { Snooze } from '../../tasks/index.js';
+import { delay, fail } from '../durable/trial.fixture.js';
+import { deployed } from './deploys.fixture.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
+import type { TestScheduler } from './test-scheduler.js';
+
+test.each<[string, (signal: AbortSignal) => unknown]>([
+  ['has failed', () => fail('the response is lost')],
+  ['has snoozed', () => Promise.reject(new Snooze({ ms: 600_000 }))],
+  ['was aborted by the shutdown', (signal) => delay(200_000, signal)],
+])('a run whose plain handler %s does not go on as a durable function', async (_how, work) => {
+  const [{ scheduler }, charge] = [await startedScheduler(), vi.fn()];
+  const options = { retry: { initialMs: 600_000 } };
+  const { id } = await scheduler.handle('order', (_input: null, { signal }) => work(signal), options).submit(null);
+  await scheduler.advance('1s');
+  const next = await deployed(scheduler, (one) => one.durable('order', (_input, run) => run.step('charge', charge)));
+  await expect(next.run(id).result()).rejects.toThrow('was not durable');
+  expect(charge).not.toHaveBeenCalled();
+  await (await next.run(id).retry({ fresh: true })).result();
+  expect(charge).toHaveBeenCalledOnce();
+});
+
+const work = (): number[] => [1];
+const start = (scheduler: TestScheduler) => scheduler.workflow('order').step('reserve', [], work);
+const inner = (scheduler: TestScheduler, ship: () => unknown) => scheduler.workflow('inner').step('send', [], ship);
+type Define = (scheduler: TestScheduler, ship: () => unknown) => Pick<ReturnType<typeof start>, 'name'>;
+
+test.each<[string, Define, Define]>([
+  [
+    'a step',
+    (scheduler, ship) => start(scheduler).step('ship', ['reserve'], ship),
+    (scheduler, ship) => start(scheduler).step('charge', [], work).step('ship', ['charge'], ship),
+  ],
+  [
+    'a fan-out',
+    (scheduler, ship) => start(scheduler).each('ship', 'reserve', ship),
+    (scheduler, ship) => start(scheduler).step('charge', [], work).each('ship', 'charge', ship),
+  ],
+  [
+    'a sub-workflow',
+    (scheduler, ship) => start(scheduler).workflow('ship', [], inner(scheduler, ship)),
+    (scheduler, ship) => start(scheduler).step('charge', [], work).workflow('ship', ['charge'], inner(scheduler, ship)),
+  ],
+  [
+    'a former join',
+    (scheduler, ship) =>
+      start(scheduler)
+        .stepIf('charge', ['reserve'], { step: 'reserve', exists: false }, work)
+        .join('ship', ['charge'], ship),
+    (scheduler, ship) => start(scheduler).step('charge', [], work).step('ship', ['charge'], ship),
+  ],
+])('%s does not run without a step that a deploy has put before it', async (_what, before, after) => {
+  const [{ scheduler }, ship] = [await startedScheduler(), vi.fn()];
+  const { id } = await (before(scheduler, ship) as ReturnType<typeof start>).submit(null, { delayMs: 600_000 });
+  const next = await deployed(scheduler, (one) => after(one, ship));
+  await expect(next.run(id).result()).rejects.toThrow('comes after step charge');
+  expect(ship).not.toHaveBeenCalled();
+});
