@@ -33,8 +33,10 @@ export function builtModules(root, folders) {
   return {
     name: 'built-modules',
     enforce: 'pre',
-    configureVitest({ vitest }) {
+    configureVitest({ vitest, defineCacheKeyGenerator }) {
       isUsed = !vitest.config.watch && isBuilt(root, folders);
+      // Vitest caches a transformed test with its resolved imports, which would otherwise still lead to an outdated build.
+      defineCacheKeyGenerator(() => (isUsed ? 'dist' : 'sources'));
     },
     resolveId(imported, importer = '') {
       if (!isUsed || !imported.startsWith('.') || !importer.endsWith('.test.ts') || mocksModules(importer)) return null;
