@@ -1,5 +1,5 @@
 // Finds the scripts of a folder that may not all be meant to run, such as a migration and its rollback.
-import { basename, dirname, relative, sep } from 'node:path';
+import { basename, dirname, extname, relative, sep } from 'node:path';
 import { compareNames, flywayStageOf, numberOf } from './script-names.js';
 
 /** Such a file is the whole migration of its folder. */
@@ -42,5 +42,13 @@ function areInSequence(first: Place, second: Place): boolean {
   // Two migrations can have one number, such as a date. Only their names can show that they are variants of one.
   const names = [basename(first.path), basename(second.path)];
   const [stem, otherStem] = names.map((name) => STEM.exec(name)?.[1] ?? name);
-  return stem !== otherStem && !names.some((name) => WHOLE_MIGRATION.test(name));
+  if (stem === otherStem || names.some((name) => WHOLE_MIGRATION.test(name))) return false;
+  return !extendsName(first.path, second.path) && !extendsName(second.path, first.path);
+}
+
+/** Whether a numbered script's name is that of another script with words added, as `1_users_rollback.sql` is. */
+function extendsName(path: string, shorter: string): boolean {
+  const stem = basename(shorter, extname(shorter));
+  const name = basename(path);
+  return numberOf(stem) !== undefined && (name.startsWith(`${stem}_`) || name.startsWith(`${stem}-`));
 }

@@ -1,6 +1,6 @@
 // Decides which files of a folder are migrations, and in which order they run.
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, relative, sep } from 'node:path';
 import { COMMAND_EXAMPLE } from '../params.js';
 import { ServerError } from '../server/server.js';
 import { findAmbiguousPair } from './ambiguous-scripts.js';
@@ -9,14 +9,17 @@ import { compareNames, FLYWAY_VERSION, flywayStageOf, numberOf } from './script-
 const SQL_FILE = /\.(pg|p)?sql$/i;
 /** A compressed script, or a plan that defines the order. */
 const NEEDS_TOOL = /\.sql\.(gz|xz|zst)$|^sqitch\.plan$/;
-const PROGRAM = /^(V|Migration)?\d.*\.([cm]?[jt]s|py|rb|go|java|sh|xml)$/;
+const PROGRAM = /\.([cm]?[jt]s|py|rb|go|java|kt|cs|php|exs|rs|sh|xml|ya?ml)$/;
+const NUMBERED = /^(V|Version|Migration)?\d/;
 
 /** Adds the folders that it has listed to `inputs`. */
 export function migrationsIn(root: string, inputs: Set<string>): readonly string[] {
   const files = listFiles(root, inputs, new Set());
-  const other = withoutScript(files, NEEDS_TOOL);
+  const other = findOtherMigration(root, files);
   if (other !== undefined)
-    throw new ServerError(`init: ${other} is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}`);
+    throw new ServerError(
+      `init: ${other} is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}, or list the SQL files to run in init`,
+    );
   const scripts = inFlywayOrder(withoutRollbacks(files.filter((path) => SQL_FILE.test(path))));
   const pair = findAmbiguousPair(root, scripts);
   if (pair === undefined) return scripts;
@@ -25,15 +28,19 @@ export function migrationsIn(root: string, inputs: Set<string>): readonly string
   );
 }
 
-/** The first numbered program or changelog in a folder. Only its own tool can run it. */
-export function skippedProgramIn(root: string): string | undefined {
-  return withoutScript(listFiles(root, new Set(), new Set()), PROGRAM);
-}
-
-/** Finds a file whose number no script has. db-migrate has a program for each script, which only runs that script. */
-function withoutScript(files: readonly string[], pattern: RegExp): string | undefined {
-  const numbers = new Set(files.filter((path) => SQL_FILE.test(path)).map((path) => numberOf(basename(path))));
-  return files.find((path) => pattern.test(basename(path)) && !numbers.has(numberOf(basename(path)) ?? path));
+/** Finds a file that only a migration tool can run. Without it, the test would run on the wrong schema. */
+function findOtherMigration(root: string, files: readonly string[]): string | undefined {
+  const scripts = files.filter((path) => SQL_FILE.test(path)).map((path) => basename(path));
+  return files.find((path) => {
+    const name = basename(path);
+    const isNumbered = relative(root, path)
+      .split(sep)
+      .some((part) => NUMBERED.test(part));
+    if (!NEEDS_TOOL.test(name) && !(isNumbered && PROGRAM.test(name))) return false;
+    // db-migrate has a program for each script, which only runs that script: `1-users.js` for `1-users-up.sql`.
+    const stem = name.replace(/(\.sql)?\.\w+$/, '');
+    return !scripts.some((script) => script === `${stem}-up.sql` || script === `${stem}.sql`);
+  });
 }
 
 function listFiles(folder: string, inputs: Set<string>, visited: Set<string>): string[] {

@@ -26,11 +26,11 @@ it.each([
     '1_a.up.sql 2_b_up.sql 3_c.sql 4_add-up.sql 5.do.e.sql',
     '1_a.down.sql 2_b_down.sql 3_c_down.sql 4_drop-down.sql 5.undo.e.sql',
   ],
+  ['20240110_add_orders.sql 20240110_add_users.sql', '20240110_add_users.md README.md index.ts meta/_journal.json'],
   ['up/1.sql', 'down/1.sql'],
   ['2024.01.10.a.sql 2024.01.10.b.sql', 'down/2024.01.10.b.sql'],
   ['1_a/migration.sql 2_b/migration.sql 3_tables/orders.sql 3_tables/users.sql', '1_a/down.sql 2_b/Down/1.sql'],
   ['1_users.sql 2_index.sql apply/3_a_up.sql', 'rollback/1_users_down.sql 2_down.sql rollback/3_b_down.sql'],
-  ['1_schema.sql', '2_grants.sh'],
   ['sqls/1-a-up.sql', '1-a.js sqls/1-a-down.sql'],
   ['V1__a.sql V1_1__b.sql V1.2__c.sql more/V2__d.sql V10__e.sql R__a.sql R__a_b.sql afterMigrate.sql', 'U1__a.sql'],
 ])('runs %s', (expected, others) => expect(namesRun(`${others} ${expected}`)).toBe(expected));
@@ -41,14 +41,20 @@ it.each([
   'mysql/1.sql postgres/1.sql',
   'V1__a.sql old/V1__a.sql',
   '1_a.sql 1_a.teardown.sql',
+  '1_a.sql 1_a_rollback.sql',
+  '1_a.sql 1_a_index.sql 1_a-revert.sql',
+  '1.sql 1-revert.sql',
   '1_a/migration.sql 1_a/rollback.sql',
 ])('refuses the ambiguous folder %s', (names) => {
   expect(() => namesRun(names)).toThrow(/cannot tell whether both .* run your migration tool with init: \{ command/);
 });
 
-it.each(['2.sql.gz', 'sqitch.plan'])('does not silently skip %s', (name) => {
-  expect(() => namesRun(`1.sql ${name}`)).toThrow(`${name} is not an SQL file; run your migration tool with init: {`);
-});
+it.each(['2.sql.gz', 'sqitch.plan', '2_grants.sh', '1_backfill.ts', '2_users/data.js', 'V2__Users.kt', '2-users.yaml'])(
+  'does not silently skip %s',
+  (name) => {
+    expect(() => namesRun(`1.sql ${name}`)).toThrow(`${name} is not an SQL file; run your migration tool with init: {`);
+  },
+);
 
 it('follows links to folders, but not in circles', () => {
   const folder = writeProject({ '1.sql': 'a' });

@@ -1,13 +1,12 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { warnOnce } from '../../process/modules/warnings.js';
 import type { Installation } from '../engines/engine.js';
 import { PostgresClient } from '../engines/postgres-client.js';
 import { COMMAND_EXAMPLE } from '../params.js';
 import type { Lockstep } from '../server/lockstep.js';
 import { ServerError } from '../server/server.js';
-import { migrationsIn, skippedProgramIn } from './migration-folder.js';
+import { migrationsIn } from './migration-folder.js';
 import { ScriptSession } from './script-session.js';
 import { readScript, refuseArchive, type Script } from './sql-file.js';
 import { splitStatements } from './sql-statements.js';
@@ -26,14 +25,6 @@ export function scriptsAt(location: string, inputs: Set<string>): readonly Scrip
     throw new ServerError(`init: found no SQL at ${root}; run your migration tool with ${COMMAND_EXAMPLE}`);
   for (const path of paths) inputs.add(path);
   return paths.map(readScript);
-}
-
-/** Another step of `init` may do the program's work, so the folder is not refused. */
-export function warnOfSkippedProgram(location: string): void {
-  const root = pathOf(location);
-  const program = statSync(root).isDirectory() ? skippedProgramIn(root) : undefined;
-  if (program !== undefined)
-    warnOnce(`init skips ${program}, which is not an SQL file; run your migration tool with ${COMMAND_EXAMPLE}`);
 }
 
 function pathOf(location: string): string {

@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { explore } from '../../hunt/explore.js';
+import { describe, expect, it } from 'vitest';
 import { nodeProcess } from '../../process/node-process.js';
 import { simulate, writeProject } from '../../process/simulate.fixture.js';
 import { databaseScenario, hasDatabases, PRELUDE, queryFresh } from '../database.fixture.js';
@@ -50,14 +49,6 @@ describe.skipIf(!hasDatabases)('init', () => {
     });
     const rows = await queryFresh(postgres({ init }), (query) => query('db', 'table t'));
     expect(rows).toEqual([{ v: 'a' }, { v: 'b' }]);
-  });
-
-  it('names a migration program that it skips', async () => {
-    const warn = vi.spyOn(console, 'warn').mockReturnValue();
-    onTestFinished(() => warn.mockRestore());
-    const init = writeProject({ '1.sql': 'select 1', '1-run.js': '', '2_backfill.ts': '' });
-    expect((await explore(databaseScenario(postgres({ init }), {}), { seeds: 2 })).failure).toBeUndefined();
-    expect(warn.mock.calls).toEqual([[expect.stringMatching(/init skips \S+2_backfill.ts/)]]);
   });
 
   it('draws other random values than the first seeds', async () => {

@@ -12,7 +12,7 @@ import { digestOfInputs } from './command-inputs.js';
 import { runMigrationCommand } from './migration-command.js';
 import { runMigrationProgram } from './migration-program.js';
 import { requireDeterminism, requireDynamicLinking } from './self-test.js';
-import { runScript, scriptsAt, warnOfSkippedProgram } from './sql-scripts.js';
+import { runScript, scriptsAt } from './sql-scripts.js';
 
 /** Raise it when a change to this code alters templates, so that cached ones are built again. */
 const TEMPLATE_VERSION = 4;
@@ -53,7 +53,6 @@ export function templateOf(installation: Installation, params: DatabaseParams, n
       if (commands.length > 0 && error instanceof ServerError) failedCommands.set(key, { digest: digestOf(), error });
       throw error;
     }
-    for (const step of init) if ('path' in step) warnOfSkippedProgram(step.path);
   }
   loaded.delete(key);
   loaded.set(key, image);
