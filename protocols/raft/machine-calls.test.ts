@@ -124,6 +124,11 @@ it.each([
   expect(() => leaderOf(machine, options)).toThrow(problem);
 });
 
+it('raftMember accepts helpers and fields whose names resemble a method', () => {
+  const helpers = { ack: () => null, pick: () => null, image: 'logo.png', parts: [] };
+  expect(leaderOf({ ...helpers, apply: () => ({ result: 1 }) }).propose('a').result).toBe(1);
+});
+
 describe('a request id that comes again with another command', () => {
   const counting = { init: () => ({ n: 0 }), apply: (state) => ({ result: ++state.n }) };
   const invalid = { type: 'propose-failed', error: 'invalid', detail: expect.stringContaining('another input') };

@@ -121,15 +121,16 @@ function attempt(method: string, call: () => unknown): Converted {
 /** `toImage` throws this if the state may not be stored yet. Any other exception halts the member. */
 export class SnapshotPostponed extends Error {}
 
-const METHODS = Object.freeze(['init', 'apply', 'query', 'pack', 'toImage', 'ofImage', 'inParts', 'summary']);
+/** The methods whose misspelling would matter. `pack` only saves space, and resembles too many names, such as `ack`. */
+const METHODS = Object.freeze(['init', 'apply', 'query', 'toImage', 'ofImage', 'summary']);
 
 /** Throws TypeError for a misspelt method, and for a first state that no snapshot could store. */
 export function checkMachine(machine: AnyStateMachine): void {
   if (isOwnMachine(machine)) return;
   const absent = METHODS.filter((method) => !(method in machine));
-  // A machine may have fields of its own, so only a near miss is an error.
-  for (const name of Object.keys(machine).filter((field) => !METHODS.includes(field))) {
-    const meant = nearest(name, absent);
+  // A machine may have fields and helpers of its own, so only a function with a near miss is an error.
+  for (const [name, value] of Object.entries(machine)) {
+    const meant = typeof value === 'function' && !METHODS.includes(name) ? nearest(name, absent) : undefined;
     if (meant !== undefined) throw new TypeError(`a state machine has no method ${name}; did you mean ${meant}?`);
   }
   if (machine.toImage === undefined) imageOf(machine, machine.init());
