@@ -90,8 +90,11 @@ const peerMessages = {
   introduce: { disk: t.string },
   /** The reply to `introduce`: the disk id that the sender has durably recorded for the receiver. */
   introduced: { disk: t.string },
-  /** The receiver has acknowledged entry `index` to the leader of `term`. It halts if its log lacks that entry. */
-  'you-accepted': { term: t.int, index: t.int },
+  /**
+   * The receiver has acknowledged entry `index` to the leader of `term`. It halts if its log lacks that entry.
+   * `entryTerm` is the entry's term, unless the leader has compacted it.
+   */
+  'you-accepted': { term: t.int, index: t.int, entryTerm: t.optional(t.int) },
   /** The receiver has been the leader of `term`. It halts if its disk is older than that. */
   'you-led': { term: t.int },
 };

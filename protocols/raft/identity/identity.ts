@@ -3,7 +3,7 @@ import { warn } from '../../../runtime/actor/turn.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { recordPendingWrite } from '../log/durability.js';
-import { lastIndex } from '../log/log.js';
+import { lastIndex, termAt } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { witnessesOf } from '../parameters.js';
@@ -285,18 +285,22 @@ export function remindOfLostData(
   if (round > progress.matchRound && hintIndex < progress.match) {
     progress.counted = Math.min(progress.counted, state.commit);
     warn(context, `lost-${peer}`, `${peer} has lost log entries that it had acknowledged; ${remedyFor(peer)}`);
-    context.send(memberAddress(state, peer), { type: 'you-accepted', term: state.term, index: progress.match });
+    const entryTerm = termAt(state.log, progress.match);
+    const entry = { index: progress.match, ...(entryTerm !== undefined && { entryTerm }) };
+    context.send(memberAddress(state, peer), { type: 'you-accepted', term: state.term, ...entry });
   } else if (lastLeader?.node === peer && hintTerm < lastLeader.term) {
     context.send(memberAddress(state, peer), { type: 'you-led', term: lastLeader.term });
   }
 }
 
-export function onYouAccepted(turn: RaftTurn, { term, index }: RaftMessageOf<'you-accepted'>): void {
+export function onYouAccepted(turn: RaftTurn, { term, index, entryTerm }: RaftMessageOf<'you-accepted'>): void {
   const { state } = turn;
-  const endIndex = lastIndex(state.log);
   // The leader of a later term may have truncated the entry.
-  if (term === state.term && endIndex < index)
-    recordLoss(turn, `it acknowledged log entry ${index}, but its log ends at ${endIndex}`);
+  if (term !== state.term) return;
+  const [endIndex, ownTerm] = [lastIndex(state.log), termAt(state.log, index)];
+  if (endIndex < index) recordLoss(turn, `it acknowledged log entry ${index}, but its log ends at ${endIndex}`);
+  else if (entryTerm !== undefined && ownTerm !== undefined && ownTerm !== entryTerm)
+    recordLoss(turn, `it acknowledged log entry ${index} of term ${entryTerm}, but has one of term ${ownTerm}`);
 }
 
 export function onYouLed(turn: RaftTurn, { term }: RaftMessageOf<'you-led'>): void {

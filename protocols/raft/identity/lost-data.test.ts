@@ -24,6 +24,8 @@ function followerAfter(reminder): MemberUnderTest {
 describe('a member that is reminded of what it did', () => {
   it.each([
     { type: 'you-accepted', term: 2, index: 2 },
+    // The disk has another entry in that place.
+    { type: 'you-accepted', term: 2, index: 1, entryTerm: 1 },
     { type: 'you-led', term: 1 },
   ])('halts if its disk does not show it, and does not start again: %o', (reminder) => {
     const member = followerAfter(reminder);
@@ -33,6 +35,7 @@ describe('a member that is reminded of what it did', () => {
 
   it.each([
     { type: 'you-accepted', term: 2, index: 1 },
+    { type: 'you-accepted', term: 2, index: 1, entryTerm: 2 },
     // A later leader may have replaced that entry.
     { type: 'you-accepted', term: 1, index: 2 },
   ])('goes on after %o', (reminder) => expect(followerAfter(reminder).driven.node.status).toBe('up'));

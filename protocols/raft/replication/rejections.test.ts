@@ -80,7 +80,11 @@ describe('a follower that rejects an entry that it has acknowledged', () => {
   };
 
   it('is told so, and does not get the entry again', () => {
-    expect(afterRejection(20)).toMatchObject([[], [{ index: 1 }], [expect.stringContaining('n2 has lost')]]);
+    expect(afterRejection(20)).toMatchObject([
+      [],
+      [{ index: 1, entryTerm: 1 }],
+      [expect.stringContaining('n2 has lost')],
+    ]);
   });
 
   it('no longer counts towards the commit of that entry', () => {
