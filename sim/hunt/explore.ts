@@ -111,7 +111,7 @@ export async function exploreHere(
         return { seedsRun: seed - range.first + 1, failure, reached, faults: faults.byKind(), ...NO_FINDINGS };
       }
     }
-    const setups = sampleSetups(placed.scenario, 'module' in scenario ? scenario.params : {}, range.first);
+    const setups = sampleSetups(placed.scenario, 'module' in scenario ? scenario.params : {}, range.first, range.last);
     const seeds = countSeeds(range);
     const missing = missingOf(sometimesOf(placed.scenario), seeds, reached, 'finished');
     const evidence = { seeds, usage, faults: faults.byKind(), missing, isWhole: options.isPartial !== true };

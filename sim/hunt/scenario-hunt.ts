@@ -181,7 +181,7 @@ export class ScenarioHunt {
     if (!this.reduction.hasPassed || rules.from !== undefined) return undefined;
     // An exhaustive search injects its own faults.
     const plan = rules.explore === 'exhaustive' ? { faults: [] } : rules.plan;
-    const setups = sampleSetups(scenario, reference.params, rules.seeds.first);
+    const setups = sampleSetups(scenario, reference.params, rules.seeds.first, rules.seeds.last);
     const expected = this.drawHere(() => expectationsOf(scenario, setups, plan));
     // A shard passes its `accept` on to the merge.
     return expected && { ...expected, accept: [...expected.accept, ...(rules.accept ?? [])] };

@@ -59,6 +59,8 @@ export interface Expectations {
 export interface SeededSetup {
   readonly seed: number;
   readonly setup: Setup;
+  /** Whether every whole hunt runs this seed. */
+  readonly isHunted: boolean;
 }
 
 /**
@@ -69,22 +71,10 @@ export interface SeededSetup {
  */
 export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>, plan?: FaultPlan): Expectations {
   const options = plan !== undefined || scenario.faults === 'none' ? undefined : scenario.faults;
-  let budget: Budget = {
-    ruledOut: [],
-    planned: plan?.faults ?? [],
-    entries: [],
-    excluded: [],
-    serversStayUp: undefined,
-  };
-  let isFirst = true;
-  let isAimed = false;
-  for (const seeded of setups) {
-    const next = budgetOf(scenario, seeded, plan);
-    budget = isFirst ? next : inBoth(budget, next);
-    isFirst = false;
-    isAimed = hasOnlyProcesses(scenario, seeded.setup);
-    if (budget.ruledOut.length === 0 && budget.serversStayUp === undefined) break;
-  }
+  const isBuiltIn = IS_BUILT_IN in scenario;
+  const hasOwnFaults = plan !== undefined || !(isBuiltIn || IS_DEFAULT in (options ?? {}));
+  const hasOwnScript = hasOwnFaults && options?.scripted !== undefined;
+  const { budget, isAimed } = readSample(scenario, setups, plan, hasOwnScript);
   const { ruledOut, planned, entries, excluded, serversStayUp } = budget;
   const paramsOf = (name: string): string[] =>
     planned.map(({ params }) => params[name]).filter((value) => typeof value === 'string');
@@ -92,9 +82,7 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
   // Most of the standard kinds are rare with processes. Their hunts warn about the work that no fault hit instead.
   const allowed = isAimed ? [] : kinds.filter((kind) => !excluded.includes(kind));
   const hasDefaultDelays = isAimed && options?.scripted === undefined && IS_DEFAULT in (options?.faults ?? []);
-  const isBuiltIn = IS_BUILT_IN in scenario;
   const scriptedKinds = Reflect.get(options?.scripted ?? {}, NAMED_KINDS) as readonly string[] | undefined;
-  const hasOwnFaults = plan !== undefined || !(isBuiltIn || IS_DEFAULT in (options ?? {}));
   const ownKinds = scriptedKinds ?? (hasOwnFaults ? ownKindsOf(options) : []);
   const findingIfAbsent = (kind: string): FindingKind => {
     if (!ownKinds.includes(kind)) return 'advice';
@@ -130,6 +118,28 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
       ...findUnusedOptions(scenario, hasOwnFaults ? options : undefined, kinds),
     ],
   };
+}
+
+/** Reads clusters until no further one can change the result. */
+function readSample(
+  scenario: Scenario,
+  setups: Iterable<SeededSetup>,
+  plan: FaultPlan | undefined,
+  hasOwnScript: boolean,
+): { readonly budget: Budget; readonly isAimed: boolean } {
+  let budget: Budget | undefined;
+  let isAimed = false;
+  for (const seeded of setups) {
+    const next = budgetOf(scenario, seeded, plan);
+    budget = budget === undefined ? next : inBoth(budget, next);
+    isAimed = hasOnlyProcesses(scenario, seeded.setup);
+    // A script may plan its faults only in some seeds. One seed's faults are enough, because their names may be random.
+    const readsScript = hasOwnScript && seeded.isHunted && budget.planned.length === 0;
+    if (readsScript) budget = { ...budget, planned: next.planned };
+    else if (budget.ruledOut.length === 0 && budget.serversStayUp === undefined) break;
+  }
+  budget ??= { ruledOut: [], planned: plan?.faults ?? [], entries: [], excluded: [], serversStayUp: undefined };
+  return { budget, isAimed };
 }
 
 function findUnusedOptions(

@@ -8,7 +8,7 @@ import { explore, type Exploration, type ExploreOptions } from '../hunt/explore.
 import type { EndOfRun, Monitor } from '../properties/property.js';
 import { checksInSet } from '../properties/property-set.js';
 import { Usage } from '../properties/usage.js';
-import type { NodePlan, Scenario } from '../scenario.js';
+import type { NodePlan, Scenario, SwarmOptions } from '../scenario.js';
 import { expectationsOf } from './expectations.js';
 import { isVacuous } from './findings.js';
 import { findingsOf } from './hunt-findings.js';
@@ -161,6 +161,14 @@ describe('a hunt', () => {
   ])('with the faults %j on %j and %i seeds fails on %j', async (faults, roles, seeds, names) => {
     expect(await failuresOf(bank({ faults }, roles), { seeds })).toEqual(names);
     expect(await failuresOf(bank({ faults, accept: names }, roles), { seeds })).toEqual([]);
+  });
+
+  it('fails on a misspelt trigger that only some seeds script, if the hunt has such a seed', async () => {
+    const misspelt = { ...onTypo, at: { on: 'movd', occurrence: 1 } };
+    const scripted: SwarmOptions['scripted'] = (_setup, random) => (random.between(0, 3) === 0 ? [misspelt] : []);
+    const sometimes = bank({ faults: { faults: [], scripted } }, three);
+    expect(await failuresOf(sometimes, { seeds: 1 })).toEqual([]);
+    expect(await failuresOf(sometimes, { seeds: 20 })).toEqual(['late', 'movd']);
   });
 
   it('fails on a named kind of fault that a long hunt never drew', () => {
