@@ -9,6 +9,7 @@ import type { Problem } from '../outcome/problems.js';
 import { FINDING_PROPERTY } from '../../../explanation/story/finding.js';
 import type { Suspect } from '../suspects.js';
 import { isRace, type Polls } from '../trials/trial.js';
+import { isBackground } from './columns.js';
 import { placesOf } from './places.js';
 import { sideBySide } from './statements.js';
 
@@ -35,6 +36,8 @@ const PLACES_MAX = 4;
 /** A word of this length is taken for an id or a hash if it has several digits, and is then shortened. */
 const LONG_WORD = /[\w-]{24,}/g;
 const SHORT_ID_LENGTH = 8;
+const BACKGROUND_NOTE =
+  'In a serial order, the second operation waits for the background work of the first. So this may also happen when the requests do not overlap.';
 
 export function summaryOf({ name, kind, run, differences, operation }: Suspect): string {
   const tables = tablesOf(differences);
@@ -64,7 +67,8 @@ export async function describeFinding(
   const tables = new Set(differences.map(({ row }) => row.name));
   const { shown, lines, stored } = sideBySide({ run, tables, polls }, accesses);
   const places = placesOf(run, tables, shown);
-  const notes = notesOf(suspect);
+  const hasBackground = isRace(run.trial) && shown.some((access) => isBackground(access, run));
+  const notes = [...notesOf(suspect), ...(hasBackground && suspect.nearest ? [BACKGROUND_NOTE] : [])];
   const heading = headingOf(suspect);
   const cause =
     kind === 'error' ? undefined : causeOf(suspect, headline(heading, places), [...notes, ...stored.notes], stored);
