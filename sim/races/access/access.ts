@@ -94,6 +94,8 @@ export interface Access {
    * `EXEC` has the touches of the commands that it ran.
    */
   readonly touches: readonly Touch[];
+  /** Set if it may call PostgreSQL's `random()`, also through a function, a trigger or a default. */
+  readonly isRandom?: true;
   /** Set if it gave a Redis key a lifetime, which counts from `started`. */
   readonly expiry?: { readonly key: string; readonly afterMs: number };
 }

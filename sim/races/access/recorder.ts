@@ -255,7 +255,7 @@ function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly Obse
 }
 
 function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: Wrappers): Mutable<Omit<Access, 'id'>> {
-  const { touches, expiry } = footprint;
+  const { touches, expiry, isRandom } = footprint;
   const { connection, exchange, offset, sent, started, wait, reply } = call;
   const { node, database, session, name } = connection;
   const { text } = exchange.request;
@@ -277,5 +277,6 @@ function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: 
       reply: { ...reply, text: result, isEmpty, checksum, ...(errorCode !== undefined && { errorCode }) },
     }),
     ...(expiry && { expiry }),
+    ...(isRandom && { isRandom }),
   };
 }

@@ -19,6 +19,8 @@ const CONTROLS = new Map<string | undefined, Footprint['control']>([
   ['TRANS_STMT_COMMIT', 'commit'],
   ['TRANS_STMT_ROLLBACK', 'rollback'],
 ]);
+/** These functions use a generator that each session seeds once, when it starts. */
+const RANDOM_FUNCTIONS = ['random', 'random_normal', 'array_shuffle', 'array_sample'];
 const EMPTY_CATALOG: Catalog = { database: '', isolation: '', relations: [], routines: [] };
 /** At these isolation levels, a whole transaction reads from one snapshot. */
 const SNAPSHOT_ISOLATION = /serializable|repeatable/i;
@@ -45,6 +47,7 @@ export class SqlFootprints {
       touches: distinct(this.withSettings(analysis.touches)),
       ...(control && { control }),
       ...(analysis.queue !== undefined && { queue: analysis.queue }),
+      ...(RANDOM_FUNCTIONS.some((name) => analysis.calls.has(name)) && { isRandom: true }),
       lacksLock: lacksAdvisoryLock([...analysis.calls], command),
       hasSnapshot: SNAPSHOT_ISOLATION.test(isolation),
       isCheckedAtCommit: analysis.isCheckedAtCommit || /serializable/i.test(isolation),

@@ -6,6 +6,7 @@
 //
 // The exception is a difference that comes from the servers' memory, such as a counter in a variable. It shows on a used boot,
 // but not between two fresh ones. Every trial of such an operation then needs a fresh boot, which is slow.
+import { isWrite } from '../access/conflicts.js';
 import { firstOf, itemAt, lastOf, type NonEmpty } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { IdleWork } from './idle-work.js';
@@ -189,8 +190,11 @@ export class Baseline {
     // If that trial happened to start a new boot, it drew the same random values as the previous boot, and they would
     // look like constants. Noise needs two runs on one boot, so add another.
     if (this.lab.trialsOfBoot === 1) runs.push(await this.run(varied, 'used'));
-    if (this.lab.trialsOfBoot > 1)
-      this.comparison.noise.learn(allRows(itemAt(runs, runs.length - 2)), allRows(lastOf(runs)), { isSameBoot: true });
+    if (this.lab.trialsOfBoot === 1) return runs;
+    // A varied boot cannot show the noise of PostgreSQL's `random()`, because the sessions were seeded before it was varied.
+    const isRandom = first.accesses.some((access) => access.isRandom && isWrite(access));
+    const [previous, latest] = [allRows(itemAt(runs, runs.length - 2)), allRows(lastOf(runs))];
+    this.comparison.noise.learn(previous, latest, { isSameBoot: true, isRandom });
     return runs;
   }
 

@@ -126,6 +126,12 @@ describe.skipIf(!hasDatabases)('operations', () => {
   test.each([
     ['row locks', 'lockedOrder/1 lockedOrder/2', { marks: { atomic: true } }],
     ['version columns', 'versionedOrder/1 versionedOrder/2'],
+    [
+      "PostgreSQL's random(), on a shared boot",
+      'draw',
+      { ...one, setup: 'draw' },
+      /^0 failures and 0 warnings(?![^]*\db)/,
+    ],
     ['a Redis lock', 'redisLockedOrder/2', { env }],
     [
       'a versioned cache, on a shared boot',
@@ -153,7 +159,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['a row with the wrong parent', 'latestParent/1', {}, /Race on lines, orders/],
     ['a stale cache', 'cachedStock restock', { env, replicas: 1 }, /^1 failure[^]*\+ stock \(value: 3/],
     ['a session that comes back', 'view signOut', { env, replicas: 1, setup: 'signIn' }, /view \+ signOut: no serial/],
-    ['a race between jobs', 'enqueue/order/1', queue, /Race on items/],
+    ['a race between jobs', 'enqueue/order/1', queue, /Race on items[^]*waits for the background work of the first/],
     ['a race after the response', 'later/order/1', {}, /Race on items/],
     [
       'a race beside a heartbeat',

@@ -173,6 +173,7 @@ const routes = {
     return status;
   },
   announced: (route) => sql('NOTIFY calls').then(routes[route]),
+  draw: () => sql('INSERT INTO lines (count) VALUES (random() * 1e9)').then(() => 200),
   async move() {
     await sql('UPDATE items SET stock = stock - 1');
     await routes.addLine();

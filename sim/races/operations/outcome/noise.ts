@@ -15,6 +15,12 @@ export type SavedNoise = Readonly<Record<'words' | 'ids' | 'ignored' | 'constant
   readonly templates?: readonly (readonly [path: string, templates: readonly string[]])[];
 };
 
+interface RunPair {
+  readonly isSameBoot: boolean;
+  /** Whether the runs are known to write random values. */
+  readonly isRandom?: boolean;
+}
+
 const ID_KEY = /(^|[_-])(id|pk)s?$|[a-z]I[dD]s?$|^ID$/;
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Longer values, such as signed tokens and sentences, can be equal merely because they were made in the same second. */
@@ -85,7 +91,7 @@ export class Noise {
   }
 
   /** Learns the noise from the rows of two runs of the same serial order. */
-  learn(first: readonly Row[], second: readonly Row[], { isSameBoot }: { readonly isSameBoot: boolean }): void {
+  learn(first: readonly Row[], second: readonly Row[], { isSameBoot, isRandom = false }: RunPair): void {
     const repeated = wordsOf(second);
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
     this.notice([...first, ...second]);
@@ -104,11 +110,11 @@ export class Noise {
     }
     const generated = new Set(varying.filter(looksGenerated).map(({ text }) => text));
     // A value that looks generated is an id wherever it occurs. Any other difference on one boot may come from the
-    // servers' memory, so it stays compared, unless it is only in an operation's result.
+    // servers' memory, so it stays compared, unless the runs write random values, or it is only in an operation's result.
     for (const { path, type, text } of varying) {
       if (type === 'time') this.ignored.add(path);
       else if (generated.has(text)) this.ids.add(path);
-      else if (!isSameBoot || path.startsWith('result')) this.ignored.add(path);
+      else if (!isSameBoot || isRandom || path.startsWith('result')) this.ignored.add(path);
     }
   }
 
