@@ -10,8 +10,8 @@ import {
   type Plain,
 } from '../../runtime/schema/data.js';
 import { assertStorable } from '../../runtime/schema/lost-contents.js';
-import { fingerprintOf } from '../../runtime/schema/plain-value.js';
 import { stateToPlain } from '../../runtime/schema/state-image.js';
+import { Digest } from './log/digest.js';
 import type { AnyStateMachine, Applied, ImageInParts } from './machine.js';
 
 /*
@@ -143,8 +143,10 @@ export const INPUT_OF = Symbol('input of a command');
  * Returns undefined if the machine's commands are not compared. Orrery's own machines generate their request ids, and
  * `pack` can turn one command into different entries.
  */
-export function inputHashOf(machine: AnyStateMachine, command: Plain): string | undefined {
+export function inputHashOf(machine: AnyStateMachine, command: Plain): number | undefined {
   if (isOwnMachine(machine) || machine.pack !== undefined) return undefined;
   const inputOf = (machine as { readonly [INPUT_OF]?: (command: Plain) => Plain })[INPUT_OF];
-  return fingerprintOf(inputOf === undefined ? command : inputOf(command));
+  const digest = new Digest();
+  digest.plainInAnyOrder(inputOf === undefined ? command : inputOf(command));
+  return digest.value();
 }

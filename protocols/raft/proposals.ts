@@ -171,7 +171,7 @@ function findReuse(
   return { error: 'invalid', detail: `${reuse}, which has run; retry with the same input, or use a new requestId` };
 }
 
-function pendingHashOf({ machine, state }: RaftTurn, requestId: string): string | undefined {
+function pendingHashOf({ machine, state }: RaftTurn, requestId: string): number | undefined {
   if (!state.proposals.has(requestId)) return undefined;
   for (let index = state.applied + 1; index <= lastIndex(state.log); index++) {
     const entry = entryAt(state.log, index);

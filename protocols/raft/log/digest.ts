@@ -68,6 +68,23 @@ export class Digest {
     else this.composite(value);
   }
 
+  /** Like `plain`, but the order of an object's keys does not matter. */
+  plainInAnyOrder(value: Plain): void {
+    if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return this.plain(value);
+    if (Array.isArray(value)) {
+      this.mark(7);
+      for (const item of value as readonly Plain[]) this.plainInAnyOrder(item);
+    } else {
+      this.mark(8);
+      const fields = value as { readonly [key: string]: Plain };
+      for (const key of Object.keys(fields).sort()) {
+        this.text(key);
+        this.plainInAnyOrder(fields[key] ?? null);
+      }
+    }
+    this.word(9);
+  }
+
   /** Returns the current hash, an integer from 0 to 2^53 - 1. */
   value(): number {
     return (this.high & 0x1f_ffff) * 0x1_0000_0000 + (this.low >>> 0);

@@ -22,7 +22,7 @@ export interface Applied {
   readonly index: number;
   readonly result: Plain;
   /** Tells a retry from another command with the same request id. Sessions and Orrery's own machines have none. */
-  readonly inputHash?: string;
+  readonly inputHash?: number;
 }
 
 /**

@@ -15,7 +15,7 @@ import { observeRaft } from '../observations.js';
 /** Release 0.5.0 writes no `inputHash`, and ignores one. */
 type RequestImage =
   | readonly [requestId: string, index: number, result: Plain]
-  | readonly [requestId: string, index: number, result: Plain, inputHash: string];
+  | readonly [requestId: string, index: number, result: Plain, inputHash: number];
 
 /** Throws if the state cannot be stored. */
 export function makeSnapshot(
