@@ -39,7 +39,7 @@ it("removes credentials from a command's output, and keeps what only resembles t
 const request = { method: 'post', url: `https://crm.example.org/a?key=${SECRET}`, headers: { 'x-shop': SECRET } };
 const sent = { method: 'post', url: 'https://crm.example.org/a' };
 /** Shaped like an error of axios, and like a response of superagent. */
-const clientError = Object.assign(new Error('status 500'), { config: request, status: 500 });
+const clientError = Object.assign(new Error(`status 500 from ${request.url}`), { config: request, status: 500 });
 const response = Object.assign(new EventEmitter(), { status: 200, toJSON: () => ({ req: request, status: 200 }) });
 
 it('a returned error or response is stored without the credentials of its request', async () => {
@@ -50,7 +50,7 @@ it('a returned error or response is stored without the credentials of its reques
   await scheduler.start();
   for (const task of [plain, durable])
     expect(await (await task.submit(null)).result()).toEqual({
-      clientError: { name: 'Error', message: 'status 500', config: sent, status: 500 },
+      clientError: { name: 'Error', message: `status 500 from ${sent.url}`, config: sent, status: 500 },
       response: { req: sent, status: 200 },
       own: { request, status: 200 },
     });
@@ -61,6 +61,11 @@ it("a run's log has no credentials of a logged error or response", async () => {
   const logs = scheduler.handle('logs', (_input: null, { log }) => {
     log.error('failed', clientError, { error: clientError }, new Error('wrapped', { cause: clientError }));
     log.info({ status: 200, config: request }, THROWN[0], new AggregateError([clientError]));
+    const socket = Object.assign(new EventEmitter(), { _header: `x-shop: ${SECRET}` });
+    log.error(Object.assign(new Error('reset'), { request: socket }));
+    log.info(Object.assign(new EventEmitter(), { statusCode: 402, requestUrl: request.url, socket }));
+    log.info(Object.defineProperty(new Response(null, { status: 204 }), 'url', { value: request.url }));
+    log.info(new Proxy({}, { get: () => expect.unreachable() }));
     log.info('%s', 'https://example.org/?page=2', new Map([['a', 1]]));
   });
   await scheduler.start();
@@ -68,6 +73,13 @@ it("a run's log has no credentials of a logged error or response", async () => {
   await run.result();
   const text = (await Array.fromAsync(run.logs())).map((line) => line.text).join('\n');
   expect(text).not.toContain('hunter2');
-  for (const kept of ['failed Error: status 500', '[cause]', sent.url, "?page=2 Map(1) { 'a' => 1 }"])
+  for (const kept of [
+    'failed Error: status 500',
+    '[cause]',
+    'statusCode: 402',
+    'status: 204',
+    sent.url,
+    "?page=2 Map(1) { 'a' => 1 }",
+  ])
     expect(text).toContain(kept);
 });

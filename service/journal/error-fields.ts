@@ -1,10 +1,17 @@
 import { isInstance } from '../../runtime/schema/lost-contents.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { RecordedValue } from './records.js';
-import { isOutcome, isRequest, withoutRequestSecrets, withoutUrlSecrets } from '../process/error-secrets.js';
+import {
+  isHandle,
+  isOutcome,
+  isRequest,
+  RESPONSE_FIELDS,
+  withoutRequestSecrets,
+  withoutUrlSecrets,
+} from '../process/error-secrets.js';
 import { isError } from '../process/user-code.js';
 import { encodeValue } from '../values/encode.js';
-import { isHandle, kindOf } from '../values/kinds.js';
+import { kindOf } from '../values/kinds.js';
 
 /** In characters of JSON. */
 const FIELDS_LENGTH = 4_000;
@@ -17,8 +24,6 @@ const CREDENTIAL_NAME =
 /** These are credentials only in headers and clients. Elsewhere they are data, such as the fields of a form. */
 const SECRET_NAME =
   /(pass(word|phrase)?|secret|token|auth|credentials?|connectionString|(api|access|private|secret|subscription)[-_]?key)$/i;
-/** A response of fetch or of `node:http` is a handle. Only these of its properties are data, and some are getters. */
-const RESPONSE_FIELDS = ['status', 'statusCode', 'statusText', 'statusMessage', 'ok', 'data', 'body', '_data'];
 
 const BODY_NAME = /^_?(data|body)$/;
 /** A field with such a name may hold a relative URL. */

@@ -55,6 +55,23 @@ export function isOutcome(value: object): boolean {
   return typeof (status ?? statusCode) === 'number' || isError(value);
 }
 
+/** A socket, a stream, a connection or a response. */
+export function isHandle(value: object): boolean {
+  return typeof Reflect.get(value, 'on') === 'function' || Reflect.get(value, Symbol.toStringTag) === 'Response';
+}
+
+/** A response of fetch or of `node:http` is a handle. Only these of its properties are data, and some are getters. */
+export const RESPONSE_FIELDS = ['status', 'statusCode', 'statusText', 'statusMessage', 'ok', 'data', 'body', '_data'];
+
+/** Copies the fields of an error or a response for storage, without the credentials in its request and its message. */
+export function withoutAttachedSecrets(outcome: object): object {
+  const safe = ([name, field]: [string, unknown]): [string, unknown] => {
+    if (typeof field === 'string' && (name === 'message' || name === 'stack')) return [name, withoutSecrets(field)];
+    return [name, isObject(field) && isRequest(name, field) ? withoutRequestSecrets(field) : field];
+  };
+  return Object.fromEntries(Object.entries(outcome).map(safe));
+}
+
 /** `console.log` prints the fields of objects down to this level. */
 const PRINTED_LEVELS = 3;
 
@@ -63,7 +80,20 @@ const PRINTED_LEVELS = 3;
  * objects that change, so everything else prints as usual.
  */
 export function printable(value: unknown, levelsLeft = PRINTED_LEVELS): unknown {
-  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || levelsLeft === 0) return value;
+  if (!isObject(value) || ArrayBuffer.isView(value) || levelsLeft === 0) return value;
+  try {
+    return printableObject(value, levelsLeft);
+  } catch {
+    // A getter or a proxy has thrown. Printing calls neither.
+    return value;
+  }
+}
+
+function printableObject(value: object, levelsLeft: number): object {
+  if (isHandle(value) && isOutcome(value)) {
+    const fields = RESPONSE_FIELDS.map((name): [string, unknown] => [name, Reflect.get(value, name)]);
+    return Object.fromEntries(fields.filter(([, field]) => field !== undefined));
+  }
   const fields = Object.getOwnPropertyDescriptors(value) as Record<string, PropertyDescriptor>;
   // The getter of a stack works only on the original error.
   if (isError(value)) fields.stack = { value: value.stack };
@@ -81,8 +111,14 @@ export function printable(value: unknown, levelsLeft = PRINTED_LEVELS): unknown 
 
 function safeField(owner: object, name: string, field: unknown, levelsLeft: number): unknown {
   if (typeof field === 'string') return isError(owner) ? withoutSecrets(field) : field;
-  if (typeof field !== 'object' || field === null) return field;
-  return isRequest(name, field) && isOutcome(owner) ? withoutRequestSecrets(field) : printable(field, levelsLeft - 1);
+  if (!isObject(field)) return field;
+  // A socket or a stream keeps the raw text of the request.
+  const hasSecrets = isOutcome(owner) && (isRequest(name, field) || (isHandle(field) && !isOutcome(field)));
+  return hasSecrets ? withoutRequestSecrets(field) : printable(field, levelsLeft - 1);
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }
 
 /** Whether the value is an Error, even one from another realm, such as an error that Node throws inside a jest test. */

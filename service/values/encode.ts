@@ -8,9 +8,9 @@ import {
   type StoredValue,
   type ValueTypes,
 } from '../../scheduler/model/index.js';
-import { isRequest, withoutRequestSecrets } from '../process/error-secrets.js';
+import { isHandle, withoutAttachedSecrets } from '../process/error-secrets.js';
 import { hiddenStateOf } from './hidden-state.js';
-import { isDate, isHandle, isInstance, kindOf } from './kinds.js';
+import { isDate, isInstance, kindOf } from './kinds.js';
 import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 
 /** Thrown when a value cannot be stored. The message starts with the path to the offending part. */
@@ -152,7 +152,7 @@ class Encoder implements Measure {
     if (usesToJson && typeof toJSON === 'function') {
       const json: unknown = toJSON.call(value, String(this.#path.at(-1) ?? ''));
       const mayHaveRequest = kindOf(json) === 'Object' && (isInstance(value, Error) || isHandle(value));
-      return this.encode(mayHaveRequest ? withSafeRequests(json as object) : json, false);
+      return this.encode(mayHaveRequest ? withoutAttachedSecrets(json as object) : json, false);
     }
     if (this.#ancestors.includes(value))
       throw this.refusal('is a circular reference; leave it out, or pass an id instead');
@@ -193,7 +193,7 @@ class Encoder implements Measure {
     // An error's name and message are not enumerable, so copy them explicitly.
     if (isInstance(value, Error))
       return this.#fields(
-        { name: value.name, message: value.message, ...withSafeRequests(value) },
+        withoutAttachedSecrets(Object.assign({ name: value.name, message: value.message }, value)),
         this.trimsInstances,
       );
     const kind = kindOf(value);
@@ -267,17 +267,6 @@ class Encoder implements Measure {
 
 const BOXED_KINDS: readonly string[] = ['Boolean', 'Number', 'String', 'BigInt', 'Symbol'];
 const TOO_LARGE = 'store large data elsewhere and pass a reference to it';
-
-/** The fields of an error or a response, without the credentials of its request. */
-function withSafeRequests(outcome: object): object {
-  const fields: [string, unknown][] = Object.entries(outcome);
-  return Object.fromEntries(
-    fields.map(([name, field]) => [
-      name,
-      typeof field === 'object' && field !== null && isRequest(name, field) ? withoutRequestSecrets(field) : field,
-    ]),
-  );
-}
 
 function messageOf(thrown: unknown): string {
   try {

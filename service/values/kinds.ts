@@ -14,8 +14,3 @@ export function isInstance<Instance>(value: unknown, builtIn: new () => Instance
 export function isDate(value: unknown): value is Date {
   return value instanceof Date || kindOf(value) === 'Date';
 }
-
-/** A socket, a stream, a connection or a response. */
-export function isHandle(value: object): boolean {
-  return typeof Reflect.get(value, 'on') === 'function' || kindOf(value) === 'Response';
-}
