@@ -1,3 +1,4 @@
+import { append } from '../../../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
 import { uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
@@ -21,8 +22,10 @@ export class Collector {
   /** The reports of the databases' change logs. `Boot` removes each one when it has read it. */
   readonly reports: (ChangeReport & { readonly node: string })[] = [];
   private rows: Row[] = [];
-  /** Identifies each idempotent request that a sink has received in this trial, so that a repeat is not counted. */
-  private readonly requests = new Set<string>();
+  /** The row of each idempotent request that a sink has received in this trial, so that a repeat is not counted. */
+  private readonly requests = new Map<string, Row>();
+  /** For each URL: the rows of its PUT and DELETE requests, in order. The last one decides what the sink stores there. */
+  private readonly versions = new Map<string, Row[]>();
 
   constructor(private readonly setup: Setup) {}
 
@@ -30,8 +33,11 @@ export class Collector {
     const { uncompared = [], compared = [] } = Object.groupBy(this.rows, ({ kind }) =>
       kind === 'uncompared' ? kind : 'compared',
     );
+    const replaced = new Set([...this.versions.values()].flatMap((rows) => rows.filter((row) => row !== rows.at(-1))));
     return {
-      rows: compared,
+      rows: compared.map((row) =>
+        replaced.has(row) ? { ...row, value: { ...(row.value as object), '(replaced)': true } } : row,
+      ),
       results: this.results.toSorted((a, b) => a.slot - b.slot),
       // What the servers do without any operation, such as a migration, is not checked.
       uncompared: this.results.length === 0 ? [] : [...new Set(uncompared.map(({ name }) => name))].sort(),
@@ -53,6 +59,7 @@ export class Collector {
       this.rows = [];
       this.results = [];
       this.requests.clear();
+      this.versions.clear();
     }
   }
 
@@ -63,16 +70,17 @@ export class Collector {
   private addRequest(node: string, { method, url, body, isForm, idempotencyKey }: SinkRequest, atUs: number): void {
     const [path, query] = url.split(/\?(.*)/s);
     const name = `${method} ${this.hostNameOf(node)}${path}`;
-    // A real service performs a request once if it has an idempotency key, or if it is the same PUT or DELETE.
-    const isIdempotent = idempotencyKey !== '' || method === 'PUT' || method === 'DELETE';
-    if (isIdempotent) {
-      const identity = name + (idempotencyKey || url + body);
-      if (this.requests.has(identity)) return;
-      this.requests.add(identity);
-    }
     const value = { ...formOf(query), ...(isForm ? formOf : fieldsOf)(withoutReplicas(body)) };
     const writtenMs = required(this.setup.epochMs, 'the epoch of a boot') + atUs / 1000;
-    this.rows.push({ kind: 'request', name, value, count: 1, writtenMs });
+    // A real service performs a request once if it has an idempotency key, or if it is the same PUT or DELETE.
+    const replaces = method === 'PUT' || method === 'DELETE';
+    const identity = name + (idempotencyKey || url + body);
+    const earlier = this.requests.get(identity);
+    if (earlier !== undefined && idempotencyKey !== '') return;
+    const row: Row = earlier ?? { kind: 'request', name, value, count: 1, writtenMs };
+    if (earlier === undefined) this.rows.push(row);
+    if (replaces || idempotencyKey !== '') this.requests.set(identity, row);
+    if (replaces) append(this.versions, this.hostNameOf(node) + url, row);
   }
 }
 
