@@ -36,7 +36,7 @@ const ORDER = {
     races/bull-queues races/footprints database|races/changes placement user-index races/cause-of-failure races/operations hunt saved-run`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
     isolation fs timing tracing tracer builtins net http http2 crypto threads obstacles loader warm-code builtin-table simulated-process machine
-    node-process inline-client`,
+    shared-blocks search-cache node-process inline-client`,
 };
 /** These parts describe the input and the result of a whole run, so they may import types from later parts. */
 const RUN_TYPES = ['sim/scenario', 'sim/run'];

@@ -101,7 +101,7 @@ function definitionOf(params: DatabaseParams): MachineActorDefinition & Searcher
     start() {
       throw new Error(`${params.kind}() runs only in the simulator`);
     },
-    search: (...args) => (load('./search-cache.js') as Searcher).search(...args),
+    search: (...args) => (load('../process/search-cache.js') as Searcher).search(...args),
     bindTo(host) {
       type Entry = { bindDatabase(host: MachineHost, params: DatabaseParams): ActorSpec['definition'] };
       return (load('./machine.js') as Entry).bindDatabase(host, params);

@@ -47,7 +47,7 @@ const definition: MachineActorDefinition & Searcher = {
   start() {
     throw new Error('nodeProcess() runs only in the simulator; to deploy the program, start it with node');
   },
-  search: (...args) => (load('../database/search-cache.js') as Searcher).search(...args),
+  search: (...args) => (load('./search-cache.js') as Searcher).search(...args),
   bindTo(host) {
     return (load('./machine.js') as Pick<MachineActorDefinition, 'bindTo'>).bindTo(host);
   },

@@ -1,5 +1,5 @@
 // The entry point of the search, which `postgres` and `redis` load when a run first needs a plan.
-import { reportCompile } from '../process/host/thread-control.js';
+import { reportCompile } from './host/thread-control.js';
 import type { Scenario } from '../scenario.js';
 import { Block, blockOf, type BlockPlans } from '../races/search/block.js';
 import { deriveOnce } from './shared-blocks.js';

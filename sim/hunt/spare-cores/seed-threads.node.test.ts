@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { deriveOnce } from '../../../dist/sim/database/shared-blocks.js';
+import { deriveOnce } from '../../../dist/sim/process/shared-blocks.js';
 import { explore, exploreHere } from '../../../dist/sim/hunt/explore.js';
 import { ServersTest } from '../../../dist/sim/hunt/servers-test.js';
 import { SeedThreads } from '../../../dist/sim/hunt/spare-cores/seed-threads.js';
@@ -75,7 +75,7 @@ test('a thread that would die while it observes cannot hold up the test', async 
     hasOwnProperties: false,
   });
   const source = `const { parentPort, workerData } = require('node:worker_threads');
-    const { deriveOnce } = require('./dist/sim/database/shared-blocks.js');
+    const { deriveOnce } = require('./dist/sim/process/shared-blocks.js');
     const onWait = () => parentPort.postMessage('arrived');
     let code = 1;
     const derive = () => (onWait(), process.exit(code));
