@@ -18,7 +18,7 @@ const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
 export const OUTCOME_UNKNOWN = {
   name: 'OutcomeUnknown',
-  message: 'its worker was lost during its only attempt, so it may have had its effect',
+  message: 'its worker was lost during an attempt that must not be repeated, so it may have had its effect',
 };
 const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
 
@@ -186,13 +186,16 @@ export class Launcher {
   }
 
   #launchStep(operation: Operation, work: Work): void {
-    const { started, attempts } = operation;
-    if (started === undefined && attempts === 0 && work.policy.timeoutMs !== 0) {
+    const { started, attempts, isBetweenAttempts } = operation;
+    const { retry, timeoutMs } = work.policy;
+    // An interrupted attempt of such a step is not repeated. So each attempt needs its own `started` record.
+    const isNeverHandedOver = retry.never?.includes('handed-over') === true;
+    if ((isBetweenAttempts ? isNeverHandedOver : started === undefined) && timeoutMs !== 0) {
       this.#starting.set(operation, work);
       return this.#recordStart(operation);
     }
-    // A step with one attempt runs at most once, and an earlier execution has started this one.
-    if (started === undefined || work.policy.retry.maxAttempts !== 1) return this.#attempt(operation, work);
+    if (started === undefined || (retry.maxAttempts !== 1 && !isNeverHandedOver)) return this.#attempt(operation, work);
+    // An earlier execution has started this attempt.
     const unknown = { error: OUTCOME_UNKNOWN, mayHaveHappened: true } as const;
     this.writer.add(this.#ended(operation, { ...unknown, attempts: attempts + 1, startedMs: started.atMs }));
   }

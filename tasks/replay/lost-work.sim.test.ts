@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { checkCrashes } from '../../testing/durable/check-crashes.js';
 import { checkDeploy } from '../../testing/durable/check-deploy.js';
 import { defining, delay, fail, failureOf, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
-import type { DurableContext } from './context.js';
+import type { DurableContext, StepContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
 
 const slow = (run: DurableContext, name: string, ms = 50) => run.step(name, ({ signal }) => delay(ms, signal));
@@ -195,6 +195,24 @@ describe('a step with a single attempt', () => {
     expect([await journal.execute(body), send.mock.calls.length]).toEqual([{ type: 'returned', value: 'sent' }, 1]);
   });
 });
+
+test.each([1, 2])(
+  'a step that is never handed over is not repeated after its attempt %i was interrupted',
+  async (last) => {
+    const [journal, stop, attempts] = [new TestJournal(), new AbortController(), [] as number[]];
+    const charge = ({ attempt }: StepContext) =>
+      Promise.resolve(attempts.push(attempt)).then(() => (attempt < last ? fail('busy') : stop.abort()));
+    const body = (run: DurableContext) =>
+      run
+        .step('charge', charge, { retry: { never: ['handed-over'], immediately: ['Error'] } })
+        .catch(({ name }: Error) => name);
+    await journal.execute(body, { signal: stop.signal });
+    expect([await journal.execute(body), attempts.length]).toEqual([
+      { type: 'returned', value: 'OutcomeUnknown' },
+      last,
+    ]);
+  },
+);
 
 test('a step that is renamed while a crash interrupts it pauses the run', async () => {
   const named = (name: string) =>

@@ -57,7 +57,7 @@ export class Operation {
   hadNoEffect = true;
   /** Whether an aborted attempt did not return within the grace period. */
   isStillRunning = false;
-  /** When the latest failed attempt is retried. */
+  /** When the latest failed attempt is retried. Undefined once the start of the next one is recorded. */
   retryAtMs: number | undefined;
   #turn: number | undefined;
   #resolve: (value: unknown) => void = () => undefined;
@@ -125,6 +125,7 @@ export class Operation {
   apply(record: Started | Retrying | Ended): void {
     if (record.type === 'started') {
       this.started = record;
+      this.retryAtMs = undefined;
       return;
     }
     if (record.type === 'ended') this.ended = record;
