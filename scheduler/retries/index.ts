@@ -84,18 +84,14 @@ export function freshRetryId(run: RunRecord): string {
 const RANDOM_MAX = 0x7fff_ffff;
 
 /**
- * Derives the submission id from the failed run, so that its compensation can be resumed only once. The user may have
- * rerun the steps since then, and a second resumption would undo that work.
+ * The id of the run that resumes this run's failed compensation. Undefined if a retry would not do that. It is derived,
+ * so that there is only one such run: a second one could undo work that the user has rerun since.
  */
-function compensationRetryId({ executionId, finishedMs }: RunRecord): string {
-  const random = randomStream(`undoing ${executionId}`);
-  const parts = [finishedMs, random.between(0, RANDOM_MAX), random.between(0, RANDOM_MAX)];
-  return `undoing-${parts.map((part) => part.toString(36)).join('')}`;
-}
-
-/** The id of the run that resumes this run's failed compensation. Undefined if a retry would not do that. */
 export function resumedCompensationId(run: RunRecord): string | undefined {
-  return resumesCompensation(run) ? submittedRunId(run.task.id, compensationRetryId(run)) : undefined;
+  if (!resumesCompensation(run)) return undefined;
+  const random = randomStream(`undoing ${run.executionId}`);
+  const parts = [run.finishedMs, random.between(0, RANDOM_MAX), random.between(0, RANDOM_MAX)];
+  return submittedRunId(run.task.id, `undoing-${parts.map((part) => part.toString(36)).join('')}`);
 }
 
 export function resumesCompensation({ undo, resumes }: RunRecord): boolean {

@@ -7,7 +7,6 @@ import {
   type RunRecord,
   type TaskDefinition,
 } from '../../scheduler/model/index.js';
-import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import {
   correctedTask,
@@ -21,14 +20,13 @@ import { isNamed, isObject, refusalOf, repeatedSteps, withUndoneSteps } from '..
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, resultOf, runFinder, type AskScheduler, type SchedulerReply } from './replies.js';
-import { prepareJournal } from './step-retry.js';
+import { prepareJournal, type RetryRequest } from './step-retry.js';
 
 /*
  * Every interface retries a run through this file, so that asking twice has one effect. The API actor creates the new
  * run. It cannot tell whether there is an earlier one, because that run may be in the archive.
  */
 
-export type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
 type SendRetry = (request: RetryRequest) => Promise<SchedulerReply>;
 
 /**
@@ -55,7 +53,8 @@ export async function retryOnce(ask: AskScheduler, send: SendRetry, request: Ret
       const first = await send(sent);
       const needed = resultOf(first, 'journal-needed');
       if (needed === undefined) return first;
-      return (await prepareJournal(ask, sent, needed)) ?? send({ ...sent, hasJournal: true });
+      const refusal = await prepareJournal(ask, sent, needed);
+      return typeof refusal === 'string' ? refused(sent, refusal) : send({ ...sent, hasJournal: true });
     };
     if (!isAfresh) return createOrFind(ask, sendWithJournal, request, run);
     // The API actor refuses these, even if there is an earlier retry.

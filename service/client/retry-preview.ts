@@ -31,12 +31,10 @@ export type RetryPreview = {
   readonly omitted: number;
 };
 
-export function previewOf(all: readonly PreviewedStep[]): RetryPreview {
+/** @param all The steps of the retry, or the reason to refuse it. */
+export function previewOf(all: readonly PreviewedStep[] | string): RetryPreview {
+  if (typeof all === 'string') return { refusal: all, steps: [], omitted: 0 };
   let surplus = all.length - STEPS_MAX;
   const steps = all.filter(({ action }) => action !== 'keep' || surplus-- <= 0).slice(0, STEPS_MAX);
   return { refusal: null, steps, omitted: all.length - steps.length };
-}
-
-export function refusedPreview(refusal: string): RetryPreview {
-  return { refusal, steps: [], omitted: 0 };
 }

@@ -18,12 +18,13 @@ import {
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
-import type { RetryPreview } from './retry-preview.js';
+import { previewOf, type RetryPreview } from './retry-preview.js';
 import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
-import { failure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
+import { failure, orFailure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { isWrite, rowOf } from './request-table.js';
-import type { retryOnce, RetryRequest } from './retries.js';
+import type { retryOnce } from './retries.js';
+import type { RetryRequest } from './step-retry.js';
 import { askTraced } from './traced-request.js';
 
 /** The delay before a retry when the cluster is unavailable and the request definitely had no effect. */
@@ -101,12 +102,9 @@ export class SchedulerClient {
 
   /** Says what the retry of a durable run would do, and changes nothing. */
   async previewRetry(runId: string, repeat?: readonly string[]): Promise<RetryPreview | RequestFailure> {
-    return (await import('./step-retry.js')).previewRetry(
-      (read) => this.ask(read),
-      (request) => this.#sendRetry(request),
-      runId,
-      repeat,
-    );
+    const { previewSteps } = await import('./step-retry.js');
+    const [ask, send] = [this.ask.bind(this), this.#sendRetry.bind(this)];
+    return orFailure(async () => previewOf(await previewSteps(ask, send, runId, repeat)));
   }
 
   async #retry(request: RetryRequest): Promise<SchedulerReply> {

@@ -32,80 +32,67 @@ import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal
 import { signalKeysOf, type RetriedJournal } from '../journal/retried-signals.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
-import { orFailure, type AnswerOf, type AskScheduler, type RequestFailure, type SchedulerReply } from './replies.js';
-import { previewOf, refusedPreview, type PreviewedStep, type RetryPreview } from './retry-preview.js';
+import { resultOrThrow, runFinder, type AnswerOf, type AskScheduler, type SchedulerReply } from './replies.js';
+import type { PreviewedStep } from './retry-preview.js';
 
 /* Writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
 
 /** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
 const PATH_SEPARATOR = ' > ';
 
-type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
+export type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
 
-class NotPrepared extends Error {
-  /** @param failure Set if a request has failed, so that trying again may help. */
-  constructor(
-    reason: string,
-    readonly failure?: RequestFailure,
-  ) {
-    super(reason);
+/** A refusal. A request that has failed throws to `orFailure` instead, because trying again may help. */
+class NotPrepared extends Error {}
+
+async function orRefusal<Result>(work: () => Promise<Result>): Promise<Result | string> {
+  try {
+    return await work();
+  } catch (error) {
+    if (error instanceof NotPrepared) return error.message;
+    throw error;
   }
 }
 
-/** Resolves with undefined once the journal is stored, and otherwise with the reply to the request. */
-export async function prepareJournal(
+/** Stores the journal, or resolves with the reason to refuse the retry. Call this inside `orFailure`. */
+export function prepareJournal(
   ask: AskScheduler,
   request: RetryRequest,
   { run, retryId }: AnswerOf<'journal-needed'>,
-): Promise<SchedulerReply | undefined> {
+): Promise<string | void> {
   const copy = new JournalCopy(ask, retryId, request.repeat);
-  try {
-    await (retryId === resumedCompensationId(run)
-      ? copy.forCompensation(run)
-      : copy.write(await copy.plan(run), request));
-    return undefined;
-  } catch (error) {
-    if (!(error instanceof NotPrepared)) throw error;
-    const refusal = { type: 'not-retried', executionId: run.executionId, reason: error.message } as const;
-    return error.failure ?? { ok: true, result: refusal };
-  }
+  return orRefusal(async () =>
+    retryId === resumedCompensationId(run) ? copy.forCompensation(run) : copy.write(await copy.plan(run), request),
+  );
 }
 
 /**
- * Prepares a retry from the failed step without writing anything.
+ * Lists what the retry of a durable run would do, or resolves with the reason to refuse it. Call this inside `orFailure`.
  * @param askWithoutJournal Sends `retry-run` as it is. For a durable run, that only validates the request.
  */
-export async function previewRetry(
+export async function previewSteps(
   ask: AskScheduler,
   askWithoutJournal: (request: RetryRequest) => Promise<SchedulerReply>,
   executionId: string,
-  repeat: readonly string[] = [],
-): Promise<RetryPreview | RequestFailure> {
-  const shown = await ask({ type: 'show', executionId });
-  if (!shown.ok) return shown;
-  const { execution: run } = shown.result as AnswerOf<'shown'>;
-  if (run === null) return refusedPreview('there is no such run, or its history has been deleted');
-  if (run.task.durable !== true || run.task.executor.kind === 'workflow')
-    return refusedPreview('only a durable run has a preview');
+  repeat: readonly string[] | undefined,
+): Promise<readonly PreviewedStep[] | string> {
+  const run = await runFinder(ask)(executionId);
+  if (run === null) return 'there is no such run, or its history has been deleted';
+  if (run.task.durable !== true || run.task.executor.kind === 'workflow') return 'only a durable run has a preview';
   if (resumedCompensationId(run) !== undefined)
-    return refusedPreview('a retry only resumes the compensation of this run, so it has no steps to preview');
-  const reply = await askWithoutJournal({ type: 'retry-run', executionId, submissionId: 'preview' });
-  if (!reply.ok) return { ...reply, mayHaveHappened: false };
-  const { result } = reply;
-  if ('reason' in result) return refusedPreview(result.reason);
-  const retryId = stepRetryId(run);
-  const copy = new JournalCopy(ask, retryId, repeat);
-  try {
-    const earlier = await findRetry((runId) => copy.find(runId), run);
-    if (result.type !== 'journal-needed' || earlier !== null)
-      return refusedPreview(`it was already retried as ${earlier?.executionId ?? retryId}`);
-    const superseded = await orFailure(() => whySuperseded(ask, run));
-    if (superseded !== undefined) return typeof superseded === 'string' ? refusedPreview(superseded) : superseded;
-    return previewOf((await copy.plan(result.run)).steps);
-  } catch (error) {
-    if (!(error instanceof NotPrepared)) throw error;
-    return error.failure ?? refusedPreview(error.message);
-  }
+    return 'a retry only resumes the compensation of this run, so it has no steps to preview';
+  const result = answerOf(await askWithoutJournal({ type: 'retry-run', executionId, submissionId: 'preview' }));
+  if ('reason' in result) return result.reason;
+  const earlier = await findRetry(runFinder(ask), run);
+  if (result.type !== 'journal-needed' || earlier !== null)
+    return `it was already retried as ${earlier?.executionId ?? stepRetryId(run)}`;
+  const copy = new JournalCopy(ask, result.retryId, repeat);
+  return (await whySuperseded(ask, run)) ?? orRefusal(async () => (await copy.plan(result.run)).steps);
+}
+
+/** No request of this file creates the retry. So after a failure, the retry has certainly not happened. */
+function answerOf(reply: SchedulerReply): SchedulerAnswer {
+  return resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
 }
 
 function actionOf({ kind, undone }: Call, next: Earlier): PreviewedStep['action'] {
@@ -265,11 +252,11 @@ class JournalCopy {
     // A failed attempt ends its run as CANCELLED if a cancellation has come in the meantime.
     const hasFailed = last?.outcome === 'failed' && (state === 'FAILED' || last.endedMs === run.finishedMs);
     const hasThrown = hasFailed && !hasUnreadSignal(run);
-    if (mayBeHalfUndone(run, old, hasThrown))
+    const failed = readFailedRun(old, hasThrown);
+    if (mayBeHalfUndone(run, old, failed.calls, hasThrown))
       throw new NotPrepared(
         `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
       );
-    const failed = readFailedRun(old, hasThrown);
     // The function has returned, and will do so again without starting a step.
     const onlyReplays = hasUnreadSignal(run) && this.repeat.length === 0;
     if (!onlyReplays) return { old, failed };
@@ -281,7 +268,7 @@ class JournalCopy {
   /** A child that did not succeed has left no effect if it never began its work, or has undone all of it. */
   async #hasEffectLeft({ child, outcome, hadNoEffect }: Call): Promise<boolean> {
     if (child === undefined || (outcome !== undefined && outcome.error === undefined)) return true;
-    const first = await this.find(child.runId);
+    const first = await this.#find(child.runId);
     if (first === null || first.continued !== undefined) return true;
     const run = await this.#afterCompensation(first);
     if (run.task.durable !== true) return !hadNoEffect && hasUsedKey(run);
@@ -303,7 +290,7 @@ class JournalCopy {
   ): Promise<Prepared> {
     if (step.child === undefined || step.outcome !== undefined) return { step };
     const { runId, taskId } = step.child;
-    const first = await this.find(runId);
+    const first = await this.#find(runId);
     if (first === null) throw lost(runId);
     const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
     const again = { ...step, child: { runId, taskId, ...keys } };
@@ -326,7 +313,7 @@ class JournalCopy {
   async #requireCompensated(calls: readonly Call[]): Promise<void> {
     const runIds = calls.flatMap(({ child, outcome }) => (child && outcome?.error ? child.runId : []));
     await mapInBatches(runIds, async (runId) => {
-      const child = await this.find(runId);
+      const child = await this.#find(runId);
       if (child !== null) await this.#afterCompensation(child);
     });
   }
@@ -338,7 +325,7 @@ class JournalCopy {
       throw new NotPrepared(`its child ${executionId} is still ${state}; wait for it, or cancel it`);
     const nextId = resumedCompensationId(child);
     if (nextId === undefined) return child;
-    const next = await this.find(nextId);
+    const next = await this.#find(nextId);
     if (next !== null) return this.#afterCompensation(next);
     throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
@@ -354,7 +341,7 @@ class JournalCopy {
     }
   }
 
-  async find(executionId: string): Promise<RunRecord | null> {
+  async #find(executionId: string): Promise<RunRecord | null> {
     return (await this.#send({ type: 'show', executionId }, 'shown')).execution;
   }
 
@@ -368,7 +355,7 @@ class JournalCopy {
       pages.push(page.records);
       cursor = page.next;
     } while (cursor !== undefined);
-    if ((await this.find(executionId))?.createdMs !== createdMs) throw lost(executionId);
+    if ((await this.#find(executionId))?.createdMs !== createdMs) throw lost(executionId);
     const records = pages.flat();
     if (records.every((one) => typeof one === 'object' && one !== null && 'type' in one))
       return records as JournalRecord[];
@@ -401,17 +388,25 @@ class JournalCopy {
   }
 
   async #send<Type extends SchedulerAnswer['type']>(request: SchedulerRequest, type: Type): Promise<AnswerOf<Type>> {
-    const reply = await this.ask(request);
-    if (!reply.ok) throw new NotPrepared(reply.error, { ...reply, mayHaveHappened: false });
-    if (reply.result.type === type) return reply.result as AnswerOf<Type>;
-    throw new NotPrepared('reason' in reply.result ? reply.result.reason : `unexpected response: ${reply.result.type}`);
+    const answer = answerOf(await this.ask(request));
+    if (answer.type === type) return answer as AnswerOf<Type>;
+    throw new NotPrepared('reason' in answer ? answer.reason : `unexpected response: ${answer.type}`);
   }
 }
 
 /** Whether a forced cancellation may have ended the run after it had begun to compensate. */
-function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly JournalRecord[], hasThrown: boolean): boolean {
+function mayBeHalfUndone(
+  { undo, history }: RunRecord,
+  records: readonly JournalRecord[],
+  calls: readonly Call[],
+  hasThrown: boolean,
+): boolean {
   const stop = records.find((record) => record.type === 'stopped');
-  if (stop === undefined || stop.cause === 'finished') return owesUndoOfFailure(records);
+  // A step of this run that has failed in doubt is compensated while its function goes on.
+  if (stop === undefined || stop.cause === 'finished')
+    return calls.some(
+      ({ outcome, startedMs, isUndone }) => outcome?.error && outcome.owesUndo && startedMs !== undefined && !isUndone,
+    );
   if (stop.cause === 'failed' && !hasThrown) return true;
   if (undo !== undefined) return false;
   // A stored journal may not say which steps have an `undo`. Any step may then have one, unless the run ended by itself.
@@ -423,17 +418,6 @@ function mayBeHalfUndone({ undo, history }: RunRecord, records: readonly Journal
     return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
   };
   return stop.owesUndo === true || records.some(mayOwe);
-}
-
-/** A step that has failed in doubt is compensated while its function goes on. */
-function owesUndoOfFailure(records: readonly JournalRecord[]): boolean {
-  const owed = new Set<string>();
-  for (const record of records) {
-    if (record.type !== 'ended') continue;
-    if (record.error !== undefined && record.owesUndo === true) owed.add(record.step);
-    else if (record.kind === 'undo' && record.error === undefined) owed.delete(record.step);
-  }
-  return owed.size > 0;
 }
 
 function describeObstacles({ obstacles, steps }: Plan): string {
