@@ -102,7 +102,7 @@ function hasMark(messageId: string, mark: string): boolean {
   return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + mark));
 }
 
-/** Whether the signal came with a submission that has joined an open run. */
+/** Whether the signal came with a submission. */
 export function isSubmittedSignal(messageId: string): boolean {
   return hasMark(messageId, REQUIRED_SIGNAL) || hasMark(messageId, REPEATABLE_SIGNAL);
 }

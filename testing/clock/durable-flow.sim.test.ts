@@ -52,6 +52,14 @@ describe('a signal', () => {
     expect(carts).toHaveLength(1);
   });
 
+  test.each([{}, { dedupeWhileOpen: true }])('that has started its run must be read too: %o', async (options) => {
+    const { scheduler } = await startedScheduler();
+    const deaf = scheduler.durable('deaf', () => 'done', options);
+    const run = await deaf.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
+    await expect(run.result()).rejects.toThrow('without reading a signal from submitWithSignal');
+    expect(await (await run.retry()).result()).toBe('done');
+  });
+
   test('keeps its place among the signals of submitWithSignal, and the run that reads them all succeeds', async () => {
     const { carts, cart, add, first } = await open({});
     await add('cup');

@@ -88,21 +88,21 @@ export function countsIn(results: readonly OperationResult[]): Pick<SignalLine, 
   return { count, longCount };
 }
 
-/** The writes that add a signal to a run that is being created. */
+/** The writes that add a signal to a run that is being created. That run must read it, because no other would. */
 export function signalWrites({ executionId, task }: RunRecord, signal: Signal, atMs: number): readonly Operation[] {
   const request = { executionId, addressedTo: executionId, signal };
-  const writes = [...messageWrites(request, atMs), ...sharedReceiptWrites(request, task, atMs)];
+  const writes = [...messageWrites(request, atMs, 0, REQUIRED_SIGNAL), ...sharedReceiptWrites(request, task, atMs)];
   return task.durable === true ? writes : [...writes, putSignalRecord(executionId, false, atMs)];
 }
 
 /** The messages of one transaction are ordered by their ids, so an id includes the index in the group. */
-function idOf(request: Addressed, atMs: number, index: number): string {
+function idOf(request: Addressed, atMs: number, index: number, mark = markOf(request)): string {
   const { id, key = '' } = request.signal;
-  const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + markOf(request);
+  const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + mark;
   return start + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
 }
 
-function messageWrites(request: Addressed, atMs: number, index = 0): readonly Operation[] {
+function messageWrites(request: Addressed, atMs: number, index: number, mark?: string): readonly Operation[] {
   const { executionId, signal } = request;
   const { name, value, types } = signal;
   const [ofRequest] = receiptsOf(request);
@@ -113,7 +113,7 @@ function messageWrites(request: Addressed, atMs: number, index = 0): readonly Op
     return put(key, { executionId, untilMs: atMs + keptMs, ...(whileOpen && { whileOpen }) } satisfies ExpiringKey);
   });
   const body = { kind: 'signal', name, ...storedValue(value, types) } as const;
-  return [...putMessage(executionId, idOf(request, atMs, index), { atMs, body }), ...receipts];
+  return [...putMessage(executionId, idOf(request, atMs, index, mark), { atMs, body }), ...receipts];
 }
 
 /** The run may never turn out to be durable. Its inbox is then deleted when this record expires. */
