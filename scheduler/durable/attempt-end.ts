@@ -76,13 +76,11 @@ export function afterDurableEnd(
 
 /**
  * Whether a plain handler has used the key of a run that is not marked as durable. A lost attempt proves nothing,
- * because it may only have been about to mark the run.
+ * because it may only have been about to mark the run. Nor does a snooze: it may be waiting for the durable code.
  */
-function hasCalledPlainHandler({ history, snooze, stepsBefore, retryOf }: RunRecord): boolean {
+function hasCalledPlainHandler({ history, stepsBefore, retryOf }: RunRecord): boolean {
   // A step has `retryOf` if it may have had an effect in an earlier run of its workflow.
   if (stepsBefore !== undefined && retryOf !== undefined) return true;
-  // An amendment is a snooze too, but it leaves the first attempt unstarted.
-  if (snooze?.attempt === 1 && snooze.isUnstarted !== true) return true;
   return history.some((attempt) => attempt.outcome !== 'lost' && mayHaveHappened(attempt));
 }
 

@@ -85,16 +85,18 @@ function takesOnlyInput(source: string): boolean {
 }
 
 /** A run keeps the steps that it was submitted with, so it may lack one that a deploy has put before `work`. */
-function afterDependencies({ id, after, when = 'succeeded' }: Position, work: TaskFunction): TaskFunction {
+function afterDependencies({ id, after, when = 'succeeded', forEach }: Position, work: TaskFunction): TaskFunction {
   const isMet = (state: string | undefined): boolean => {
     if (when === 'failed' || when === 'always') return state !== undefined;
     return state === 'SUCCEEDED' || (state === 'SKIPPED' && when === 'not-failed');
   };
   return (input, context) => {
     const unmet = after.find((earlier) => !isMet(context.steps[earlier]?.state));
-    if (unmet === undefined) return work(input, context);
+    const lacksElement = forEach !== undefined && !('element' in context);
+    if (unmet === undefined && !lacksElement) return work(input, context);
+    const change = unmet === undefined ? 'is now a fan-out' : `now comes after step ${unmet}`;
     throw new PermanentFailure(
-      `not started: step ${id} now comes after step ${unmet}, but this run was submitted with other steps; check its effects, and submit it again`,
+      `not started: step ${id} ${change}, but this run was submitted with other steps; check its effects, and submit it again`,
     );
   };
 }

@@ -1,5 +1,4 @@
 import { expect, test, vi } from 'vitest';
-import { Snooze } from '../../tasks/index.js';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
@@ -7,7 +6,6 @@ import type { TestScheduler } from './test-scheduler.js';
 
 test.each<[string, (signal: AbortSignal) => unknown]>([
   ['has failed', () => fail('the response is lost')],
-  ['has snoozed', () => Promise.reject(new Snooze({ ms: 600_000 }))],
   ['was aborted by the shutdown', (signal) => delay(200_000, signal)],
 ])('a run whose plain handler %s does not go on as a durable function', async (_how, work) => {
   const [{ scheduler }, charge] = [await startedScheduler(), vi.fn()];
@@ -25,6 +23,14 @@ const work = (): number[] => [1];
 const start = (scheduler: TestScheduler) => scheduler.workflow('order').step('reserve', [], work);
 const inner = (scheduler: TestScheduler, ship: () => unknown) => scheduler.workflow('inner').step('send', [], ship);
 type Define = (scheduler: TestScheduler, ship: () => unknown) => Pick<ReturnType<typeof start>, 'name'>;
+
+test('a step that has become a fan-out is not called without an element', async () => {
+  const [{ scheduler }, ship] = [await startedScheduler(), vi.fn()];
+  const { id } = await start(scheduler).step('ship', ['reserve'], ship).submit(null, { delayMs: 600_000 });
+  const next = await deployed(scheduler, (one) => start(one).each('ship', 'reserve', ship));
+  await expect(next.run(id).result()).rejects.toThrow('is now a fan-out');
+  expect(ship).not.toHaveBeenCalled();
+});
 
 test.each<[string, Define, Define]>([
   [
