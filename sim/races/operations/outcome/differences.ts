@@ -60,9 +60,10 @@ function cellsOf(rows: readonly Difference[]): readonly Cell[] {
   return rows.flatMap(({ columns, count }) => columns.map(([label, text]) => ({ label, text, count })));
 }
 
+/** A deadline, such as `<time + 30 d>`, is data and no timestamp. */
 function areTimes(cells: readonly Cell[]): boolean {
   const values = cells.filter(({ text }) => text !== 'null');
-  return values.length > 0 && values.every(({ text }) => text.startsWith('<time'));
+  return values.length > 0 && values.every(({ text }) => text === '<time>');
 }
 
 function totalOf(items: readonly { readonly count: number }[]): number {

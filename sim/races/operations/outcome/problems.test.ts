@@ -80,6 +80,18 @@ test.each([
   expect(problem(true)).toBeDefined();
 });
 
+test('a deadline is an effect, so an interruption before it is wrong', () => {
+  const known = knowledge();
+  const renewed = update('passes', { until: null }, { until: '2025-02-14T09:00:00Z' }).map((one) => ({
+    ...one,
+    writtenMs: Date.UTC(2025, 0, 15, 9),
+  }));
+  // A time that varies between runs is masked.
+  known.comparison.noise.learn(renewed, [renewed[0], { ...renewed[1], value: { until: '2025-02-14T09:00:07Z' } }], {});
+  const problem = effectProblem(known, outcome([debit], 500), [outcome([debit, ...renewed], 200)], false);
+  expect(problem?.entries).toEqual(['ledger without passes.until']);
+});
+
 test('a summary shortens long ids, but not long names', () => {
   const differences = ['cart:f81d4fae-7dec-11d0-a765-00a0c91e6bf6', 'oauth2_authorization_requests'].map((name) => ({
     name,
