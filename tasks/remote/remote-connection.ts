@@ -23,7 +23,7 @@ export class RemoteConnection implements Connection {
   constructor(protected readonly queue: RequestQueue) {}
 
   ask({ type: verb, ...fields }: SchedulerRequest): Promise<SchedulerReply> {
-    // With `unlike`, the member responds only when the instances differ from those that the caller knows.
+    // A request for a service's instances is a long poll if it has `unlike`, which stands for the list that the caller knows.
     const kind = verb === 'instances' && 'unlike' in fields ? 'watch' : rowOf(verb as Verb).kind;
     return this.queue.call({ verb, ...fields }, kind) as Promise<SchedulerReply>;
   }

@@ -105,8 +105,8 @@ export class SimulatedHost implements SchedulerHost {
 
   async #startWorker(node: RunningNode, given: NodeConfig, options: ConfiguredNodeOptions): Promise<Started> {
     const { host } = this.process.system;
-    // List all workers as peers, so that the library does not treat this node as the only member. The simulated actors
-    // do not either.
+    // List all workers as peers, so that the library does not treat this node as the only member. That matches the
+    // membership of the simulated actors.
     const peers = Object.fromEntries(this.membership.workers.map((worker) => [worker, given.listen]));
     const config = { ...given, node: host.node, peers };
     const calls = this.process.system.device(HandlerCalls);
@@ -214,7 +214,7 @@ function withoutStackFrames(result: WorkResult): WorkResult {
   return result.ok ? result : { ...result, error: result.error.replace(/\n +at .*/g, '') };
 }
 
-/** Returns the clock and timers of one process. The library cannot import them, because all processes share it. */
+/** All simulated processes share one copy of the library, so each must pass in its own clock and timers. */
 function timeOf(process: Process): VirtualTime {
   const timers = process.builtin<typeof globalThis>('timers');
   const cancellable = (timer: object, clear: (timer: never) => void): VirtualTimer =>

@@ -4,7 +4,9 @@ import type { RecordingVerdict } from './check-recordings.js';
 
 export interface CheckedIncarnation extends Pick<ReplayedIncarnation, 'equal' | 'partial'> {
   readonly node: string;
+  /** The number in the name of the recording's file. */
   readonly life: number;
+  /** How often the node had started, according to its log. */
   readonly incarnation: number;
   readonly bytes: number;
   /** Milliseconds since the Unix epoch. */

@@ -21,7 +21,9 @@ export type TaskObservation =
   | ExecutionEnded
   | { readonly type: 'definition-accepted'; readonly executionId: string }
   | { readonly type: 'definition-refused'; readonly taskId: string; readonly reason: string }
+  /** `hadEffect` says whether the attempt performed its simulated side effect. */
   | { readonly type: 'work-ended'; readonly executionId: string; readonly attempt: number; readonly hadEffect: boolean }
+  /** Emitted every second once the cluster has recovered from its faults. */
   | { readonly type: 'calm-second' };
 
 export const taskObservation = observationReader<TaskObservation>();

@@ -51,8 +51,8 @@ async function measure(): Promise<never> {
 }
 
 /**
- * Signals the runs that have asked, one at a time, from both ends of the queue in turn. Each must finish while all the
- * others still wait, whichever of them holds the store's reserve.
+ * Signals the waiting runs one at a time, alternating between the oldest and the newest. A full store lends its spare
+ * capacity to one run, and a signalled run must finish even if one that still waits has borrowed it.
  */
 async function review(): Promise<never> {
   for (let count = 0; ; count++) {

@@ -81,9 +81,8 @@ function betweenCommands(place: Place): readonly Candidate[] {
   return rivals.last
     .filter((one) => sharesConnection(one) && one.work.id !== statement.work.id && firstShapes.includes(one.shape))
     .map((rivalCommand) => {
-      // Choose the reply at which this work waits. If the GET is the rival's first command on the connection, the
-      // latest reply will do. Otherwise that hold would block the rival's earlier commands, so prefer a reply on
-      // another connection.
+      // Hold a reply to this work until the rival has sent its GET. Redis replies in order, so a hold on the shared
+      // connection also blocks the rival's earlier commands. If it has any, prefer a reply on another connection.
       const isRivalsFirst = !rivalCommand.chain.slice(0, rivalCommand.index).some(sharesConnection);
       const held = earlier.findLast((own) => isRivalsFirst || !sharesConnection(own)) ?? lastOf(earlier);
       const how = 'sending {statement} between two commands of {rivals}';

@@ -27,6 +27,7 @@ const COMPARED_LIFETIME_MS_MIN = 450_000;
  */
 const CLOCK_ERROR_MS = 50;
 
+/** The change of one key as rows. Old members count -1 and new members +1, so only the changed ones remain. */
 export function keyRows(change: KeyChange): readonly Row[] {
   const { before, after, writtenMs, readMs, wasEdited } = change;
   const rows = new Map<string, Row>();
@@ -44,7 +45,6 @@ export function keyRows(change: KeyChange): readonly Row[] {
   for (const database of new Set([...before, ...after].map((entry) => entry.database))) {
     const [old, current] = [before, after].map((entries) => entries.find((entry) => entry.database === database));
     const [oldLifetimes, newLifetimes] = changedLifetimes(old, current, change);
-    // The members that have not changed cancel out.
     for (const [entry, lifetimes, sign] of [[old, oldLifetimes, -1] as const, [current, newLifetimes, 1] as const]) {
       if (entry === undefined) continue;
       const members = membersOf(entry.type, entry.contents, readMs);
