@@ -110,7 +110,10 @@ export class WorkRouter implements WorkPort {
   }
 
   #end(workId: number, work: WorkInput, result: AttemptResult): void {
-    const isFailure = result.snoozeMs === undefined && (result.durable?.kind ?? 'failed') === 'failed';
+    const { snoozeMs, durable: end } = result;
+    // A cancelled run is no failure, unless it has left effects that somebody must reverse.
+    const hasLeftEffects = end?.kind === 'cancelled' && end.undo === 'UNDO_FAILED';
+    const isFailure = hasLeftEffects || (snoozeMs === undefined && (end?.kind ?? 'failed') === 'failed');
     if (!result.ok && isFailure && !this.#isLeaving) this.failed(work, result.error);
     // Otherwise the node's timers would inherit the handler's async context.
     inNodeContext(virtualTime(), () => this.done(workId, result));

@@ -3,6 +3,7 @@ import { PermanentFailure } from '../../tasks/index.js';
 import { delay } from '../durable/trial.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 import { expectEnd } from './saga-safety.fixture.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
 
 /** Cancels an order that has failed, while its refund is running. */
 async function cancelDuringRefund(...failing: string[]) {
@@ -48,4 +49,17 @@ test('a run that is cancelled while it waits for an aborted step ends as cancell
   await scheduler.advance(1_000);
   expect(await run.cancel()).toBe(true);
   await expectEnd(run, 'CANCELLED');
+});
+
+test('a cancelled run whose compensation fails logs a warning', async () => {
+  const { scheduler, warnings } = await startedScheduler();
+  const undo = () => Promise.reject(new PermanentFailure('no refunds'));
+  const order = scheduler.durable('order', (_input: null, run) =>
+    run.step('charge', () => 1, { undo }).then(() => run.waitFor('review')),
+  );
+  const run = await order.submit(null);
+  await scheduler.advance('1s');
+  await run.cancel();
+  await expectEnd(run, 'CANCELLED');
+  expect(warnings).toEqual(['attempt-failed']);
 });
