@@ -34,6 +34,7 @@ const HAS_PG = isInstalled('pg');
 const NODE_FAULTS = ['slow-disk', 'unsynced-lost', 'rename-lost', 'torn-sectors'];
 
 const NETWORK_FAULTS = ['reset', 'hold', 'half-open', 'slow-link'];
+/** Each of these has a file of the same name in `programs/replacements/`. */
 const REPLACED_MODULES = [
   'runtime/node/requests/tunable',
   'service/config/history-limits',
@@ -89,6 +90,7 @@ function workItem(atMs: number, item: Job | Operation): WorkItem {
   return { atMs, to: 'user/process' as WorkItem['to'], message: { type: 'message', value: JSON.stringify(item) } };
 }
 
+/** Draws the jobs and operations, each with the time at which the simulator sends it to the user's process. */
 function drawWorkload(dice: Dice, hand: Hand, application: Application): WorkItem[] {
   const { cluster, members } = application;
   let jobCount = 0;

@@ -40,6 +40,7 @@ export interface Application {
   readonly apps: readonly string[];
   /** How a member is configured. With `folder`, it has the default settings and no HTTP API. */
   readonly settings: 'folder' | 'http' | 'config';
+  /** Where members keep finished runs and logs. With `absent`, SQLite cannot be loaded. */
   readonly archive: 'absent' | 'sqlite' | 'postgres';
   readonly concurrency: number;
   readonly prefetch: number;
@@ -69,14 +70,17 @@ export interface ClusterSpec {
    */
   readonly delaysRows: boolean;
   readonly proxy: {
+    /** If true, the proxy sends a response only when it is complete. */
     readonly buffers: boolean;
     readonly maxBodyBytes: number;
+    /** The share of requests that the proxy disturbs during the fault phase. */
     readonly failurePercent: number;
     /** The proxy goes down for a while after it has forwarded this many submissions. 0 means never. */
     readonly stopsAfter: number;
   };
 }
 
+/** One generated task. Only a workflow has `steps`. `programs/host/tasks.ts` registers it. */
 export interface TaskSpec {
   readonly name: string;
   readonly kind: 'handler' | 'batch' | 'thread' | 'workflow' | 'durable';
@@ -113,6 +117,7 @@ export interface WorkflowStep {
 /** Describes one handler, step or compensation. If it succeeds, it has one side effect. */
 export interface Work {
   readonly ms: number;
+  /** How many lines the work logs. Each is padded to `lineLength` characters. */
   readonly lines: number;
   readonly lineLength: number;
   readonly result: ValueSpec;
@@ -170,11 +175,19 @@ export interface Job {
    * outbox, in a transaction that commits or rolls back.
    */
   readonly via: 'task' | 'definition' | 'date' | 'commit' | 'rollback';
+  /** The user sends these in order, and waits `afterMs` before each. */
   readonly signals: readonly { readonly name: string; readonly afterMs: number; readonly payload: ValueSpec }[];
+  /** If true, the user streams the run's log while it waits for the result. */
   readonly followsLog: boolean;
   /** If true, the user starts the job only when the scheduler has recovered from all faults and restarts. */
   readonly awaitsCalm?: boolean;
-  /** What the user does with the job: await its result, cancel it, submit it several times, and so on. */
+  /**
+   * What the user does with the job (`programs/user/jobs.ts`):
+   * - `await` only waits for the result, and `repeat` then retries the run with another input.
+   * - `repair` fixes the `broken` work and retries the run. `repair-undo` does that for a broken compensation.
+   * - `duplicates` submits `count` times with one key, and `burst` submits `count` runs in one `submitMany`.
+   * - `shards` submits one run with `count` shards.
+   */
   readonly story:
     | { readonly kind: 'await' | 'repeat' | 'repair' | 'repair-undo' }
     /** Without `afterMs`, the user cancels as soon as waiting for the result fails, as it does in a crash. */

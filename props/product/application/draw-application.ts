@@ -25,8 +25,8 @@ export function drawApplication(dice: Dice, hand: Hand, isCluster: boolean): App
   if (theme === 'shared-archive' || theme === 'restart') features.push('logs');
   const hasSmallStore = drawHasSmallStore(dice, hand);
   const isReplicated = isCluster && drawIsReplicated(dice, theme);
-  const wrapped = dice.pick(['batch', 'batch', 'batch', 'thread']);
-  const kinds = ['handler', 'durable', 'durable', 'workflow', 'handler', wrapped] as const;
+  const wrappedHandlerKind = dice.pick(['batch', 'batch', 'batch', 'thread']);
+  const kinds = ['handler', 'durable', 'durable', 'workflow', 'handler', wrappedHandlerKind] as const;
   const application: Application = {
     theme,
     features,
@@ -99,6 +99,7 @@ function drawCluster(dice: Dice, { theme, members, apps, capacityBytes }: Applic
   };
 }
 
+/** Draws the task at `index` of `Application.tasks`. Only a configuration file can allow a webhook for `onFailure`. */
 function drawTask(
   dice: Dice,
   kind: TaskSpec['kind'],

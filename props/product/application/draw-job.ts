@@ -23,6 +23,7 @@ const SMALL_SIZES = [0, 1, 20, 20, 300];
  */
 const LARGE_SIZES = [5_000, 9_000, 20_000, 70_000, 140_000, 440_000];
 
+/** Three ways for a log to be large: long lines, many lines, and more bytes than an attempt may keep. */
 const LONG_LOGS = [
   { lines: 2, lineLength: 20_000 },
   { lines: 1_100, lineLength: 0 },
@@ -43,6 +44,7 @@ export function drawJob(dice: Dice, application: Application, id: string): Job {
   }
 }
 
+/** Draws a job without regard to the seed's features: a task, a story, and then a program and options that fit both. */
 function drawAnyJob(dice: Dice, application: Application, id: string): Job {
   // Durable functions are listed twice, to be drawn twice as often.
   const task = dice.pick([...application.tasks, ...application.tasks.filter(({ kind }) => kind === 'durable')]);
@@ -168,6 +170,7 @@ class ProgramDrawer {
     private readonly repairs: number,
   ) {}
 
+  /** With `failure`, the run fails in that way. By default only a submitted run can fail, and a child succeeds. */
   program(task: TaskSpec, depth: number, failure = depth === 0 ? this.#failure() : undefined): Program {
     const { dice } = this;
     const empty = { task: task.name, work: [], statements: [], repairs: this.repairs };
@@ -201,6 +204,7 @@ class ProgramDrawer {
     return this.story.kind === 'repair-undo' || this.dice.oneIn(5) ? 'rejects' : undefined;
   }
 
+  /** Draws a value of one of `sizes`. By default it is usually small, and sometimes large. */
   #value(sizes?: readonly number[]): ValueSpec {
     const { dice, story } = this;
     // A small store or a job with many runs cannot take the largest values.
@@ -304,6 +308,9 @@ class ProgramDrawer {
     return { kind: 'step', work: this.#work(), ...this.#undo() };
   }
 
+  /**
+   * Half of the time, a compensation to spread into a statement. Never for `repair`, which uses `#broken`.
+   */
   #undo(): { undo: Work } | undefined {
     if (this.story.kind === 'repair') return undefined;
     return this.dice.maybe(2, { undo: { ...this.#work(), result: NO_VALUE } });
@@ -327,6 +334,7 @@ class ProgramDrawer {
     return { kind: 'all', branches: this.dice.list(3, 9, () => ({ kind: 'call', child, isOrdered })) };
   }
 
+  /** Draws a step that fails with `behaviour`, or sometimes a call of a child that fails. */
   #failing(depth: number, behaviour: Work['behaviour']): Extract<Statement, { kind: 'step' | 'call' }> {
     if (depth === 0 && this.dice.oneIn(3))
       return { kind: 'call', child: this.#child(undefined, behaviour === 'broken' ? behaviour : 'rejects') };
@@ -353,6 +361,7 @@ class ProgramDrawer {
     return { kind: 'wait', signal, ...(hasTimeout && { timeoutMs: this.dice.pick([-1, 500, 2_000]) }) };
   }
 
+  /** Adds a signal for the user to send. */
   #signal(name: string): void {
     this.signals.push({ name, afterMs: this.dice.pick([0, this.dice.between(0, 2_000)]), payload: this.#value() });
   }

@@ -12,6 +12,7 @@ export function drawOperations(
   const { theme, features, cluster } = application;
   // A cart's run ends 500 ms after its last item (`programs/host/durable.ts`), so the middle gap races with that end.
   const gapsMs = dice.list(2, 6, () => dice.pick([0, dice.between(480, 530), 900]));
+  // `maybe(1, …)` always returns its operation, so a theme or feature that needs one gets it.
   const operations: (Operation | undefined)[] = [
     ...drawForTheme(dice, application),
     dice.maybe(theme === 'pauses' ? 1 : 6, {

@@ -28,10 +28,13 @@ export type ProductObservation =
   | ({ type: 'effect' } & Effect)
   /** A durable function saw a value that must be the same in every replay. */
   | { type: 'value-seen'; path: string; value: string; isInput: boolean }
+  /** A durable function started a sleep or wait of `ms`, or that time ran out. Only a timed-out wait has `signal`. */
   | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number; signal?: string }
   | { type: 'signal-read'; path: string; signal: string }
+  /** A durable function's task ran as a plain handler, in the release `plain`. */
   | { type: 'plain-handler-called'; path: string }
   | { type: 'event-emitted'; event: string; runId: string; attempt: number; result: string }
+  /** An `onFailure` notification arrived, with the idempotency key `key`. */
   | { type: 'alerted'; runId: string; key: string }
   | { type: 'logged'; level: string; message: string; runId: string; fields: string }
   | { type: 'mismatch' | 'uncaught' | 'exercise-failed'; message: string }
@@ -45,7 +48,9 @@ export type ProductObservation =
       type: 'phase';
       phase: 'hosts-up' | 'backup' | 'restored' | 'archive-deleted' | 'proxy-down' | 'audit' | 'audited';
     }
+  /** Relates the wall clock, in which the scheduler records times, to the time of the simulation. */
   | { type: 'clock-read'; wallMs: number }
+  /** Ends the simulation. `unfinished` is empty unless the user gave up waiting. */
   | { type: 'user-finished'; unfinished: readonly string[] };
 
 /**

@@ -8,7 +8,9 @@ import { insist } from './insist.js';
 import { CONNECTION, readPlan, TOKEN, largeValue, VALUES, type Writer } from './plan.js';
 import { registerSaga, registerWorkflow } from './tasks.js';
 
+/** For this long, the task `sink` is paused and no run gets its `review` signal. */
 const PILE_UP_MS = 20_000;
+/** After this long, the user reports the work that is still open. */
 const DEADLINE_MS = 900_000;
 const SCHEDULES = 6;
 /** How many runs each writer submits. Default: `VALUES`. */
@@ -32,6 +34,7 @@ const RUNS: Partial<Record<Writer, number>> = {
 const scheduler = new Scheduler({ ...CONNECTION, concurrency: 0, log() {} });
 const workflow = registerWorkflow(scheduler);
 const saga = registerSaga(scheduler);
+/** The task of the writers `inputs`, `ticks` and `child-inputs`. Its runs fill the store while it is paused. */
 const sink = scheduler.task('sink');
 /** The work that the user is still waiting for. */
 const unfinished = new Set<string>();

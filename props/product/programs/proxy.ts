@@ -14,6 +14,7 @@ const { buffers, maxBodyBytes, failurePercent, stopsAfter } = cluster.proxy;
 const members = [...application.members, ...cluster.spares];
 /** The proxy sends a page of its own before or after forwarding, drops the response, or forwards the request twice. */
 const FAILURES = ['page-before', 'page-after', 'cut', 'repeat'] as const;
+/** The statuses of the proxy's own pages. A client must not mistake any of them for a member's response. */
 const STATUSES = [200, 302, 400, 401, 403, 404, 429, 500, 502, 503, 504];
 /** A member is avoided for this long after a failed connection. */
 const AVOID_MS = 3_000;

@@ -23,8 +23,8 @@ function slotHolders(history: History, excuses: Excuses): Attempt[] {
     const { path, token, outcome, atMs, endMs } = attempt;
     const isInterrupted = outcome === undefined || outcome === 'aborted' || history.isRewound(path);
     const isLast = !history.attempts.some((other) => other.path === path && other.token > token);
-    const isStored = isLast && history.succeeded('result', path)[0]?.value.state === 'SUCCEEDED';
-    const keptLease = isStored || history.isCalm(atMs, endMs);
+    const isFinalSuccess = isLast && history.succeeded('result', path)[0]?.value.state === 'SUCCEEDED';
+    const keptLease = isFinalSuccess || history.isCalm(atMs, endMs);
     if (!excuses('slot may be lost', isInterrupted || !keptLease)) holders.push(attempt);
   }
   return holders;
@@ -80,6 +80,7 @@ export function* orderHolds(history: History, excuses: Excuses): Iterable<string
     .succeeded('submit')
     .filter(({ path }) => history.jobOf(path).options.orderKey !== undefined && history.jobOf(path).via !== 'commit');
   for (const { path, atMs, value } of ordered) {
+    // `value` has the runs of one submission, which was confirmed at `atMs`.
     const later = ordered.filter(
       (other) =>
         history.submittedMs(other.path) > atMs && namespaceOf(history, other.path) === namespaceOf(history, path),
@@ -146,9 +147,9 @@ export function* ticksRun(history: History, excuses: Excuses): Iterable<string> 
     const [read] = history.succeeded('ticks', path);
     if (story.kind !== 'schedule' || read === undefined) continue;
     // The first tick is at least 500 ms after the call. So a call that took under 400 ms was in time for it.
-    const isOwed = atMs - startMs < 400 && history.isCalm(history.submittedMs(path), read.atMs);
+    const mustHaveTicked = atMs - startMs < 400 && history.isCalm(history.submittedMs(path), read.atMs);
     const owed = story.options.overlap === 'allow' ? story.ticks : 1;
-    const least = excuses('ticks during a fault', !isOwed) ? 0 : owed;
+    const least = excuses('ticks during a fault', !mustHaveTicked) ? 0 : owed;
     if (read.value.length < least || read.value.length > story.ticks)
       yield `${read.value.length} of the ${story.ticks} ticks of ${path} ran`;
   }

@@ -20,6 +20,7 @@ import { isWithin, parsePath, rootOf } from '../application/path.js';
 import { append, uniqueBy } from '../../../runtime/collections/lists.js';
 
 type Seen = ProductObservation | { type: 'node-started' } | { type: 'process-exited'; code: number };
+/** An observation of one type, with the node that reported it and the time. */
 type Stamped<Type> = Seen & { type: Type; node: string; atMs: number };
 /** A call of the user to a host. It started at `startMs`, and ended at `atMs`. */
 export type Call<Value = unknown> = Stamped<'called'> & { readonly startMs: number; readonly value: Value };
@@ -69,10 +70,15 @@ export class History {
     return (this.seen.get(type) ?? []) as Stamped<Type>[];
   }
 
+  /**
+   * The user's calls of one method of the hosts, in the order of their ends. With `path`, only those made for that
+   * path.
+   */
   calls(name: CallName, path?: string): Call[] {
     return this.#calls.filter((call) => call.call === name && (path === undefined || call.path === path));
   }
 
+  /** The calls that returned a value. For `result`, that value may still describe a run that failed. */
   succeeded<Name extends CallName>(name: Name, path?: string): Call<ValueOf<Name>>[] {
     return this.calls(name, path).filter(({ failure }) => failure === NO_FAILURE) as Call<ValueOf<Name>>[];
   }
@@ -88,10 +94,12 @@ export class History {
     return this.jobs.some(({ id }) => id === parsePath(path).job);
   }
 
+  /** Whether the user tried to retry the submitted run that the work belongs to. */
   isRetried(path: string): boolean {
     return this.calls('retry', rootOf(path)).length > 0;
   }
 
+  /** The task of the path's job. For the path of a child, that is the parent's task. */
   taskOf(path: string): TaskSpec {
     return taskOf(this.application, this.jobOf(path).program);
   }
@@ -143,6 +151,7 @@ export class History {
     return lastResult === undefined || lastResult.atMs > this.phaseMs('backup') || parsePath(path).isDetached;
   }
 
+  /** Whether one of `nodes`, or by default any node, may have been down during this period. */
   hasCrash(fromMs: number, toMs: number, nodes?: readonly string[]): boolean {
     const starts = Map.groupBy(this.all('node-started'), ({ node }) => node);
     const restarts = [...starts.values()].flatMap((ofNode) => ofNode.slice(1));

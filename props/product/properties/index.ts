@@ -11,10 +11,12 @@ import * as refusals from './refusals.js';
 
 type Seen = ProductObservation | { type: 'process-exited'; code: number };
 
+/** Makes a property that fails as soon as `violation` returns a message for an observation. */
 function never(violation: (seen: Seen) => string | false): () => Monitor {
   return () => ({ isTripwire: true, observe: ({ observation }) => violation(observation as Seen) || undefined });
 }
 
+/** Makes a property that at least one seed of a hunt must reach. */
 function sometimes(happens: (seen: Seen) => boolean): () => Lookout {
   return () => ({ observe: ({ observation }) => happens(observation as Seen) });
 }

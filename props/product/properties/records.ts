@@ -22,6 +22,7 @@ const CLOCK_ERROR_MS = 1_000;
 /** The most that an idle store may hold: dedupe keys, schedules and the cluster's own records. */
 const IDLE_STORE_BYTES = 60_000;
 
+/** The responses to the audit's calls of `list`, in the order of their arrival. */
 function auditedLists(history: History): ValueOf<'list'>[] {
   return history.succeeded('list').flatMap(({ atMs, value }) => (atMs > history.phaseMs('audit') ? value : []));
 }
@@ -95,6 +96,7 @@ export function* listsAreTrue(history: History, excuses: Excuses): Iterable<stri
         yield `the search ${JSON.stringify(search)} ${isFound ? 'finds' : 'misses'} ${run.runId}`;
     }
   }
+  // Last, a reported gap needs a cause: both a disturbance and a way to lose runs.
   const isDisturbed = !history.isCalm(0, Infinity) || history.hasArchiveOutage;
   // Only these remove runs from the store or the archive within a seed.
   const mayLoseRuns =

@@ -101,10 +101,10 @@ export async function timeouts(scheduler: Scheduler): Promise<void> {
   const spans: { startMs: number; abortMs: number }[] = [];
   const task = scheduler.handle(
     'timeouts',
-    async (beats: boolean, { signal, heartbeat, progress }) => {
+    async (sendsHeartbeats: boolean, { signal, heartbeat, progress }) => {
       const startMs = performance.now();
       progress('started');
-      const timer = setInterval(() => beats && heartbeat(), 300);
+      const timer = setInterval(() => sendsHeartbeats && heartbeat(), 300);
       await outcomeOf(untilAborted(signal));
       clearInterval(timer);
       spans.push({ startMs, abortMs: performance.now() });
@@ -177,6 +177,7 @@ export async function logs(scheduler: Scheduler): Promise<void> {
 export async function rollouts(scheduler: Scheduler): Promise<void> {
   const failures = randomInt(2, 4);
   const run = scheduler.handle('rollout-next', (isGood: boolean) => (isGood ? 'next' : fail()));
+  // The input says whether the version `next` succeeds. The stable version always does.
   const task = scheduler.handle('rollout', (_isGood: boolean) => 'stable', {
     retry: { initialMs: 700, multiplier: 1 },
     rollout: {

@@ -29,6 +29,7 @@ import { itemAt, required } from '../../../required.js';
 import type { Exercise } from '../../application/themes.js';
 
 type Accepted = { path: string; runId: string; isDuplicate: boolean };
+/** A listed run. `endedMs` is wall-clock time, or 0 while the run is open. */
 type Listed = { runId: string; task: string; attempts: number; reason: string; endedMs: number };
 /** Consecutive lines that one call of a handler wrote. */
 type LineRange = { id: string; from: number; count: number; length: number };
@@ -101,7 +102,10 @@ export class Calls {
     return this.client.run(runId).cancel({ force });
   }
 
-  /** No wait needs the signals that a failed run has left unread. So if a refusal names some, they are given up. */
+  /**
+   * Returns the id of the new run. A retry can be refused because the failed run left signals unread, and the error
+   * then names them as `unread:…`. No generated wait needs those signals, so a second try lists them in `repeat`.
+   */
   async retry(runId: string, fromFailedStep: boolean): Promise<string> {
     const run = this.client.run(runId);
     const next = await run.retry({ fromFailedStep }).catch((error: unknown) => {
@@ -286,6 +290,7 @@ export class Calls {
     return inTransaction(async (client) => (await client.query('SELECT id FROM orrery_outbox')).rows.length);
   }
 
+  /** The side effects that the work has written to PostgreSQL. */
   effects(): Promise<Effect[]> {
     return inTransaction(async (client) => (await client.query<Effect>('SELECT * FROM effects')).rows);
   }

@@ -11,6 +11,7 @@ const SHRINKING: FaultPoints = application.batchSize ? { 'store.shrink-batch': 8
 /** A remote application has actors only while an exercise runs a scheduler of its own. */
 const isRemote = application.cluster !== undefined && application.apps.includes(hostname());
 
+/** The seed's rates, until the operator replaces them. The replacement is stored, so it survives a crash. */
 let percents = readState().faultPoints ?? (isRemote ? {} : application.faultPoints);
 
 /** A fault point that fires on chosen visits. The store's points are visited once for each request. */
@@ -22,6 +23,7 @@ export interface AimedFault {
   readonly when: (visit: number) => boolean;
 }
 
+/** The faults that exercises are injecting now (`withFaults` in `exercises/interruptions.ts`). */
 export const aimedFaults = new Set<AimedFault & { visits: number }>();
 
 /** Counts an actor's visit to a fault point, and returns whether the fault fires. */

@@ -21,6 +21,7 @@ const ARCHIVE_FOLDER = `${DATA_FOLDER}/archive`;
 
 const stateAtBoot = readState();
 let scheduler: Scheduler | undefined;
+/** Undefined until the scheduler has started. */
 let calls: Calls | undefined;
 
 /** The operator's calls. They work even while the scheduler is stopped. */
@@ -46,6 +47,7 @@ const administration = {
   hasLateRows,
   deliverLateRows,
 
+  /** Records that the job has been repaired `count` times. Its `broken` work reads that number. */
   async repair(job: string, count: number): Promise<void> {
     changeState({ repairs: { ...readState().repairs, [job]: count } });
   },
@@ -57,6 +59,7 @@ function failureOf(error: unknown): Failure {
   return error instanceof DatabaseFailure ? 'unknown' : 'unexpected';
 }
 
+/** Invokes the method that a line names, and returns the reply. After a failure, `value` is the error as a string. */
 async function respond(line: string): Promise<object> {
   const { id, call, args } = JSON.parse(line) as { id: number; call: string; args: unknown[] };
   const target = call in administration ? administration : calls;

@@ -10,6 +10,7 @@ import { pool, throughDriver } from './database.js';
 const RUN_ID = /(?<="run_id\\*": ?\\*")[^\\]+/g;
 
 let delaysRows = application.cluster?.delaysRows === true && hostname() === 'app1';
+/** Releases the rows that are held back. Undefined until some have been. */
 let deliver: (() => void) | undefined;
 
 export function startRelay(client: Pick<Scheduler, 'relay'>): void {
@@ -25,6 +26,7 @@ export function deliverLateRows(): void {
   deliver?.();
 }
 
+/** Wraps a query function, to report its rows and hold them back. A `pg` pool is returned unchanged. */
 function withReports(driver: Queryable): Queryable {
   if (typeof driver !== 'function') return driver;
   return async (text, values) => {

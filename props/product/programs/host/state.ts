@@ -8,10 +8,13 @@ export interface HostState {
   readonly release: Release;
   /** How often each job has been repaired. */
   readonly repairs: Readonly<Record<string, number>>;
+  /** The members that this machine's configuration file names. */
   readonly peers: readonly string[];
+  /** If true, the process takes the operator's calls but starts no scheduler. A spare member starts like this. */
   readonly isStopped: boolean;
   /** A backup, in base64, to restore before the next start. Empty if there is none. */
   readonly backup: string;
+  /** What to do to the archive before the next start. */
   readonly archive: ArchiveFate;
   /** If set, the archive keeps runs for only an hour, or keeps only a megabyte of them. */
   readonly archiveLimit?: 'age' | 'size';

@@ -21,6 +21,7 @@ import { cart, Interpreter } from './durable.js';
 import { handle, type Input } from './work.js';
 import { defineWorkflow } from './workflow.js';
 
+/** Stands for any class instance that a schema returns. */
 class Money {
   readonly cents = 5;
 }

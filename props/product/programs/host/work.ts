@@ -63,6 +63,7 @@ export function readInput(input: Input, dueAt: Date | undefined): Owner {
   return { program, path: copyOf(input.path, Number(dueAt)) };
 }
 
+/** The handler of every generated plain, batched and threaded task. It performs the program's only piece of work. */
 export function handle(input: Input, context: HandlerContext): Promise<unknown> {
   const owner = readInput(input, context.dueAt);
   const path = context.shard === undefined ? owner.path : `${owner.path}/${context.shard.index}`;
@@ -127,6 +128,7 @@ function isRepaired({ program }: Owner, path: string): boolean {
   return (readState().repairs[rootOf(path)] ?? 0) >= program.repairs;
 }
 
+/** Throws or hangs as the work's behaviour says, before the effect. Returns if this attempt may go on. */
 async function misbehave(
   path: string,
   { behaviour }: Work,

@@ -50,6 +50,10 @@ function undoStep(id: string, input: Input, context: HandlerContext): Promise<un
   return perform(owner, undoOf(`${owner.path}/${id}`), UNDO, context as RunningStepContext);
 }
 
+/**
+ * Adds one generated step, which performs element `index` of the run's `work`. `resultOfStep` in
+ * `application/expected.ts` must predict what each kind returns.
+ */
 function addStep(
   scheduler: Scheduler,
   workflow: GeneratedWorkflow,

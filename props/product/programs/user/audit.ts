@@ -31,6 +31,10 @@ export async function drain(): Promise<void> {
   for (const size of sizes) await auditor.insist('fill', size);
 }
 
+/**
+ * Lists all runs, tries searches, and reads each ended run and the statistics. It checks nothing itself: every call is
+ * reported, and the properties check the replies.
+ */
 export async function audit(jobs: readonly Job[]): Promise<void> {
   // Responses of the HTTP API can be a second old.
   await sleep(1_000);

@@ -76,6 +76,7 @@ export class Caller {
     private readonly host?: string,
   ) {}
 
+  /** Makes a call, and reports its reply as `called`. A failure is part of the reply, and is not thrown. */
   async once<Name extends CallName>(call: Name, ...args: Parameters<HostCalls[Name]>): Promise<Reply<ValueOf<Name>>> {
     const startMs = performance.now();
     const type = IN_FLIGHT[call];

@@ -11,6 +11,7 @@ import { copyOf } from '../../application/path.js';
  * effect happens twice, and a property fails.
  */
 const WITHOUT_EFFECT: readonly Failure[] = ['unavailable', 'rejected'];
+/** The failures after which the user repeats an idempotent call. */
 export const TRANSIENT: readonly Failure[] = ['unavailable', 'unknown'];
 
 /** Maps run ids to paths, for each run that the user has seen finish. */
@@ -45,6 +46,7 @@ async function submit(job: Job, path: string, paths: readonly string[]): Promise
   return (await user.retrying(paths.length > 1 ? [] : WITHOUT_EFFECT, 'submit', job, paths)) ?? [];
 }
 
+/** Waits for the run to end, notes it for the audit, and returns its final state. */
 export async function awaitResult(user: Customer, runId: string): Promise<string> {
   const { state } = await user.insist('result', runId);
   endedRuns.set(runId, user.path);
@@ -72,6 +74,7 @@ async function follow(job: Job, user: Customer, runId: string): Promise<void> {
   } else if (state === 'FAILED') await repair(job, user, runId, 1);
 }
 
+/** Waits `afterMs`. Without it, waits until one request for the result ends, by a response or a failure. */
 function untilCancellation(user: Customer, runId: string, afterMs: number | undefined): Promise<unknown> {
   return afterMs === undefined ? user.once('result', runId) : sleep(afterMs);
 }

@@ -33,6 +33,7 @@ const SLOW_EXERCISES: readonly Exercise[] = [
 ];
 
 const jobs: Job[] = [];
+/** The work that starts only after the faults. */
 const calmWork: (() => Promise<unknown>)[] = [];
 const exercises: Exercise[] = [];
 const runningJobs: Promise<unknown>[] = [];

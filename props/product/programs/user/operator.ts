@@ -13,9 +13,12 @@ import { describe } from '../../application/values.js';
 const RELOAD = null;
 
 const operator = new Caller('operator');
+/** The number of the latest `configure`, by which a host recognises a repeated call. */
 let lastChange = 0;
 let cartItemCount = 0;
+/** The end of the queue of procedures. A procedure is an operation of several steps that must not overlap another. */
 let lastProcedure: Promise<unknown> = Promise.resolve();
+/** The releases that have been deployed, oldest first. */
 const releases: Release[] = [];
 const pausedTasks = new Set<string>();
 /** The current members. Replacing a member changes them. */

@@ -7,6 +7,7 @@ import { configure } from './operator.js';
 
 /** Runs can be pruned once they are a minute old, and a busy archive is pruned every minute. */
 const PRUNED_MS = 65_000;
+/** A filler is a run whose only purpose is to take this much space in the archive. */
 const FILLER_BYTES = 80_000;
 const FILLER_COUNT = 16;
 /** A schedule is named after its job or probe. */

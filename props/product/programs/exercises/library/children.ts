@@ -31,6 +31,7 @@ async function failedChildren(scheduler: Scheduler): Promise<void> {
   );
   const parent = scheduler.durable(ledger.name, async (_input: null, run) => {
     const { undoing } = scriptOf(run, ledger);
+    // Resolves with the child's error as a string. The child `throws`, returns `code`, or is too `slow`.
     const call = (kind: string): Promise<string> => run.call(kind, child, kind, undoing(kind)).then(() => '', String);
     const [thrown, unstored] = await Promise.all([call('throws'), call('code')]);
     expectMention('the error of a child', thrown, 'card declined');
@@ -40,6 +41,7 @@ async function failedChildren(scheduler: Scheduler): Promise<void> {
     expect("a child with its parent's order key", await outcomeOf(sharing), 'TaskRejected');
     fail();
   });
+  // The child that threw is known to have had no effect, so only the other two are compensated.
   await ledger.play(() => parent.submit(null, { orderKey: ledger.name }), [{ calls: '-code? -slow?', end: 'FAILED' }]);
 }
 

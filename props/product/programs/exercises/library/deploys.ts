@@ -12,6 +12,7 @@ import { Ledger } from './ledger.js';
 
 /** The ways in which the new code differs from the journal. */
 const CHANGES = ['renamed', 'removed', 'kind', 'handler', 'schema'] as const;
+/** `patched` guards new code with `run.patched`, and `deprecated` has dropped the old branch. */
 type Version = 'old' | 'patched' | 'deprecated';
 
 /**
@@ -70,6 +71,8 @@ export async function deploys(): Promise<void> {
   // A handle belongs to one scheduler, so each deploy needs new ones.
   const current = ({ id }: Run<unknown>): Run<unknown> => own.scheduler.run(id);
   const wake = (runs: Run<unknown>[]) => Promise.all(runs.map((run) => current(run).signal('go', 'woken')));
+  // The input says where a run is at the first deploy: waiting between its two branches, waiting before both, or inside
+  // its first step.
   const older = await own.scheduler.task('patch').submitMany(['waits', 'waits first', 'interrupted']);
   const changed = await Promise.all(CHANGES.map((change) => own.scheduler.task(change).submit(null)));
 
@@ -81,6 +84,7 @@ export async function deploys(): Promise<void> {
   await sleep(REACTION_MS);
   expectMention('why a run is paused', await current(itemAt(changed, 1)).heldBack(), 'book');
 
+  // The rollback lets the changed runs continue, and pauses the newer run, which has taken the patched branch.
   await deploy('old', 'close');
   await wake([newer]);
   expect('the runs after a rollback', await resultsOf(changed.map(current)), ['CANCELLED', ...Array(4).fill('woken')]);

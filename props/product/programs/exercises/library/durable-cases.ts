@@ -16,6 +16,7 @@ export interface Script {
 }
 
 export interface DurableCase {
+  /** The durable function. Its last parameter is the task that runs `child` below. */
   readonly main: (script: Script, input: unknown, child: Task<unknown, unknown>) => Promise<unknown>;
   /** Default: a handler that calls the ledger with its input. */
   readonly child?: (script: Script, input: unknown) => Promise<unknown>;

@@ -97,6 +97,7 @@ export async function interruptedBatches(scheduler: Scheduler): Promise<void> {
     return inputs[0] === 'hold' ? untilAborted(signal) : inputs.filter((input) => input !== 'omitted');
   };
   const task = scheduler.handle('interrupted-batch', batched(work, { maxSize: 3, maxWaitMs: 1_500 }), ONCE);
+  // This run is cancelled while it waits for its batch, so the next batch has neither its input nor its deadline.
   const cancelled = await task.submit('cancelled');
   await sleep(REACTION_MS);
   await cancelled.cancel();
@@ -199,6 +200,8 @@ export async function threads(scheduler: Scheduler): Promise<void> {
     heartbeatMs: 1_500,
     retry: { initialMs: 10 },
   });
+  // The fourth attempt returns the input, whether the second could send heartbeats, and its own number
+  // (`thread-work.ts`).
   const input = [typed(1), Buffer.from('bytes')];
   expect('the result of a thread', await (await task.submit(input)).result(), [input, true, 4]);
   const strict = scheduler.task(task.name, { retry: { initialMs: 600_000, never: ['RangeError'] } });

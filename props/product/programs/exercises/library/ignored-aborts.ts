@@ -33,6 +33,7 @@ async function stuckHandler(scheduler: Scheduler): Promise<void> {
   expectGaps('starts after a stuck handler', startsMs, [TIMEOUT_MS + GRACE_MS]);
 }
 
+/** A durable step that is stuck is not started again. The run compensates it without a result. */
 async function stuckStep(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('stuck-step');
   let starts = 0;
@@ -49,6 +50,7 @@ async function stuckStep(scheduler: Scheduler): Promise<void> {
   expect('the starts of a stuck step', starts, 1);
 }
 
+/** Like `stuckStep`, for a step of a nested workflow. */
 function stuckSaga(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('stuck-saga');
   const inner = scheduler.workflow<null>('stuck-inner').step('stuck', [], forever, {

@@ -40,6 +40,7 @@ export interface Round {
 
 /** A fake service that steps call. It records the calls, and fails those that are listed in `broken`. */
 export class Ledger {
+  /** The number of the current round. `play` counts from 1. */
   round = 0;
   broken: readonly string[] = [];
   readonly #calls: string[] = [];
@@ -48,6 +49,10 @@ export class Ledger {
 
   constructor(readonly name: string) {}
 
+  /**
+   * Records a call, and checks that no other name has used its idempotency key. Returns `typed(name)` unless the call
+   * is broken.
+   */
   call(name: string, { idempotencyKey }: Keyed): unknown {
     expect(`${this.name}: the owner of ${idempotencyKey}`, this.#namesByKey.get(idempotencyKey) ?? name, name);
     this.#namesByKey.set(idempotencyKey, name);
@@ -58,6 +63,7 @@ export class Ledger {
     return typed(name);
   }
 
+  /** Records the compensation of `name`, and checks the result that it was given. */
   undo(name: string, result: unknown, context: Keyed): void {
     if (result !== undefined) this.expectResult(name, result);
     this.call(result === undefined ? `-${name}?` : `-${name}`, context);

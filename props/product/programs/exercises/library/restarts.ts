@@ -19,7 +19,7 @@ import { tickResults, Ticks } from './ticks.js';
 type Stop = 'close' | 'crash';
 
 interface Work {
-  /** Registers a task, which is submitted before the restart. */
+  /** Registers a task, which is submitted before the restart. `stopping` opens just before the scheduler stops. */
   register(scheduler: Scheduler, ledger: Ledger, stopping: Gate): { submit(input: null): Promise<Run<unknown>> };
   /** Whether the run is cancelled before it resumes. */
   readonly isCancelled?: true;
@@ -36,6 +36,8 @@ function hang(ledger: Ledger, name: string, context: Keyed & { readonly signal: 
 }
 
 const WORK: Record<string, Work> = {
+  // The attempt reports `early` before its abort, and `late` after it. Only a close stores `late`. Each later attempt
+  // calls the ledger with its checkpoint, and fails.
   checkpoint: {
     register: (scheduler, ledger) =>
       scheduler.handle(
@@ -55,6 +57,7 @@ const WORK: Record<string, Work> = {
     // Only the crash uses up an attempt.
     calls: { close: 'late late', crash: 'early' },
   },
+  // The run has one attempt, so the restart fails it. The notification calls the ledger with the attempt's outcome.
   once: {
     register(scheduler, ledger) {
       scheduler.handle('alert', ({ outcome }: RunFailure, context) => ledger.call(outcome, context));
@@ -64,6 +67,7 @@ const WORK: Record<string, Work> = {
     end: 'FAILED',
     calls: { close: 'a handed-over', crash: 'a lost' },
   },
+  // The batch is still waiting to fill up. A close runs it immediately, and a crash leaves it for the next start.
   batch: {
     register(scheduler, ledger) {
       const options = { maxSize: 2, maxWaitMs: ledger.round === 0 ? 30_000 : 0 };
@@ -105,6 +109,7 @@ const WORK: Record<string, Work> = {
       }),
     calls: { close: 'a b', crash: 'a a b' },
   },
+  // The step's second attempt is interrupted, so a cancellation must compensate it although the first one threw.
   secondAttempt: {
     register: (scheduler, ledger) =>
       scheduler.durable(ledger.name, (_input: null, run) =>
@@ -117,6 +122,7 @@ const WORK: Record<string, Work> = {
     end: 'CANCELLED',
     calls: 'a -a?',
   },
+  // The compensation of `b` is interrupted. It is repeated, and the finished one of `c` is not.
   undo: {
     register: (scheduler, ledger) =>
       scheduler.durable(ledger.name, async (_input: null, run) => {
@@ -138,6 +144,7 @@ const WORK: Record<string, Work> = {
       }),
     calls: '',
   },
+  // Like `step`, for a workflow.
   saga: {
     register: (scheduler, ledger) =>
       scheduler.workflow<null>(ledger.name).step('a', [], (_input, _before, context) => hang(ledger, 'a', context), {
@@ -190,6 +197,7 @@ const MISFIRES: readonly [options: ScheduleOptions, results: unknown[]][] = [
   [{ misfire: 'run-all', misfireWindowMs: 60_000, overlap: 'replace' }, ['coalesced', 'coalesced', 2]],
 ];
 
+/** Plays each row of `MISFIRES`. The schedules are declared again after the restart, as an application would. */
 export async function missedTicks(): Promise<void> {
   const own = await new OwnScheduler((scheduler) =>
     scheduler.handle('tick', (input: unknown, { dueAt }): number => {

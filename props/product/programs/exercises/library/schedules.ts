@@ -18,10 +18,11 @@ const OVERLAPS = [
   ['replace', ['CANCELLED', 1, 2, 3]],
 ] as const;
 
+/** Runs one schedule for each row of `OVERLAPS`, and checks when each tick starts and how it ends. */
 export async function overlaps(scheduler: Scheduler): Promise<void> {
   // There may be only two slots, so one long run holds a slot and the others snooze.
   const ticks = new Ticks();
-  const holder = randomInt(OVERLAPS.length);
+  const slotHolderIndex = randomInt(OVERLAPS.length);
   const checks = OVERLAPS.map(async ([overlap, results], index) => {
     const id = `overlap-${overlap}`;
     // The planner polls for the end of the previous run. Tick 2 can wait for one poll, and tick 3 for a second one.
@@ -35,7 +36,7 @@ export async function overlaps(scheduler: Scheduler): Promise<void> {
       const delayMs = overlap === 'queue-one' && tick === 2 ? 400 : 0;
       expectMs(`the delay of tick ${tick} with ${overlap}`, Date.now() - Number(dueAt), delayMs, lateMs(tick));
       if (tick > 0) return tick;
-      if (index === holder) return sleep(ticks.msUntil(2.4), tick, { signal });
+      if (index === slotHolderIndex) return sleep(ticks.msUntil(2.4), tick, { signal });
       hasSnoozed = true;
       throw new Snooze({ ms: ticks.msUntil(2.4) });
     });

@@ -112,6 +112,7 @@ async function unreadSignals(scheduler: Scheduler): Promise<void> {
     },
     { dedupeWhileOpen: true },
   );
+  // Submits the input `item` with the signal `-item`. While a run is open, only the signal reaches it.
   const add = (item: bigint) => task.submitWithSignal(item, { name: 'item', payload: -item }, KEY);
   const expectRead = (...items: bigint[]): Promise<void> =>
     expectSoon(
@@ -119,6 +120,7 @@ async function unreadSignals(scheduler: Scheduler): Promise<void> {
       () => read,
       items.map((item) => [item, -item]),
     );
+  // Run 1 reads one item, so signal 2 stays unread and starts run 2. Signal 3 goes to run 2, which is cancelled.
   const first = await add(1n);
   await add(2n);
   await task.signal(KEY.key, 'end', null, { key: 'event' });

@@ -46,6 +46,7 @@ async function failedSaga(scheduler: Scheduler, missesDeadline: boolean): Promis
     .step('d', ['c'], () => call('d'), { undo });
   const run = await saga.submit(null);
   expect('the end of a saga', await resultsOf([run]), ['FAILED']);
+  // `c` is compensated too, but has no result to pass to its compensation.
   expect('the calls of a saga', calls.splice(0), ['kept', 'a', 'b', 'undo undefined', 'undo b', 'undo a']);
   isBroken = false;
   expect('the kept result of a retried saga', (await (await run.retry()).result()).kept, 'kept');
@@ -170,6 +171,7 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
   const run = await parent.submit(null, { namespace: 'family' });
   const count = async (state: 'PENDING' | 'CANCELLED'): Promise<number> =>
     (await collect(scheduler.runs({ task: `family:${child.task.name}`, state }))).length;
+  // `second` has finished. Of the five held children, one is running and four wait for its limit.
   await child.started(2);
   await expectSoon('the waiting children', () => count('PENDING'), 4);
   await (ending === 'cancel' || ending === 'force'

@@ -110,6 +110,7 @@ async function losingEachResponse<T>(call: () => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   // The number of requests that the latest call has made.
   let requests = 1;
+  // `lost` is the number of the request whose response is lost. The loop ends after a call that made fewer requests.
   for (let lost = 1; lost <= Math.min(requests + 1, REQUESTS_MAX); lost++) {
     const when = (visit: number): boolean => {
       requests = visit;

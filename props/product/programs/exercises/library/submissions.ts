@@ -79,6 +79,7 @@ async function distinctKeys(scheduler: Scheduler): Promise<void> {
 /** A retry can replace the input, which passes through the schema again. */
 async function retriedInputs(scheduler: Scheduler): Promise<void> {
   const keys = new Set<string>();
+  // The caller's async context, which must not leak into a handler.
   const request = new AsyncLocalStorage<string>();
   const task = scheduler.handle(
     'parsed',
@@ -89,6 +90,7 @@ async function retriedInputs(scheduler: Scheduler): Promise<void> {
     },
     { schema: schemaOf((input) => (input === 'invalid' ? undefined : [input])), retry: { initialMs: 600_000 } },
   );
+  // Four runs are cancelled, and each is retried with one of these. The schema wraps a valid input in an array.
   const changes = [{}, { input: typed(2) }, { input: null }, { input: 'invalid' }];
   const submit = (_change: unknown, index: number) => task.submit(typed(1), { key: `k${index}` });
   await task.pause();

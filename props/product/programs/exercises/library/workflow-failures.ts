@@ -24,6 +24,10 @@ function stepsOf(name: string): {
   };
 }
 
+/**
+ * A plain retry resumes a compensation that failed. The saga can then run again only if the retry also repeats
+ * `between`, which follows a compensated step and has no compensation itself.
+ */
 function resumedSaga(scheduler: Scheduler): Promise<void> {
   const { ledger, work, undoing } = stepsOf('resumed-saga');
   const saga = scheduler
@@ -46,6 +50,9 @@ function resumedSaga(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/**
+ * Like `resumedSaga`, with the compensations in nested workflows: one for the whole input, and one for each element.
+ */
 function nestedSaga(scheduler: Scheduler): Promise<void> {
   const { ledger, work, undoing } = stepsOf('nested-saga');
   const inner = scheduler.workflow<string>('inner-saga').step('a', [], work('a'), undoing('a'));
@@ -65,6 +72,7 @@ function nestedSaga(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** A retry keeps the elements that succeeded, and the finished steps of the element that failed. */
 function retriedElements(scheduler: Scheduler): Promise<void> {
   const { ledger, work } = stepsOf('retried-elements');
   const inner = scheduler
@@ -89,6 +97,7 @@ function retriedElements(scheduler: Scheduler): Promise<void> {
   );
 }
 
+/** A retry repeats only the shard that failed. */
 function retriedShards(scheduler: Scheduler): Promise<void> {
   const ledger = new Ledger('retried-shards');
   const workflow = scheduler

@@ -45,6 +45,7 @@ export async function tenants(scheduler: Scheduler): Promise<void> {
     connect('web', 'producer'),
   ]);
   const foreign = scheduler.task('shop-b:secret');
+  // Fill `shop-b` with a pending run, a finished run, a pause, a schedule and a quota.
   const [hidden, done] = await Promise.all([
     foreign.submit(1, FAR_AHEAD),
     scheduler.task('days').submit(1, { namespace: 'shop-b' }),
@@ -53,6 +54,7 @@ export async function tenants(scheduler: Scheduler): Promise<void> {
     scheduler.setQuota('shop-b', { weight: 2 }),
   ]);
   await done.result();
+  // Starts the calls that both the producer and the tenant must be refused.
   const changes = (remote: Scheduler) => ({
     cancel: remote.run(hidden.id).cancel(),
     resume: remote.task(foreign.name).resume(),
@@ -116,6 +118,7 @@ export async function revocations(scheduler: Scheduler): Promise<void> {
   ];
   for (const response of shown) expectMention("a task's variables", JSON.stringify(response), 'KEY');
   expect("whether a variable's value is shown", JSON.stringify(shown).includes('hunter2'), false);
+  // The reader has a wait and a stream open, and the worker an attempt, when their tokens are revoked.
   const waiting = resultsOf([reader.run(others[0].id)]);
   const stream = (await open('GET changes', undefined, token)).on('error', () => undefined).resume();
   await sleep(REACTION_MS);
@@ -151,6 +154,7 @@ export async function tokenFiles(): Promise<void> {
   const own = await new OwnScheduler(() => undefined, settings).start({
     log: (_level, message, fields) => message === 'audit' && audited.push([fields?.['by'], fields?.['status']]),
   });
+  // The HTTP status that each token gets, in the order `kept`, `deleted`, `revoked`.
   const statuses = (): Promise<unknown[]> =>
     Promise.all(Object.values(tokens).map((token) => statusOf(`GET ${base}caller`, undefined, token)));
   expect('the tokens of a file', await statuses(), [200, 200, 200]);

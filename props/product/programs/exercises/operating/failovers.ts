@@ -27,7 +27,9 @@ import { QUICK_RETRY, resultOf } from './parts.js';
 
 /** The period of the rate limits, which is long enough to span a restart. */
 const INTERVAL_MS = 7_000;
+/** How long `limitsDespite` injects faults. */
 const FAULTS_MS = 4_000;
+/** How long an open breaker holds attempts back. */
 const PAUSE_MS = 4_000;
 /** A new dispatcher adds a margin to a stored start, because clocks differ. */
 const MARGIN_MS = 1_200;
@@ -46,11 +48,15 @@ function limitedTasks(scheduler: Scheduler, startsMs: Record<string, number[]>) 
   const rate = { limit: { starts: 1, perMs: INTERVAL_MS } };
   const breaker = (key: string, pauseMs = PAUSE_MS) => ({ limit: { key, breaker: { failures: 1, pauseMs } } });
   return {
+    // `rated` uses up its rate before the restart, and `unused` does not.
     rated: define('rated', rate),
     unused: define('unused', rate),
+    // `quoted` runs under a quota with a rate, and `blocked` under one that allows no start.
     quoted: define('quoted'),
     paused: define('paused'),
     blocked: define('blocked'),
+    // The breaker of `open` is open at the restart. `closing` opens and closes the breaker that it shares with
+    // `closed`.
     open: define('open', breaker('open')),
     closing: define('closing', breaker('closed', 100)),
     closed: define('closed', breaker('closed')),

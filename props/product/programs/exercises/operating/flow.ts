@@ -130,15 +130,15 @@ export async function breakers(scheduler: Scheduler): Promise<void> {
     for (const count of failures) await (await task.submit(count)).result();
     return startsMs;
   };
-  const [brokenMs, budgetedMs] = await Promise.all([
+  const [breakerStartsMs, budgetStartsMs] = await Promise.all([
     startsOf('breaker', { concurrency: 1, breaker: { failures: 2, pauseMs: 1_000 } }, [1, 3, 1]),
     startsOf('budget', { retryBudget: { percent: 0, floor: 1, perMs: 1_000 } }, [3, 0]),
   ]);
   // A retry follows after 150 ms, and the next run immediately. Only the second run fails twice in a row, which opens
   // the breaker for 1 s, and its third failure opens it again.
-  expectGaps('attempts under a breaker', brokenMs, [150, 0, 150, 1_000, 1_000, 0, 150]);
+  expectGaps('attempts under a breaker', breakerStartsMs, [150, 0, 150, 1_000, 1_000, 0, 150]);
   // The budget allows one retry a second. The second run's first attempt needs none.
-  expectGaps('retries under a budget', budgetedMs.slice(1), [1_000, 1_000, 0]);
+  expectGaps('retries under a budget', budgetStartsMs.slice(1), [1_000, 1_000, 0]);
 }
 
 /** A paused task starts nothing. A pause for one namespace is independent of the task's own. */

@@ -24,6 +24,7 @@ import { OwnScheduler } from '../interruptions.js';
 import { FAR_AHEAD, idsOf, linesOf, resultOf } from './parts.js';
 import { served } from './served.js';
 
+/** The simulated time that one hour of history lasts. */
 const HOUR_MS = 60_000;
 /** The store drops a run within this time, if it keeps runs for an hour. */
 const EXPIRED_MS = 2 * HOUR_MS + 10_000;
@@ -41,6 +42,7 @@ function register(scheduler: Scheduler) {
     },
     ONCE,
   );
+  // Stays open until the signal `go`, and then needs its child's old result and the buffered signal `early`.
   const late = scheduler.durable('late', async (_input: null, run) => {
     const first = await run.call('child', echo, VALUE);
     await run.waitFor('go');
@@ -58,6 +60,7 @@ function register(scheduler: Scheduler) {
   const fenced = scheduler.handle('fenced', (_input: null, { attempt, fencingToken, signal }) =>
     attempt === 1 ? untilAborted(signal) : fencingToken,
   );
+  // Returns its fencing token. It ignores its input, so `bySize` also uses it to fill the store.
   const token = scheduler.handle('token', (_input: unknown, { fencingToken }) => fencingToken);
   return { echo, late, flow, undone, rolled, fenced, token };
 }
@@ -68,7 +71,10 @@ function statesOf({ scheduler }: Own, runs: readonly Run<unknown>[]): Promise<un
   return Promise.all(runs.map(({ id }) => scheduler.run(id).state()));
 }
 
-/** Starts work that depends on finished runs and old records. The returned function finishes it. */
+/**
+ * Starts work that depends on finished runs and old records. The returned function finishes and checks it. `when` names
+ * the occasion in reports, such as `after a restore`.
+ */
 async function leaveOpenWork(own: Own): Promise<(when: string) => Promise<void>> {
   const { echo, late, flow, rolled } = own.tasks;
   const [keyed, durable, workflow, saga, delayed] = await Promise.all([
@@ -164,6 +170,7 @@ export async function archivedRuns(): Promise<void> {
   await own.close();
   await own.start();
   await sleep(EXPIRED_MS);
+  // The ids of all listed runs, and whether the list reported a gap.
   const list = async (): Promise<unknown[]> => {
     let hasGap = false;
     return [idsOf(await collect(own.scheduler.runs({ onGap: () => (hasGap = true) }))), hasGap];

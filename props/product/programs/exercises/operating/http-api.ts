@@ -85,6 +85,7 @@ export async function bulkChanges(scheduler: Scheduler): Promise<void> {
   for (const route of ['cancel', 'retry?submission=once', 'retry?submission=once'])
     await api(`POST bulk/${route}`, { executionIds: idsOf(spared) });
   await sleep(later.delayMs);
+  // The held run has started twice, and the five delayed and two spared runs once each.
   await started(9);
   await api(`POST tasks/${itemAt(spared, 0).id}/run`, { input: 'new' });
   await sleep(REACTION_MS);
@@ -222,6 +223,7 @@ export async function tokens(scheduler: Scheduler): Promise<void> {
       expect(`${line} as ${role}`, await statusOf(line, body, token), roles.includes(role) ? 200 : 403);
   }
   expect("a schedule after a producer's submission", (await scheduler.schedules.get('guarded'))?.id, 'guarded');
+  // A token for the namespace `own` sees only that namespace's runs.
   const token = await createToken('tenant', 'operator', { namespace: 'own' });
   const tenant = remoteScheduler({ token });
   await tenant.start();

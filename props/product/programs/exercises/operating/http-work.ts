@@ -14,6 +14,7 @@ import { expect, expectGaps, expectMs, expectSoon, REACTION_MS, resultsOf } from
 const ORIGINS = TARGET_PORTS.map((port) => `http://${hostname()}:${port}`);
 /** The server does not respond to a request for this status. */
 const NO_RESPONSE = 0;
+/** The diagnostics channel on which Node publishes each outgoing HTTP request. */
 const REQUEST_CHANNEL = 'http.client.request.start';
 
 /** The status of a response decides whether an HTTP task succeeds, fails or is retried, and when. */
@@ -93,6 +94,7 @@ export async function httpTasks(scheduler: Scheduler): Promise<void> {
 export async function services(scheduler: Scheduler): Promise<void> {
   const registry = scheduler.services;
   const service = 'billing';
+  // The status with which each instance responds, to health checks and to tasks.
   const statuses = [200, 200];
   const servers = TARGET_PORTS.map((port, index) =>
     createServer((_, response) => response.writeHead(itemAt(statuses, index)).end(`i${index}`)).listen(port),
@@ -103,6 +105,7 @@ export async function services(scheduler: Scheduler): Promise<void> {
       .map((one) => String(one?.instance))
       .sort()
       .join();
+  // Nobody renews this instance, so it must be gone at the end.
   await api(`POST services/brief/register?instance=one&origin=${ORIGINS[0]}&ttlMs=1000`);
   for (const [index, url] of ORIGINS.entries())
     await registry.register({

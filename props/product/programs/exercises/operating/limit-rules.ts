@@ -217,6 +217,7 @@ async function earnedRetries(scheduler: Scheduler, idleMs: number, retries: numb
   await run.cancel();
 }
 
+/** Checks which endings of an attempt open a breaker, how it closes again, and how retry budgets are earned. */
 export function breakerRules(): Promise<void> {
   const cases: [Ending, maxAttempts: number, opens: boolean][] = [
     ['fails', 2, true],

@@ -63,6 +63,7 @@ function createRuns(scheduler: Scheduler): Promise<Known[]> {
   );
 }
 
+/** Checks the order of the list, and that each filter finds exactly its runs among those of `createRuns`. */
 async function search(scheduler: Scheduler): Promise<void> {
   const known = await createRuns(scheduler);
   const listed = { attributes: { listed: 'yes' } };
@@ -79,7 +80,7 @@ async function search(scheduler: Scheduler): Promise<void> {
     [15, 11, 7, 3],
   );
   const endOf = ({ id }: Known): Date | undefined => all.find((run) => run.id === id)?.endedAt;
-  const edge = required(endOf(itemAt(known, 5)), 'the end of a failed run');
+  const boundary = required(endOf(itemAt(known, 5)), 'the end of a failed run');
   // Each filter, with the model of the runs that it must find.
   const cases: [RunFilter, (run: Known) => boolean][] = [
     ...STATES.map((state): (typeof cases)[0] => [{ ...listed, state }, (run) => run.state === state]),
@@ -91,8 +92,11 @@ async function search(scheduler: Scheduler): Promise<void> {
     [{ error: 'оШИБКА 1%' }, ({ index }) => index === 1],
     [{ ...listed, error: 'earlier' }, () => false],
     [{ attributes: { listed: 'yes', half: '1' } }, ({ index }) => index < 8],
-    [{ ...listed, since: edge }, (run) => (endOf(run) ?? edge) >= edge],
-    [{ ...listed, state: 'FAILED', until: edge }, (run) => run.state === 'FAILED' && (endOf(run) ?? edge) < edge],
+    [{ ...listed, since: boundary }, (run) => (endOf(run) ?? boundary) >= boundary],
+    [
+      { ...listed, state: 'FAILED', until: boundary },
+      (run) => run.state === 'FAILED' && (endOf(run) ?? boundary) < boundary,
+    ],
   ];
   for (const [filter, isMatch] of cases)
     expect(
@@ -115,6 +119,8 @@ async function longLog(scheduler: Scheduler): Promise<void> {
   const count = 150;
   const length = 8_000;
   const long = `x${'🪐'.repeat(4_200)}`;
+  // With `isLong`, the handler overfills its log. Otherwise it waits for its cancellation, and then logs one long line
+  // and a few short ones.
   const task = scheduler.handle('long-log', async (isLong: boolean, { log, signal }) => {
     if (!isLong)
       return outcomeOf(untilAborted(signal)).then(() => {

@@ -34,6 +34,7 @@ export async function shardOwners(scheduler: Scheduler): Promise<void> {
   await sleep(2 * REACTION_MS);
   const [owner, other] = workers.sort((left, right) => right.seen.running - left.seen.running);
   expect('the attempts of a shard on two workers', [owner.seen.running, other.seen.running], [2, 0]);
+  // While the owner drains, the shard's third run must not move. Another namespace's shard of that name is free to.
   const closing = owner.worker.close();
   const states = await Promise.all(runs.map((run) => run.state()));
   await itemAt(runs, states.indexOf('RUNNING')).cancel();

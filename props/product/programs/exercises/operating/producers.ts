@@ -9,6 +9,7 @@ import { resultOf } from './parts.js';
 import { ScriptedProxy, type Fate } from './scripted-proxy.js';
 
 const TIMEOUT_MS = 2_000;
+/** The proxy declines the request, and asks the client to resend it after a second. */
 const BUSY: Fate = { status: 503, headers: { 'retry-after': '1' } };
 
 /** The setup of one script. The producer reaches the members only through the proxy. */

@@ -21,7 +21,8 @@ import {
 } from '../expect.js';
 
 /**
- * Starts a TCP relay to each member. It cuts a connection at `cutPercent` of its chunks, and drops all data while down.
+ * Starts a TCP relay to each member. A relay cuts a connection at `cutPercent` of its chunks. In the result, `url` has
+ * the relays' addresses, setting `isDown` makes them drop all data, and `cut()` destroys their connections.
  */
 async function startRelays(cutPercent: number) {
   const { members } = await api<{ members: string[] }>('GET members');
@@ -135,15 +136,15 @@ export async function cutConnections(scheduler: Scheduler): Promise<void> {
   });
   await remote.start();
   const held = await task.submit(HOLD);
-  const journey = await durable.submit(null);
+  const durableRun = await durable.submit(null);
   await started(1);
   for (const item of ['a', 'b', 'c']) {
     const inputs = [`${item}1`, `${item}2`];
     setTimeout(relays.cut, randomInt(400));
-    const [results] = await Promise.all([task.submitMany(inputs).then(resultsOf), journey.signal('item', item)]);
+    const [results] = await Promise.all([task.submitMany(inputs).then(resultsOf), durableRun.signal('item', item)]);
     expect('the results over cut connections', results, inputs);
   }
-  await journey.result();
+  await durableRun.result();
   expect('the attempts that survived the cuts', seen.running, 1);
   relays.isDown = true;
   await scheduler.run(held.id).cancel();

@@ -7,6 +7,7 @@ import { sideBySide } from '../interruptions.js';
 import { resultOf } from './parts.js';
 
 type Rule = NonNullable<NonNullable<TaskOptions['rollout']>['rollBack']>;
+/** A run's input, which says how its only attempt ends. `lags` succeeds after 500 ms, and `hangs` times out. */
 type Attempt = 'succeeds' | 'fails' | 'hangs' | 'lags' | 'cancelled' | 'stable-fails' | 'stable-succeeds';
 
 /**
@@ -38,6 +39,7 @@ async function follow(scheduler: Scheduler, index: number): Promise<void> {
     rollout: { versions, rollBack },
   });
   for (const [at, event] of story.entries()) {
+    // A manual rollback and resume, after which the version's earlier failures no longer count.
     if (event === 'resume') {
       await task.versions.rollBack('next');
       await task.versions.resume('next');

@@ -31,6 +31,7 @@ export class ScriptedProxy {
   rule: Rule = () => 'pass';
   #port = 0;
   #members: string[] = [];
+  /** Counts the forwarded requests, to choose the next member. */
   #turn = 0;
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer(

@@ -60,9 +60,9 @@ async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: strin
     const item = await context.waitFor('item');
     return context.step('second', () => steps.push(item));
   });
-  const journey = await durable.submit(null);
-  await journey.signal('item', value);
-  expect(`the results after ${name}`, await resultsOf([run, scheduler.run(journey.id)]), [value, 2]);
+  const durableRun = await durable.submit(null);
+  await durableRun.signal('item', value);
+  expect(`the results after ${name}`, await resultsOf([run, scheduler.run(durableRun.id)]), [value, 2]);
   await expectSoon(`the log after ${name}`, () => linesOf(run), ['start 1', 'end 1', 'start 2', 'end 2']);
   expect(
     `the calls after ${name}`,
@@ -72,7 +72,7 @@ async function everyRequest(scheduler: Scheduler, worker: Scheduler, name: strin
       ['first', value],
     ],
   );
-  await expectSoon(`the events after ${name}`, () => events.toSorted(), [run.id, journey.id].sort());
+  await expectSoon(`the events after ${name}`, () => events.toSorted(), [run.id, durableRun.id].sort());
 }
 
 /** The proxy applies `fate` to the first and third request of each kind. */
