@@ -127,6 +127,9 @@ async function runOperations(
   console.log(report);
 }
 
+/**
+ * Registers the vitest test. `run` gets the test's place: its file, its name, and its index among tests of that name.
+ */
 function declareTest(name: string, options: SimulateOptions, run: (place: TestPlace) => Promise<void>): void {
   requireSupportedVitest();
   test(name, { timeout: options.timeoutMs ?? TIMEOUT_MS }, async ({ task }) => {
@@ -172,6 +175,11 @@ export async function simulateSeeds(
   await runTest({ test: name, file: resolve(testFile), index: 0 }, scenario, options, onlySeeds);
 }
 
+/**
+ * Runs the seeds. If one fails, it minimises that run, looks for the cause, saves an artifact and throws the report.
+ * Otherwise it prints the hunt's warnings, and throws if a finding fails the test, such as a check that did nothing.
+ * @param servers Set for `simulateServers`, which has validated its own options and runs the seeds itself.
+ */
 async function runTest(
   place: TestPlace,
   given: Scenario | ScenarioReference,
@@ -199,7 +207,7 @@ async function runTest(
     const commands = [...(await describeArtifact(failed, options.out ?? OUT)), `  rerun: ${rerunOf(failed)}`];
     const description = cause
       ? await describeCause(failed, cause)
-      : await fromEventLoop(() => describe(scenario, failure, shrunk));
+      : await fromEventLoop(() => describeViolations(scenario, failure, shrunk));
     throw new SimulationFailure([...description, ...commands].join('\n'));
   }
   const withName = (lines: readonly string[]): string => lines.map((line) => `${scenario.name}: ${line}`).join('\n');
@@ -282,7 +290,11 @@ function runCandidate(placed: PlacedRun, runCase: RunSpec, keepTrace: boolean): 
   }
 }
 
-function describe(
+/**
+ * Returns a title line, the `escapes` (nondeterministic calls that the guard caught), the violations, and then the
+ * minimised run if there is one.
+ */
+function describeViolations(
   scenario: Scenario,
   { result, escapes }: GuardedResult,
   shrunk: Minimiser | undefined,
@@ -296,6 +308,7 @@ function describe(
   return lines;
 }
 
+/** Looks for the race that caused the failure. Returns undefined for a run that hung or was not deterministic. */
 async function findCause(
   scenario: Scenario,
   { result, escapes }: GuardedResult,
@@ -316,7 +329,7 @@ async function findCause(
 async function describeCause({ scenario, failure, shrunk }: FailedTest, cause: Cause): Promise<readonly string[]> {
   const { causeLines } = await import('../sim/explanation/format/cause-text.js');
   const result = { ...(shrunk?.bestResult ?? failure.result), seed: failure.result.seed };
-  const [title, , ...rest] = describe(scenario, { ...failure, result }, undefined);
+  const [title, , ...rest] = describeViolations(scenario, { ...failure, result }, undefined);
   // This report shows no steps, and the message of a failed process already says what failed.
   const { property, message } = result.violations[0]!;
   const assertion = property === 'process-failed' ? message : `${property}: ${message}`;

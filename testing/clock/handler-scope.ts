@@ -28,6 +28,7 @@ const TIMER_API = /^node:(timers|util|internal\/(timers|util|async_hooks|abort_c
 /** The timers of Node itself, of `fetch` and of test runners are shared between tests, so they stay real. */
 const REAL_TIME_CODE = /^node:|node_modules[\\/](undici|vitest|@vitest|@jest|jest-[\w-]+)[\\/]/;
 
+/** The open scopes, by their virtual clock. The async context of the running code selects one. */
 const scopes = new Map<VirtualTime | undefined, HandlerScope>();
 let restores: readonly Restore[] = [];
 
@@ -42,6 +43,7 @@ export class HandlerScope {
   /** How far to shift the time that the running code reads. The trials of durable functions shift it after a crash. */
   skewMs = (): number => 0;
   readonly #timeouts = new Set<Timeout>();
+  /** How many immediates the handlers have set at the virtual time `atMs`. */
   #immediates = { atMs: 0, count: 0 };
 
   constructor(
@@ -74,6 +76,10 @@ export class HandlerScope {
     if (scopes.delete(this.clock) && scopes.size === 0) for (const restore of restores) restore();
   }
 
+  /**
+   * Called for each async resource that code in this scope creates. The application's timers move to the virtual clock,
+   * and an immediate delays the clock's next move. Any other resource of Node itself counts as real I/O.
+   */
   resourceCreated(type: string, resource: object): void {
     if (type === 'Timeout') {
       if (isSetByApplication()) this.#takeOver(resource as Timeout);
@@ -95,11 +101,14 @@ export class HandlerScope {
   #takeOver(timeout: Timeout): void {
     const { _idleTimeout: delayMs, _onTimeout: callback, _timerArgs: args = [] } = timeout;
     const repeats = timeout._repeat !== null;
+    // The application keeps the real `Timeout` as its handle, so postpone it as far as Node allows.
     timeout._idleTimeout = LONGEST_DELAY_MS;
     timeout.unref();
+    // `clearTimeout` removes the callback from the handle.
     const isCleared = (): boolean => typeof timeout._onTimeout !== 'function';
     let isArmed = true;
     const wait = { isPending: () => isArmed && !isCleared() };
+    // One virtual interval serves both kinds of timer. For a timeout, it cancels itself when it first fires.
     const timer = this.clock.setInterval(() => {
       const wasCleared = isCleared();
       if (wasCleared || !repeats) {
@@ -146,7 +155,10 @@ function resourceCreated(_id: number, type: string, _triggerId: number, resource
   if (!NOT_IO.has(type)) currentScope()?.resourceCreated(type, resource);
 }
 
-/** Whether the code that is creating a timer belongs to the application or its libraries. */
+/**
+ * Whether the code that is creating a timer belongs to the application or its libraries. The first stack frame outside
+ * Node's timer functions decides.
+ */
 function isSetByApplication(): boolean {
   const { prepareStackTrace, stackTraceLimit } = Error as { prepareStackTrace?: unknown; stackTraceLimit: number };
   const trace: { stack?: readonly NodeJS.CallSite[] } = {};

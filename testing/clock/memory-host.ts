@@ -33,7 +33,10 @@ export interface StoredData {
 
 /** `result()` advances the clock at most this far. The longest delay of a run is 366 days. */
 const RESULT_MAX_MS = 400 * 86_400_000;
-/** Frequent schedules or intervals would keep `result()` busy for hours before it reached `RESULT_MAX_MS`. */
+/**
+ * A step moves the clock to its next timer. Without this limit, frequent schedules or intervals would keep `result()`
+ * busy for hours before it reached `RESULT_MAX_MS`.
+ */
 const RESULT_MAX_STEPS = 20_000;
 /** The test may time out before `RESULT_MAX_STEPS`, so a warning explains the wait after this many steps. */
 const RESULT_WARNING_STEPS = 1_000;
@@ -129,6 +132,7 @@ export class MemoryHost implements SchedulerHost {
     const send = client.ask.bind(client);
     const ask: SchedulerClient['ask'] = (request) => {
       const reply = send(request);
+      // A request for instances with `unlike` is a long poll. Moving the clock for it would only make it time out.
       const isWatch = request.type === 'instances' && request.unlike !== undefined;
       if (!isWatch) void this.driver.advanceUntil(reply, Infinity);
       return reply;
@@ -155,6 +159,7 @@ export class MemoryHost implements SchedulerHost {
     return this.#advanceUntilEnd(runId, Promise.race([result, paused])).finally(() => this.#pauses.off(runId, stop));
   }
 
+  /** Moves the clock until `result` settles. Warns once after `RESULT_WARNING_STEPS`, and throws at the limits. */
   async #advanceUntilEnd<Result>(runId: string, result: Promise<Result>): Promise<Result> {
     const sinceMs = this.time.wallMs();
     const leftMs = (): number => sinceMs + RESULT_MAX_MS - this.time.wallMs();
@@ -167,6 +172,7 @@ export class MemoryHost implements SchedulerHost {
     throw new Error(await this.explainWait(runId, sinceMs));
   }
 
+  /** Wraps a function, so that `#pauses` emits when its durable run pauses. */
   #noticingPauses(work: TaskFunction): TaskFunction {
     return async (input, context) => {
       try {

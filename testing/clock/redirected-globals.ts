@@ -10,9 +10,11 @@ export type Restore = () => void;
 type FindClock = () => Pick<VirtualTime, 'wallMs'> | undefined;
 type Method = (this: never, ...args: never[]) => unknown;
 
-/** A global's `value` for code without a virtual clock, and its descriptor `before` it was redirected. */
+/** What the getter of a redirected global hides. */
 interface Hidden {
+  /** The value that code without a virtual clock sees. It may be a fake that a test has assigned. */
   readonly value: unknown;
+  /** The descriptor that the global had before it was redirected. */
   readonly before: PropertyDescriptor | undefined;
 }
 
@@ -50,11 +52,13 @@ export class RedirectedGlobals {
     }
   }
 
+  /** Returns undefined unless the global currently has one of the getters that `#define` installs. */
   #hidden(name: string): Hidden | undefined {
     const descriptor: { readonly get?: object } | undefined = Object.getOwnPropertyDescriptor(globalThis, name);
     return descriptor?.get && this.#hiddenByGetter.get(descriptor.get);
   }
 
+  /** Installs a getter that returns the replacement to code on a virtual clock, and `hidden.value` to other code. */
   #define(name: string, hidden: Hidden): void {
     const get = (): unknown => (this.findClock() === undefined ? hidden.value : this.#replacements[name]);
     // Each value gets its own getter, because `node:test` assigns its mocks, but restores the earlier descriptor.

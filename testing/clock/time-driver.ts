@@ -51,6 +51,10 @@ export class TimeDriver {
     void inCleanContextOn(undefined, () => this.#run());
   }
 
+  /**
+   * The loop that moves the clock. Each pass lets pending callbacks run, and then does the first of these that applies:
+   * fire a due timer, wait for a handler that holds the clock, end the goals that were reached, or take a step.
+   */
   async #run(): Promise<void> {
     const { clock, handlers } = this.scope;
     for (await clock.settle(); this.#goals.size > 0; await clock.settle()) {
@@ -72,6 +76,7 @@ export class TimeDriver {
     return this.#goals.size < count;
   }
 
+  /** Moves the clock to the next timer or the earliest goal. If there is neither, all goals end in a later pass. */
   #step(): void {
     let limitMs = Infinity;
     for (const goal of this.#goals) {

@@ -63,14 +63,15 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
   const problemsIn = async (trial: Trial<Result>): Promise<string[]> => {
     // A crash just before `run.patched` is recorded sends the run down the old branch. Its outcome may then differ, so
     // only a repeated effect is a problem.
-    if (trial.problem === undefined && trial.tookOldBranch) return compare ? [] : repeats(trial.outcome, undisturbed);
+    if (trial.problem === undefined && trial.tookOldBranch)
+      return compare ? [] : repeatedEffects(trial.outcome, undisturbed);
     // A step with a single attempt is never repeated, so a crash during it fails it with an unknown outcome. That is
     // correct, although the run then ends differently. So apply only `check`, and look for repeated effects.
     if (
       compare === undefined &&
       trial.records.some((one) => 'error' in one && one.error?.name === OUTCOME_UNKNOWN.name)
     )
-      return (await problemsOfTrial(trial, test)).concat(repeats(trial.outcome, undisturbed));
+      return (await problemsOfTrial(trial, test)).concat(repeatedEffects(trial.outcome, undisturbed));
     const own = await problemsOfTrial(trial, test);
     if (trial.problem !== undefined) return own;
     const { outcome } = trial;
@@ -89,6 +90,7 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
   );
   requireSteps('checkCrashes', first, test);
   requireSignals('checkCrashes', first, awaitedSignals(first));
+  // The crash points are the journal writes of a trial that replays after each wait, as the crashing trials do.
   const replayed = await runTrial(define, test);
   await requireSame(replayed, 'a replay changes the outcome.', 'Without a crash, but with a replay after each wait:');
   const points = crashPointsOf('checkCrashes', replayed, test.point);
@@ -100,7 +102,9 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
       // Repeat the crash with a later time in the steps, to find idempotency keys that depend on the time. A step may
       // return the time, so only a repeated effect is a problem.
       trial = await runTrial(define, test, { crashes: [point], skewsSteps: true });
-      problems = repeats(trial.outcome, undisturbed).map((problem) => `${problem} Its key depends on the time.`);
+      problems = repeatedEffects(trial.outcome, undisturbed).map(
+        (problem) => `${problem} Its key depends on the time.`,
+      );
     }
     if (problems.length > 0)
       failures.push({ repeat: { point }, title: `Crash ${place}:`, problems, outcome: trial.outcome });
@@ -109,6 +113,7 @@ export async function checkCrashes<Input, Result>(test: CrashTest<Input, Result>
   throw new DurableTestFailed(`checkCrashes: ${failures.length} of ${points.size} crash points failed.`, failures);
 }
 
+/** Describes each effect for which `isWrong` rejects its count, given its count in the undisturbed run. */
 function effectProblems(
   outcome: TrialOutcome,
   undisturbed: TrialOutcome,
@@ -122,10 +127,12 @@ function effectProblems(
   });
 }
 
-function repeats(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
+/** Describes the effects that the undisturbed run has too, but less often. */
+function repeatedEffects(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
   return effectProblems(outcome, undisturbed, (count, expected) => expected > 0 && count > expected);
 }
 
+/** Describes how a trial differs from the undisturbed run: in its effects, state, result or compensation. */
 function differences(outcome: TrialOutcome, undisturbed: TrialOutcome): string[] {
   const found = effectProblems(outcome, undisturbed, (count, expected) => count !== expected);
   if (outcome.state !== undisturbed.state) found.push(`The undisturbed run is ${undisturbed.state}.`);

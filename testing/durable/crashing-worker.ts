@@ -82,9 +82,16 @@ export class CrashingWorker {
   crashCount = 0;
   /** Whether a call of `run.patched` has returned false. */
   tookOldBranch = false;
-  #process = new AbortController();
+  /**
+   * Aborted and replaced at each crash. An attempt keeps the signal that was current at its start, as `crashSignal`.
+   */
+  #incarnation = new AbortController();
+  /** The suspended functions that the workers hold in memory, by worker number and run name. */
   readonly #resumptions = new Map<string, SuspendedExecution>();
-  /** Counts the attempts and the recorded values of each journal. */
+  /**
+   * Under a run's name: its attempts so far. Under the name and a method, such as `uuid`: the values that its journal
+   * has recorded.
+   */
   readonly #counts = new Map<string, number>();
 
   constructor(
@@ -93,32 +100,38 @@ export class CrashingWorker {
   ) {}
 
   crash(): void {
-    const crashed = this.#process;
-    this.#process = new AbortController();
+    const crashed = this.#incarnation;
+    this.#incarnation = new AbortController();
     this.#resumptions.clear();
     this.crashCount++;
     workerOfCode.run(crashed.signal, () => crashed.abort(new Error('the worker has crashed')));
     this.listener.crashed();
   }
 
-  /** Runs one attempt. `find` returns the function of the version that is deployed. */
+  /**
+   * Runs one attempt. `find` returns the function of the version that is deployed. A run that is not under test is
+   * called directly. Otherwise a crash ends the attempt as `handed-over`, without waiting for the function.
+   */
   async call(find: () => TaskFunction, input: Plain, context: FunctionContext): Promise<unknown> {
     if (!this.names.has(context.executionId)) return find()(input, context);
     this.listener.worked();
     if (context[DURABLE] !== undefined) await this.#delay();
-    const lost = this.#process.signal;
+    const crashSignal = this.#incarnation.signal;
     const attempt = new AbortController();
+    // `done` is the attempt's latest journal write, which must finish before the attempt ends.
     const writing = { done: Promise.resolve() };
     const ended = new AbortController();
-    setMaxListeners(0, lost);
-    const crashed = new Promise((resolve) => lost.addEventListener('abort', resolve, { signal: ended.signal }));
-    for (const signal of [lost, context.signal]) {
+    setMaxListeners(0, crashSignal);
+    const crashed = new Promise((resolve) => crashSignal.addEventListener('abort', resolve, { signal: ended.signal }));
+    // The function's signal aborts at a crash, and when the scheduler aborts the attempt.
+    for (const signal of [crashSignal, context.signal]) {
       if (signal.aborted) attempt.abort(signal.reason);
       signal.addEventListener('abort', () => attempt.abort(signal.reason), { signal: ended.signal });
     }
-    const durable = context[DURABLE] && this.#tested(context[DURABLE], lost, writing);
+    const durable = context[DURABLE] && this.#instrument(context[DURABLE], crashSignal, writing);
     const own = { ...context, signal: attempt.signal, ...(durable && { [DURABLE]: durable }) };
-    const result = workerOfCode.run(lost, async () => find()(input, own));
+    const result = workerOfCode.run(crashSignal, async () => find()(input, own));
+    // Wait until the function ends or the worker crashes.
     const failure = await Promise.race([
       crashed.then(() => undefined),
       result.then(
@@ -129,16 +142,16 @@ export class CrashingWorker {
     ended.abort();
     await writing.done;
     // A child with a plain handler has no journal, so storing its outcome counts as its one write.
-    const isWrite = durable === undefined && failure?.durable === undefined && !lost.aborted;
-    const number = isWrite ? this.#beforeWrite(`the outcome of child ${context.taskId}`) : 0;
-    if (lost.aborted)
+    const isWrite = durable === undefined && failure?.durable === undefined && !crashSignal.aborted;
+    const writeNumber = isWrite ? this.#beforeWrite(`the outcome of child ${context.taskId}`) : 0;
+    if (crashSignal.aborted)
       throw new ClassifiedFailure({
         ok: false,
         error: 'its worker has crashed',
         mayHaveHappened: true,
         outcome: 'handed-over',
       });
-    this.#crashAt(`after write ${number}`);
+    this.#crashAt(`after write ${writeNumber}`);
     if (failure !== undefined) this.listener.attemptEnded(context[WORK]!, failure);
     return result;
   }
@@ -161,29 +174,30 @@ export class CrashingWorker {
   /** Counts a write, and crashes before it if the plan says so. Returns the number of the write. */
   #beforeWrite(description: string): number {
     this.listener.worked();
-    const number = this.writes.push(description);
-    this.#crashAt(`before write ${number}`);
-    return number;
+    const writeNumber = this.writes.push(description);
+    this.#crashAt(`before write ${writeNumber}`);
+    return writeNumber;
   }
 
   /**
    * Wraps a durable attempt, so that its writes go through `#append`, and its keys and random values are the same in
    * every trial.
    */
-  #tested(attempt: DurableAttempt, lost: AbortSignal, writing: { done: Promise<void> }): TestedAttempt {
+  #instrument(attempt: DurableAttempt, crashSignal: AbortSignal, writing: { done: Promise<void> }): TestedAttempt {
     const { work, host } = attempt;
     const { resumingWorkers = 0, retries } = this.plan;
     // The scope ends with a number that grows each time the run continues as new.
     const continued = work.durable.scope.slice(work.durable.scope.lastIndexOf('.'));
     const name = this.names.get(work.executionId)! + (continued === '.0' ? '' : continued);
-    const holder = `${this.#count(name) % (resumingWorkers || 1)} ${name}`;
-    const resumption = this.#resumptions.get(holder);
-    this.#resumptions.delete(holder);
+    // The workers get the attempts of a run in rotation. Each can resume only a function that it suspended itself.
+    const resumptionKey = `${this.#count(name) % (resumingWorkers || 1)} ${name}`;
+    const resumption = this.#resumptions.get(resumptionKey);
+    this.#resumptions.delete(resumptionKey);
     const journal = new JournalLink((call) => {
       const { callId, ...request } = call;
       const replied = (reply: JournalReply): void => journal.replied({ ...reply, callId });
       if (request.kind === 'append')
-        writing.done = this.#append(attempt, name, request, lost).then((reply) => reply && replied(reply));
+        writing.done = this.#append(attempt, name, request, crashSignal).then((reply) => reply && replied(reply));
       else host.journal.call(work, request, replied);
     });
     const warn: DurableHost['warn'] = (event, _work, reason) =>
@@ -197,24 +211,29 @@ export class CrashingWorker {
       tookOldBranch: () => void (this.tookOldBranch = true),
       suspended: {
         take: () => resumption,
-        keep: (_scope, kept) => void (resumingWorkers > 0 && !lost.aborted && this.#resumptions.set(holder, kept)),
+        keep: (_scope, kept) =>
+          void (resumingWorkers > 0 && !crashSignal.aborted && this.#resumptions.set(resumptionKey, kept)),
       },
     };
   }
 
+  /**
+   * Performs one journal write, with the planned crash before or after it. Returns undefined if the worker has crashed
+   * before the write, which is then dropped.
+   */
   async #append(
     { work, host }: DurableAttempt,
     name: string,
     append: Omit<JournalCallOf<'append'>, 'callId'>,
-    lost: AbortSignal,
+    crashSignal: AbortSignal,
   ): Promise<JournalReply | undefined> {
     const { executionId: id, taskId, durable } = work;
     const records = append.records as readonly JournalRecord[];
     await this.#delay();
-    const number = lost.aborted
+    const writeNumber = crashSignal.aborted
       ? 0
       : this.#beforeWrite(describeWrite(records) + (id.includes('=child-') ? ` in ${taskId}` : ''));
-    if (lost.aborted) return undefined;
+    if (crashSignal.aborted) return undefined;
     const childIds = (append.children ?? []).map(({ step, task }) => {
       const childId = childRunId(durable.scope, step, task.id);
       this.listener.requireHandler(task);
@@ -228,7 +247,7 @@ export class CrashingWorker {
       if (record.type === 'value') this.#count(`${name} ${record.key.split(' ', 1)[0]}`);
     }
     for (const childId of childIds) this.listener.childCreated(childId);
-    this.#crashAt(`after write ${number}`);
+    this.#crashAt(`after write ${writeNumber}`);
     return reply;
   }
 

@@ -98,7 +98,11 @@ export async function requirePassing<Result>(
   throw new DurableTestFailed(`${tool}: the test fails without any fault.`, [failure]);
 }
 
-/** Throws if the run has ended before it did anything that a fault could disturb. A pass would then mean nothing. */
+/**
+ * Throws if the run has ended before it did anything that a fault could disturb. A pass would then mean nothing. That
+ * is so if the run has no step. It is also so if the run failed without a successful step or an effect, unless the test
+ * has a `check`, which may expect that failure.
+ */
 export function requireSteps(tool: string, { records, outcome }: Trial, { check }: { readonly check?: unknown }): void {
   const hasStep = records.some((record) => 'step' in record);
   const hasSuccess = records.some((record) => record.type === 'ended' && record.error === undefined);

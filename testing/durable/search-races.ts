@@ -32,7 +32,10 @@ export interface RaceReport<Result> {
   readonly outcomes: readonly TrialOutcome<Result>[];
 }
 
-/** The time of each signal, followed by the time of the cancellation if the test has one. */
+/**
+ * The time of each signal, followed by the time of the cancellation if the test has one. Times are milliseconds after
+ * the submission. Infinity means that the run is not cancelled.
+ */
 type Times = readonly number[];
 
 /**
@@ -40,7 +43,9 @@ type Times = readonly number[];
  * moves in a row.
  */
 const MOVES_PER_SEED = 3;
+/** How far from the chosen instant a move lands. Half of the moves hit it exactly. */
 const OFFSETS_MS = [0, 0, -1, 1];
+/** Each seed picks one of these as the longest time that a write, or an attempt's start, takes. */
 const DELAYS_MAX_MS = [0, 1, 5];
 const TIMELINE_LINES = 40;
 

@@ -18,6 +18,7 @@ import type { DefineDurable, Effect } from './options.js';
 export interface Deployment {
   /** The durable function under test. */
   readonly main: Task<unknown, unknown>;
+  /** This version's functions and event listeners. */
   readonly owner: BackendOwner;
 }
 
@@ -40,6 +41,7 @@ export class TrialNode {
   readonly #functions = new Map<string, TaskFunction>();
   readonly #schedulers: Scheduler[] = [];
   #backend: Backend | undefined;
+  /** If set, the next submission gets this id. */
   #submissionId: string | undefined;
 
   /** @param around Wraps each function of the application. */
@@ -60,6 +62,7 @@ export class TrialNode {
     const scheduler = new Scheduler(withBackend(this.#settings, { time: host.time, start }));
     this.#schedulers.push(scheduler);
     await (this.#backend === undefined ? host.start(() => scheduler.start()) : scheduler.start());
+    // Record the calls of `scheduler.durable`, to check that `define` returns the result of one.
     const durables = new Map<string | undefined, Deployment['main']>();
     const register = scheduler.durable.bind(scheduler) as (...args: unknown[]) => Deployment['main'];
     Reflect.set(scheduler, 'durable', (...args: unknown[]) => {

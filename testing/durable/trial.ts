@@ -37,6 +37,7 @@ export interface TrialPlan<Input> extends WorkerPlan {
   readonly skewsSteps?: boolean;
 }
 
+/** The record of one trial: one run of the durable function under test, with its children. */
 export interface Trial<Result = unknown> extends Pick<CrashingWorker, 'writes' | 'records' | 'tookOldBranch'> {
   readonly outcome: TrialOutcome<Result>;
   /** Set if the trial fails regardless of the test's `check`, for example because the run pauses or never ends. */
@@ -48,7 +49,10 @@ export interface Trial<Result = unknown> extends Pick<CrashingWorker, 'writes' |
   readonly startMs: number;
 }
 
-/** These limits end a trial of a function that never ends. */
+/**
+ * These limits end a trial of a function that never ends. The first counts attempts and writes, and the second the
+ * moves of the clock in one `PERIOD_MS`.
+ */
 const WORK_MAX = 100_000;
 const TIMERS_MAX = 200_000;
 /** A run that waits for a time wakes up at least once in this period. */
@@ -75,14 +79,17 @@ export async function runTrial<Input, Result>(
   }
 }
 
+/** Runs one trial: it deploys the code, submits the run and its signals, advances the clock and reads the outcome. */
 class TrialRunner implements WorkerListener {
   readonly #startMs: number;
   readonly #node: TrialNode;
   readonly #worker: CrashingWorker;
   readonly #effects: string[] = [];
+  /** The idempotency keys that `effect` has seen. */
   readonly #keys = new Set<string>();
   /** The ids of the signals that the run has accepted. */
   readonly #accepted = new Set<string>();
+  /** The version that takes over at the first crash. */
   #next: Deployment | undefined;
   /** The run under test, or its latest retry. */
   #runId = '';
@@ -100,6 +107,7 @@ class TrialRunner implements WorkerListener {
   #warning: string | undefined;
   #finish!: () => void;
   #fail!: (error: unknown) => void;
+  /** Resolves when all runs have ended, one has paused, or the trial was stopped. Rejects if the test is invalid. */
   readonly #finished = new Promise<void>((resolve, reject) => ([this.#finish, this.#fail] = [resolve, reject]));
 
   constructor(
@@ -196,6 +204,7 @@ class TrialRunner implements WorkerListener {
     this.#finish();
   }
 
+  /** How far to shift the time for the running code. It also notes that a step or a handler has read the time. */
   #skewMs(): number {
     const { crashCount } = this.#worker;
     if (ownerOfRunningCode() instanceof FunctionOwner) return crashCount * SKEW_MS.function;
@@ -217,11 +226,13 @@ class TrialRunner implements WorkerListener {
     return () => undefined;
   }
 
+  /** Counts a run as open until `ended` resolves. The trial finishes with the last open run. */
   #waitFor(ended: Promise<unknown>): void {
     this.#openRuns++;
     ended.then(() => void (--this.#openRuns === 0 && this.#finish()), this.#fail);
   }
 
+  /** Submits the run. Sends the test's signals and its cancellation now if they are due, and otherwise sets timers. */
   async #submit(first: Deployment): Promise<void> {
     const { input, signals = [], cancelAtMs } = this.test;
     const { ask, host } = this.#node;
@@ -243,6 +254,7 @@ class TrialRunner implements WorkerListener {
     if (cancelAtMs !== undefined) await at(cancelAtMs, () => ask({ type: 'cancel', executionId: this.#runId }));
   }
 
+  /** Waits for the end of the run. While it fails and retries are left, retries it from its failed step. */
   async #follow(run: Run<unknown>, retries: number): Promise<void> {
     this.#runId = run.id;
     this.#worker.names.set(run.id, run.id);
@@ -262,6 +274,8 @@ class TrialRunner implements WorkerListener {
     for (;;) {
       const fromMs = time.wallMs();
       if (await driver.advanceUntil(this.#finished, Math.min(endMs - fromMs, PERIOD_MS), TIMERS_MAX)) break;
+      // Less than a period has passed if the trial reached its end or `TIMERS_MAX`. After a whole period, continue only
+      // if a wait or a message of the test was due in it, or is due later.
       if (time.wallMs() < fromMs + PERIOD_MS || this.#busyUntilMs < fromMs) return false;
     }
     await this.#finished;
@@ -275,6 +289,7 @@ class TrialRunner implements WorkerListener {
     const effects = [...this.#effects];
     const { execution: run } = (await ask({ type: 'show', executionId })) as { readonly execution: RunRecord };
     const read = await readSteps(ask, executionId);
+    // A signal was delivered if the run accepted it, and it is no longer in the run's inbox.
     const unread: InboxMessage[] = [];
     for (let hasMore = this.#accepted.size > 0; hasMore;) {
       const page = await ask({ type: 'read-inbox', executionId, after: unread.at(-1)?.sequence ?? 0 });

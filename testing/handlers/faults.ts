@@ -9,6 +9,7 @@ export type HandlerFault = (typeof HANDLER_FAULTS)[number];
 export const DATABASE_FAULTS = Object.freeze(['database-crash', 'failover'] as const);
 type Kind = HandlerFault | (typeof DATABASE_FAULTS)[number];
 
+/** How often each kind is picked, relative to the others. */
 const WEIGHTS: Readonly<Record<Kind, number>> = Object.freeze({
   crash: 3,
   pause: 3,
@@ -20,6 +21,7 @@ const WEIGHTS: Readonly<Record<Kind, number>> = Object.freeze({
 
 /** Most outages are long enough for the default lease of 3 s to expire and for the next attempt to finish. */
 const OUTAGES_MS = Object.freeze([1_000, 8_000, 8_000, 8_000, 8_000, 12_000, 12_000, 40_000]);
+/** How long a crashed worker stays down. `OUTAGES_MS` applies to pauses and partitions. */
 const DOWN_MS = Object.freeze([100, 1_000, 5_000]);
 const RESET_MS = 100;
 /** The durations of a database's outages, its replica's lag and its slow statements. All are shorter than a lease. */
@@ -39,6 +41,8 @@ export function drawHandlerFaults(
   databases: readonly string[] = [],
 ): PlannedFault[] {
   const weighted = kinds.flatMap((kind) => Array<Kind>(WEIGHTS[kind]).fill(kind));
+  // A fault starts at the `occurrence`-th `handler-step` observation. The target `observer` is the worker that emitted
+  // it.
   let occurrence = 0;
   return Array.from({ length: count }, (_, index) => {
     const fault = pickOne(random, weighted);

@@ -27,6 +27,10 @@ export class HandlerCalls implements Device {
     };
   }
 
+  /**
+   * Called at the end of each turn of the process. Emits at most one `handler-step` per simulator step, if a handler is
+   * running or has just ended. Faults are triggered by these observations.
+   */
   flush(): void {
     const step = this.system.host.step();
     const isActive = this.#runningCount > 0 || this.#hasEndedInStep;

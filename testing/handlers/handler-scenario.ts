@@ -30,7 +30,10 @@ const PHASE_MS = 60_000;
 const SPREADS_MS = Object.freeze([0, 300, 4_000]);
 /** With the default faults, about one seed in five interrupts no attempt. */
 const SEEDS_NEEDED = 10;
-/** There are at most 1,000 submissions, so the ids of their signals start above that. */
+/**
+ * A follow-up is a signal or a cancellation. Those of submission N get the ids from N * 1,000 + 1, which are above the
+ * ids of all submissions, because there are at most 1,000.
+ */
 const FOLLOW_UP_IDS = 1_000;
 
 const historyReader = historyReaderOf(runEnded);
@@ -119,6 +122,10 @@ function memberParams(members: readonly string[]): NodePlan['params'] {
   return { members, options: { scheduler, coordinator: null }, newestVersion: NEWEST_VERSION };
 }
 
+/**
+ * Every seed gets `scripted` faults, which are aimed at running handlers. Unless the user has named kinds, the
+ * simulator's default faults are enabled too. At most a minority of the workers, but at least one, may be down.
+ */
 function faultsOf(
   options: HandlerSimulation,
   workerCount: number,
@@ -140,6 +147,7 @@ function faultsOf(
   return swarm;
 }
 
+/** Converts a submission to the message for the submitter actor. Throws `UsageError` if a value cannot be encoded. */
 function requestOf({ task, input, options, signals = [], cancelAtMs }: Submission, index: number): SubmitRun {
   const id = index + 1;
   try {

@@ -46,7 +46,11 @@ export class SimulatedLibrary {
     this.exports = { ...tasks, Scheduler: schedulerClass(process, host, this.#defined), inThread: inThreadOf(process) };
   }
 
-  /** Submits a run through the application's own task, which has the options and the schema. */
+  /**
+   * Submits a run through the application's own task, which has the options and the schema. A request with a `runId`
+   * sends that run a signal or cancels it instead. If the scheduler is unavailable there is no reply, so the submitter
+   * asks the next worker.
+   */
   async submit({ id, task, call, runId }: SubmitRun): Promise<void> {
     if (!this.host.isWorking) return;
     const found = this.#defined.get(task);
@@ -85,6 +89,7 @@ async function followUp(run: tasks.Run<unknown>, signal: TestSignal | null, key:
   }
 }
 
+/** Returns a `Scheduler` class that runs on the simulated host, and adds each task that it defines to `defined`. */
 function schedulerClass(process: Process, host: SimulatedHost, defined: Map<string, Defined>): typeof tasks.Scheduler {
   class Scheduler extends tasks.Scheduler {
     constructor(settings: tasks.SchedulerSettings) {
@@ -105,6 +110,7 @@ function schedulerClass(process: Process, host: SimulatedHost, defined: Map<stri
       const { maxWaitMs } = host.membership;
       if (method === 'durable' && maxWaitMs !== undefined) args[1] = withShortWaits(args[1], maxWaitMs);
       const task = define.apply(this, args);
+      // `task()` only refers to a task, so it must not replace the entry of a method that has a handler.
       if (method !== 'task' || !defined.has(task.name)) defined.set(task.name, { task, scheduler: this });
       return task;
     });

@@ -55,6 +55,10 @@ class NodeEdge implements Embedding {
     this.#machine = host.machine as SimulatedMachine;
   }
 
+  /**
+   * Diverts the outputs of the actors that are meant for the application into the queue: work to start or abort,
+   * replies to its requests, and the observations that the library reads.
+   */
   wrapPorts(ports: NodePorts): NodePorts {
     const isLocal = (address: string): boolean => nodeOf(address) === localEdgeOf(this.host.node);
     return {
@@ -91,6 +95,7 @@ class NodeEdge implements Embedding {
     };
   }
 
+  /** Handles `from-actors`: passes the oldest queued output to the application's scheduler. */
   passOutput(context: ApplicationContext): void {
     this.#machine.receive(context, () => {
       const { cause, output } = this.#queue.shift()!;
@@ -116,6 +121,7 @@ class NodeEdge implements Embedding {
     this.#queue.forEach(() => this.#wake());
   }
 
+  /** Queues an output. `cause` labels the process's turn that will handle it. */
   #post(cause: string, output: ActorOutput): void {
     this.#queue.push({ cause, output });
     if (this.#scheduler !== undefined) this.#wake();

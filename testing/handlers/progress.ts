@@ -30,14 +30,18 @@ export interface Timing {
 export class Progress {
   #submissionsLeft: number;
   #lastActivityMs = 0;
+  /** The client programs that have not exited. */
   readonly #clients: Set<string>;
   /** The workers whose application has not started its scheduler yet. */
   readonly #unstarted: Set<string>;
+  /** The nodes that are paused or down. */
   readonly #stopped = new Set<string>();
+  /** The ids of the awaited runs, and of their steps, that have not ended. */
   readonly #open = new Set<string>();
   readonly #ended = new Set<string>();
   /** Whether the simulation waits for a run, by run id. */
   readonly #isAwaited = new Map<string, boolean>();
+  /** The handler calls that have not ended, by node, run and attempt. */
   readonly #running = new Map<string, { readonly node: string; readonly runId: string; sinceMs: number }>();
 
   constructor(
@@ -54,13 +58,16 @@ export class Progress {
     const { node, observation } = record;
     const nowMs = record.atUs / 1000;
     const changed = schedulerObservation(record, 'execution-changed');
-    if (changed !== undefined) return this.#changed(changed, nowMs);
+    if (changed !== undefined) return this.#noteRunChange(changed, nowMs);
     if (observation.type === 'scheduler-started') this.#unstarted.delete(node);
-    else if (LIFECYCLE.some((type) => type === observation.type)) this.#lifecycle(node, observation.type, nowMs);
-    else if (!this.#activity(record, nowMs)) return;
+    else if (LIFECYCLE.some((type) => type === observation.type)) this.#noteLifecycle(node, observation.type, nowMs);
+    else if (!this.#noteActivity(record, nowMs)) return;
     this.#lastActivityMs = nowMs;
   }
 
+  /**
+   * Whether the simulation can end: it has lasted `durationMs`, no work is unfinished, and all nodes are up and quiet.
+   */
   isSettled(nowMs: number): boolean {
     const hasHandlers = [...this.#running.values()].some(
       ({ runId, sinceMs }) => this.#awaits(runId) && nowMs < sinceMs + ZOMBIE_MS,
@@ -82,7 +89,11 @@ export class Progress {
     return `${[...this.#clients].join(', ')} did not exit; a client must close its scheduler and its servers when it is done`;
   }
 
-  #changed({ executionId, nominalMs, notBeforeMs }: ExecutionChanged, nowMs: number): void {
+  /**
+   * Decides, when a run is first seen, whether to wait for it. A submitted run is awaited if it is due by `faultMs`. A
+   * schedule's run, whose `nominalMs` is the time of its tick and not 0, is awaited if it is created by `durationMs`.
+   */
+  #noteRunChange({ executionId, nominalMs, notBeforeMs }: ExecutionChanged, nowMs: number): void {
     const { durationMs, faultMs } = this.timing;
     const runId = rootRunIdOf(executionId);
     if (!this.#isAwaited.has(runId)) {
@@ -92,7 +103,7 @@ export class Progress {
     if (this.#awaits(runId) && !this.#ended.has(executionId)) this.#open.add(executionId);
   }
 
-  #lifecycle(node: string, type: string, nowMs: number): void {
+  #noteLifecycle(node: string, type: string, nowMs: number): void {
     if (type === 'node-paused' || type === 'node-crashed') this.#stopped.add(node);
     else this.#stopped.delete(node);
     if (type === 'process-exited') this.#clients.delete(node);
@@ -104,7 +115,7 @@ export class Progress {
   }
 
   /** Returns true if the observation is about a run that the simulation waits for. */
-  #activity(record: ObservedRecord, nowMs: number): boolean {
+  #noteActivity(record: ObservedRecord, nowMs: number): boolean {
     const fact = handlerObservation(record, ...ACTIVITY);
     if (fact === undefined) return false;
     if (fact.type === 'submission-accepted') this.#submissionsLeft--;

@@ -26,6 +26,7 @@ const OF_SCHEDULER: Properties['always'] = checksInSet('scheduler-properties', {
   'reports-exclusive': reportsExclusive,
 });
 
+/** Returns the properties of a `handlerScenario`: the built-in ones, the user's `check`, and the user's `own`. */
 export function handlerProperties(
   timing: Timing,
   hasFaults: boolean,
@@ -37,14 +38,14 @@ export function handlerProperties(
       ...OF_SCHEDULER,
       'submissions-accepted': submissionsAccepted,
       // End checks are reported in this order, and unfinished work explains most other failures.
-      'work-finishes': (setup) => workFinishes(new Progress(setup, timing)),
+      'work-finishes': (setup) => failsIfUnfinished(new Progress(setup, timing)),
       'handlers-run': handlersRun,
       ...(check !== undefined && { check: () => checking(check) }),
       ...own.always,
     },
     eventually: own.eventually,
     sometimes: {
-      [WORK_FINISHED]: (setup) => workFinished(setup, timing),
+      [WORK_FINISHED]: (setup) => reachedWhenSettled(setup, timing),
       'handler-returned': () => seen('handler-returned'),
       ...(hasFaults && { 'attempt-interrupted': attemptInterrupted }),
       ...own.sometimes,
@@ -63,7 +64,7 @@ function submissionsAccepted(): Monitor {
   };
 }
 
-function workFinishes(progress: Progress): Monitor {
+function failsIfUnfinished(progress: Progress): Monitor {
   return {
     watches: PROGRESS_TYPES,
     observe: (record) => void progress.observe(record),
@@ -71,7 +72,7 @@ function workFinishes(progress: Progress): Monitor {
   };
 }
 
-function workFinished(setup: Setup, timing: Timing): Lookout {
+function reachedWhenSettled(setup: Setup, timing: Timing): Lookout {
   const progress = new Progress(setup, timing);
   return {
     watches: [...PROGRESS_TYPES, 'time-passed'],

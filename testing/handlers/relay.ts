@@ -13,13 +13,16 @@ const Messages = combineMessages('relay', Requests, schedulerAnswers, batchAnswe
 type RelayMessage = MessageOf<typeof Messages>;
 type RelayContext = Context<RelayMessage>;
 
+/** `current` counts the workers that were abandoned. Modulo their number, it selects the worker to ask. */
 type State = { readonly workers: readonly string[]; current: number };
+/** A request in flight. It travels as the tag of the `ask`, so it comes back with the response or the timeout. */
 type Pending = { readonly request: Message; readonly replyTo: ReplyTo; readonly tries: number };
 
 const TIMEOUT_MS = 2_000;
 /** After this many tries, the client's own timeout has passed. */
 const TRIES_MAX = 10;
 
+/** Forwards a worker's response to the client. `context.answers` is 0 for a message that answers no `ask`. */
 const passOn = (context: RelayContext, _state: State, answer: Message): void => {
   if (context.answers !== 0) context.answer((context.answerTag as unknown as Pending).replyTo, answer);
 };
@@ -37,6 +40,7 @@ export const relay: Actor<State, RelayMessage, readonly string[]> = actor(Messag
   signals: {
     askTimedOut(context, state, { to, tag }) {
       const pending = tag as unknown as Pending;
+      // Several requests may time out on one worker. Only the first of them switches to the next worker.
       if (to === apiOf(state)) state.current++;
       if (pending.tries < TRIES_MAX) ask(context, state, { ...pending, tries: pending.tries + 1 });
     },

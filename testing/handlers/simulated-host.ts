@@ -35,6 +35,7 @@ interface Receivers {
   observed(this: void, record: ObservedRecord): void;
 }
 
+/** One output of the node's actors, as a function that hands it to the right receiver. */
 export type ActorOutput = (receivers: Receivers) => void;
 
 /** A result reaches the actors this late, so that a fault can fall between a handler's last line and its report. */
@@ -103,6 +104,7 @@ export class SimulatedHost implements SchedulerHost {
     return this.membership.isWorker ? undefined : pollThroughRelay(client, runId);
   }
 
+  /** Starts the production executors, waits until the cluster has reached the newest version, and offers the slots. */
   async #startWorker(node: RunningNode, given: NodeConfig, options: ConfiguredNodeOptions): Promise<Started> {
     const { host } = this.process.system;
     // List all workers as peers, so that the library does not treat this node as the only member. That matches the
@@ -160,6 +162,7 @@ export class SimulatedHost implements SchedulerHost {
     return node as RunningNode;
   }
 
+  /** The stub for a client program. Its node has no scheduler, so the relay actor takes requests to a worker. */
   #relayedNode(): RunningNode {
     const connect: RunningNode['connect'] = (answered, name) => {
       const client = this.#clients.connect(answered, name);

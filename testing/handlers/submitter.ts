@@ -13,6 +13,7 @@ type SubmitterContext = Context<MessageOf<typeof Messages>>;
 type Params = { readonly workers: readonly string[] };
 
 interface State extends Params {
+  /** The requests that no worker has confirmed, by id. A request is a submission, a signal or a cancellation. */
   readonly pending: Map<number, { readonly request: SubmitRun; tries: number; refusals: number }>;
 }
 
@@ -34,6 +35,7 @@ export const submitter: Actor<State, MessageOf<typeof Messages>, Params> = actor
     'run-submitted'(context, state, { id, runId }) {
       const request = state.pending.get(id)?.request;
       state.pending.delete(id);
+      // Only a submission has follow-ups. A request with a `runId` is a follow-up itself.
       if (request === undefined || request.runId !== undefined) return;
       emit(context, { type: 'submission-accepted', runId });
       for (const { atMs, ...followUp } of request.followUps ?? []) {

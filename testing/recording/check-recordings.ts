@@ -9,6 +9,7 @@ import type { EndOfRun } from '../../sim/index.js';
 import { UsageError } from '../../terminal/usage-error.js';
 
 export interface RecordingCheckOptions {
+  /** The data directory of the mock external service. Its journal has the tasks' side effects. */
   readonly sink?: string;
   /** The time at which to check liveness, in milliseconds since the Unix epoch. */
   readonly settled?: number;
@@ -44,7 +45,7 @@ export function checkRecordedProperties(
   // unrecorded events. So stop at the Lamport time where the first such recording ends.
   const lastLamport = Math.min(...cutShort.map(({ lamport }) => lamport));
   const records = all.filter(({ lamport }) => lamport <= lastLamport);
-  const unjudgeable = findUncheckable(incarnations, records);
+  const uncheckable = findUncheckable(incarnations, records);
   const outcome = checkRealRun({
     coordinator: coordinatorOf(program),
     records,
@@ -54,11 +55,15 @@ export function checkRecordedProperties(
       core: nodesUpAt(settled * 1000, incarnations, cutShort),
     }),
     state,
-    whyNotChecked: (property) => unjudgeable.get(property),
+    whyNotChecked: (property) => uncheckable.get(property),
   });
   return { ...outcome, observations: records.length, observationsLeftOut: all.length - records.length };
 }
 
+/**
+ * Returns the nodes that were recording at `atUs`. Throws `UsageError` if there are none, or if a recording was cut
+ * short before that time.
+ */
 function nodesUpAt(
   atUs: number,
   incarnations: readonly IncarnationHistory[],

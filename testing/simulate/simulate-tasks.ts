@@ -38,11 +38,11 @@ export async function simulateTasks(file: string | URL, options: SimulateTasksOp
   if (invalid !== undefined) throw new TypeError(`simulateTasks: ${invalid}`);
   const scenario = await openUserScenario(pathOf(file) + (typeof file === 'string' ? '' : file.hash));
   const { seeds = await seedsNeeded(scenario), out = 'orrery-out', accept = [] } = options;
-  const rules = seedsOfTest({ seeds }, process.env['ORRERY_SEEDS']);
+  const seedOptions = seedsOfTest({ seeds }, process.env['ORRERY_SEEDS']);
   const failures: SeedOutcome[] = [];
   const [report] = await hunt({
     scenarios: [scenario],
-    ...rules,
+    ...seedOptions,
     accept,
     placement: { kind: 'inline' },
     isGuarded: true,
@@ -57,7 +57,7 @@ export async function simulateTasks(file: string | URL, options: SimulateTasksOp
   if (failures[0] !== undefined) throw new Error(saveFailure(scenario, failures[0], out));
   // Unlike a hunt, this requires every `sometimes` property however few seeds there are.
   const { reached = {}, findings = [] } = report ?? {};
-  const missing = rules.isPartial ? [] : Object.keys(reached).filter((name) => reached[name] === 0);
+  const missing = seedOptions.isPartial ? [] : Object.keys(reached).filter((name) => reached[name] === 0);
   const advice = "Run more seeds, or set fromMs to just before the schedule's ticks";
   const unreached = applyOptions(
     missing.map((name) => ({ name, isFailure: true, problem: `no seed reached ${name}. ${advice}` })),

@@ -68,13 +68,15 @@ export function runForecast(request: ForecastRequest, calendar: Calendar): WhatI
     if (unanswered !== undefined)
       throw new UsageError(`work.${unanswered}: later steps may depend on its result. Provide a result or a history.`);
     for (const name of work.unrecorded) unrecorded.add(name);
-    const played = forecast(
+    const result = forecast(
       { tasks, slots: variant.workers * variant.slots, fromMs, untilMs, work, calendar },
       deadlinesMs,
     );
-    if ('reachedMs' in played) throw tooMuch(variant.name, played.reachedMs - fromMs);
-    return { ...variant, ...played };
+    // A forecast that exceeds its limits returns only the time that it has reached.
+    if ('reachedMs' in result) throw tooMuch(variant.name, result.reachedMs - fromMs);
+    return { ...variant, ...result };
   });
+  // The submitted runs are those that are neither a schedule's tick nor a workflow's step.
   const submissions = history.filter(({ nominalMs, stepsBefore }) => nominalMs === 0 && stepsBefore === undefined);
   const submitted = [...defined.filter((task) => !isScheduled(task)), ...submissions.map(({ task }) => task)];
   const notTakenIntoAccount = {

@@ -40,6 +40,9 @@ export function taskProperties(
   };
 }
 
+/**
+ * Makes a property that calls `check` when a run ends or has a late side effect. `check` returns the violation, if any.
+ */
 function eachRun(check: (run: SimulatedRun) => string | undefined): (setup: Setup, shared: Shared) => Monitor {
   return (_setup, shared) => {
     const tracker = shared.the(RunTracker);
@@ -55,6 +58,7 @@ function eachRun(check: (run: SimulatedRun) => string | undefined): (setup: Setu
   };
 }
 
+/** Calls a user's expectation. Returns why it failed, or undefined if it passed. */
 function findUnmet(expectation: Expectation, run: SimulatedRun, workNames: ReadonlySet<string>): string | undefined {
   const step = (id: string): SimulatedExecution => {
     const found = run.steps.get(id);
@@ -62,6 +66,7 @@ function findUnmet(expectation: Expectation, run: SimulatedRun, workNames: Reado
     const part = [...run.steps.keys()].find((other) => other.startsWith(`${id}+`));
     if (part !== undefined)
       throw new RangeError(`step ${id} ran in several parts; pass the id of one part, such as ${part}`);
+    // The step did not run. Tell a step that never started from a misspelt id.
     const name = workNameOf(stepTaskId(run.task, id.replace(/\+undo$/, '')), workNames);
     if ([...workNames].some((known) => known === name || known.startsWith(`${name}+`))) return NEVER_STARTED;
     throw new RangeError(`${run.task} has no step ${id}`);
@@ -69,8 +74,8 @@ function findUnmet(expectation: Expectation, run: SimulatedRun, workNames: Reado
   try {
     const verdict = expectation(run, step);
     if (verdict !== undefined && !verdict) return 'not as expected';
-    const isLate = typeof verdict === 'object' && verdict !== null && 'then' in verdict;
-    return isLate ? 'an expectation must be synchronous; remove "async"' : undefined;
+    const isPromise = typeof verdict === 'object' && verdict !== null && 'then' in verdict;
+    return isPromise ? 'an expectation must be synchronous; remove "async"' : undefined;
   } catch (error) {
     return (error instanceof Error ? error.message : String(error)).replace(/\s+/g, ' ').trim();
   }
@@ -124,6 +129,7 @@ function runsEnd({ workload }: Setup, shared: Shared): Monitor {
   };
 }
 
+/** Reached when the cluster has recovered from its faults, all submissions are accepted, and no run is awaited. */
 function allEnded({ workload }: Setup, shared: Shared): Lookout {
   const tracker = shared.the(RunTracker);
   return {

@@ -56,6 +56,11 @@ export function historyReaderOf(describe: (run: RunRecord) => Observation): Hist
 
 export const historyReader: HistoryReader = historyReaderOf(endOf);
 
+/**
+ * Handles the two kinds of store events. A change under the prefix of finished runs reports each run. If a run's input
+ * is stored under a separate key, it is read first: the `settled` event brings the result, with the run as its
+ * continuation.
+ */
 function onStore(context: ReaderContext, { store }: ReaderState, event: StoreEvent<RunRecord>): void {
   const report = (run: RunRecord): void => {
     if (detachedBytesOf(run) > 0) readStore(context, store, [readInput(run.executionId)], run);

@@ -77,10 +77,14 @@ export class RunTracker implements Observer {
    * end.
    */
   changed: SimulatedRun | undefined;
+  /** How many of the submissions and schedules the cluster has accepted. */
   accepted = 0;
+  /** True once the cluster has recovered from its faults, which the first `calm-second` observation reports. */
   #isCalm = false;
   readonly #entries = new Map<string, Entry>();
+  /** The ids of the skipped ticks that were already reported. */
   readonly #skipped = new Set<string>();
+  /** The attempts whose simulated work has started and not ended, by `attemptKey`. */
   readonly #working = new Map<string, { readonly executionId: string; readonly sinceMs: number }>();
 
   observe(record: ObservedRecord): void {
@@ -100,6 +104,7 @@ export class RunTracker implements Observer {
     return [...open, ...orphaned.map(({ executionId }) => executionId)];
   }
 
+  /** Notes the runs and attempts that start. Returns a run only for a tick that was skipped. */
   #takeFromScheduler(record: ObservedRecord): SimulatedRun | undefined {
     const fact = schedulerObservation(record, ...OF_SCHEDULER);
     if (fact?.type === 'execution-changed') this.#open(fact.executionId);
@@ -110,6 +115,9 @@ export class RunTracker implements Observer {
     return fact?.type === 'tick-recorded' && fact.outcome !== 'ran' ? this.#skip(fact) : undefined;
   }
 
+  /**
+   * Notes submissions, side effects and the ends of runs. Returns the run if it has ended and this record changes it.
+   */
   #takeFromOutside(record: ObservedRecord): SimulatedRun | undefined {
     const fact = taskObservation(record, ...OF_OUTSIDE);
     if (fact?.type === 'calm-second') this.#isCalm = true;

@@ -79,7 +79,11 @@ export function validateOutcome(name: string, outcome: WorkOutcome): string | un
     : undefined;
 }
 
-/** Returns a function that simulates the executors. */
+/**
+ * Returns a function that simulates the executors. An attempt's outcome is the user's behaviour for that work, with the
+ * omitted fields taken from the task's `simulate` block. Both maps are keyed by `task`, `task+step` or
+ * `task+step+undo`.
+ */
 export function simulatedExecutor(
   named: ReadonlyMap<string, NamedWork>,
   behaviours: ReadonlyMap<string, WorkBehaviour>,
@@ -136,8 +140,8 @@ function asDeclared({ simulate, attempt }: WorkInput, random: Random): Required<
 function carryOut(work: WorkInput, outcome: Required<WorkOutcome>): SimulatedWorkOutcome {
   const { executionId, attempt, timeoutMs } = work;
   const { durationMs, fails, losesAnswer } = outcome;
-  const ends = (afterMs: number, isDone: boolean, result: AttemptResult): SimulatedWorkOutcome => {
-    const hadEffect = isDone && work.simulate.effect;
+  const ends = (afterMs: number, isWorkDone: boolean, result: AttemptResult): SimulatedWorkOutcome => {
+    const hadEffect = isWorkDone && work.simulate.effect;
     const message: OutsideMessage = { type: 'work-ended', executionId, attempt, hadEffect };
     return { durationMs: afterMs, result, effects: [{ to: OUTSIDE, message }] };
   };

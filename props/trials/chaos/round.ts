@@ -13,13 +13,16 @@ import { drawEpisodes } from './plan.js';
 /** An injected fault. `atMs` is the time since this round of the test started to submit tasks. */
 type DoneFault = { readonly kind: FaultKind; readonly node: string; readonly atMs: number; readonly forMs: number };
 
+/** The totals of one round. A round is one cluster's life, from its start to the final checks. */
 export interface RoundFigures {
   readonly faults: readonly DoneFault[];
   readonly tasks: number;
   readonly tasksLost: number;
+  /** The duplicate side effects that fencing blocked. */
   readonly effectsRefused: number;
   readonly observations: number;
   readonly properties: number;
+  /** The names of the `sometimes` properties that were reached. */
   readonly reached: readonly string[];
 }
 
@@ -45,6 +48,7 @@ export async function runRound(trial: Trial, flags: ChaosFlags, output: Output):
   trial.startLoad({ perSecond: flags.rate, tasks, submit: (submission) => cluster.submit(submission) });
   const faults = await injectFaults(trial, cluster, flags, output);
   output.note('all faults are healed; waiting for the remaining tasks');
+  // The liveness checks ignore runs that became due in the last `DUE_BEFORE_END_MS`, so wait at least that long.
   await Promise.all([trial.settle(), sleep(DUE_BEFORE_END_MS, trial.signal)]);
   await cluster.untilServing();
   cluster.observations.deliver();
@@ -61,6 +65,7 @@ export async function runRound(trial: Trial, flags: ChaosFlags, output: Output):
   };
 }
 
+/** Runs episodes until `flags.for` ms have passed or the trial is aborted. Each episode is undone before the next. */
 async function injectFaults(trial: Trial, cluster: Cluster, flags: ChaosFlags, output: Output): Promise<DoneFault[]> {
   const { members } = cluster;
   const nodes = nodesOf({ coordinator: flags.coordinator, members });

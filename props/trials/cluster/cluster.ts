@@ -20,8 +20,9 @@ export class Cluster extends ProcessGroup {
   /** The nodes that clients submit to. */
   members: readonly string[] = [];
   readonly #configured = new Set<string>();
+  /** The processes whose exit does not fail the trial. */
   readonly #mayEnd = new WeakSet<OwnProcess>();
-  #turn = 0;
+  #nextMemberIndex = 0;
 
   /**
    * @param fail Called when a process exits unexpectedly.
@@ -100,7 +101,7 @@ export class Cluster extends ProcessGroup {
   }
 
   nextMember(): string {
-    return itemAt(this.members, this.#turn++ % this.members.length);
+    return itemAt(this.members, this.#nextMemberIndex++ % this.members.length);
   }
 
   /** Submits to the next member in round-robin order. Rejects if the member does not accept the task. */

@@ -13,6 +13,7 @@ export interface CheckedSetup {
   readonly coordinator: NodeConfig['coordinator'];
   readonly members: readonly string[];
   readonly tasks: readonly TrialTask[];
+  /** Creates the observer that takes measurements. `end` returns them. */
   readonly gauge?: (setup: Setup) => Gauge;
 }
 
@@ -61,8 +62,9 @@ export class LiveChecker {
   }
 
   /**
-   * Subtracts the base from a record's fencing token, because the properties compare tokens with revisions. Only on
-   * etcd do tokens have a base, which each start of a node raises.
+   * Subtracts the base from a record's fencing token, because the properties compare tokens with revisions. A token
+   * encodes a revision plus a base, in units of `POSITIONS`. Only on etcd is there a base, and each start of a node
+   * raises it.
    */
   #withoutTokenBase(record: ObservedRecord): ObservedRecord {
     const read = schedulerObservation(record, 'token-base-read');
@@ -70,8 +72,11 @@ export class LiveChecker {
     const { observation } = record;
     const { token } = observation;
     if (typeof token !== 'number') return record;
+    // The token has the highest base that was already in use at the revision which that base gives for the token.
     let base = 0;
-    for (const [one, since] of this.#bases) if (revisionOfToken(token, one) >= since) base = Math.max(base, one);
+    for (const [candidate, sinceRevision] of this.#bases) {
+      if (revisionOfToken(token, candidate) >= sinceRevision) base = Math.max(base, candidate);
+    }
     return base === 0 ? record : { ...record, observation: { ...observation, token: token - base * POSITIONS } };
   }
 

@@ -13,6 +13,7 @@ const COMMAND_MS = 30_000;
  * user namespace, so they need no privileges and disappear when their processes exit.
  */
 export class Namespaces {
+  /** The processes that keep the namespaces alive. See `#hold`. */
   readonly #holders: ChildProcess[] = [];
   readonly #pids = new Map<string, number>();
   /** `create` sets it before it returns the network. */
@@ -68,6 +69,9 @@ export class Namespaces {
     for (const holder of this.#holders) holder.kill('SIGKILL');
   }
 
+  /**
+   * Creates the router's namespace and each node's. Node N gets 10.0.N.2, with a veth link to the router at 10.0.N.1.
+   */
   async #build(): Promise<void> {
     this.#routerPid = await this.#hold(['unshare', '--map-root-user', '--net', 'cat']);
     await run(entering(this.#routerPid, ['tee', '/proc/sys/net/ipv4/ip_forward']), '1');
@@ -111,6 +115,7 @@ export class Namespaces {
   }
 }
 
+/** Wraps a command so that it runs in the user and network namespaces of the process `pid`. */
 function entering(pid: number, command: CommandLine): CommandLine {
   return ['nsenter', '--target', String(pid), '--user', '--net', '--preserve-credentials', ...command];
 }

@@ -40,6 +40,7 @@ export class OpenLoop {
   #timer: NodeJS.Timeout | undefined;
   #sentCount = 0;
   #inFlight = 0;
+  /** The time at which `settle` was first called. No task becomes due after it. */
   #endMs: number | undefined;
   #isClosed = false;
   #lastRefusal = '';
@@ -101,6 +102,7 @@ export class OpenLoop {
     this.#inFlight--;
   }
 
+  /** Sends the tasks that are due, up to `IN_FLIGHT_MAX`, and sets the timer for the next one. */
   #sendDue(): void {
     const { tasks, perSecond } = this.offer;
     const dueMs = (count: number): number => this.#startMs + (count * 1000) / perSecond;

@@ -6,7 +6,10 @@ import type { HuntedScenario } from '../../../sim/hunt/hunt.js';
 import type { PlacementCheck } from '../../../web/report/comparison.js';
 import type { Rerun } from './rerun.js';
 
-/** Reruns seeds of built-in scenarios with one worker thread per node. It reuses its threads until it is closed. */
+/**
+ * Checks that a seed's fingerprint does not depend on its placement, that is, on which threads run its nodes. It reruns
+ * seeds of built-in scenarios with one worker thread per node, and reuses those threads until it is closed.
+ */
 export class PlacementChecker {
   private readonly pool = new ThreadPool();
   /** The URL of each scenario module's bundle. */

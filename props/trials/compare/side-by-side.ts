@@ -41,6 +41,7 @@ export function rowOf(pair: Pair): readonly string[] {
   return [required(NAMES[pair.figure], pair.figure), cell(pair.simulated), cell(pair.real), distanceOf(pair)];
 }
 
+/** Describes how far apart the two medians are, as in `x 1.3`. The factor is the larger divided by the smaller. */
 function distanceOf({ simulated, real }: Pair): string {
   const expected = percentile(simulated, 50);
   const found = percentile(real, 50);

@@ -16,8 +16,8 @@ const calendar = createCalendar();
 export function simulatedRun(coordinator: ComparedCoordinator, seed: number): RunResult {
   const { members, task, perSecond, partitionMs, afterwardsMs } = EXPERIMENT;
   const scenario = SCHEDULER_SCENARIOS[coordinator];
-  const atMs = START_MS + leadInMs(seed);
-  const faultMs = atMs + partitionMs + afterwardsMs;
+  const partitionAtMs = START_MS + leadInMs(seed);
+  const faultMs = partitionAtMs + partitionMs + afterwardsMs;
   const { nodes } = scenario.setup(randomStream(String(seed)), { tasks: [task.definition] });
   const client = required(
     nodes.find(({ role }) => role === 'client'),
@@ -29,17 +29,17 @@ export function simulatedRun(coordinator: ComparedCoordinator, seed: number): Ru
     message: { type: 'submit-task', submissionId: `s${index + 1}`, task: task.definition },
   }));
   const spec = { seed, setup: { nodes, workload, storage: {} }, phases: { faultMs, healMs: scenario.healMs } };
-  const node = leaderAt(coordinator, spec, atMs);
+  const node = leaderAt(coordinator, spec, partitionAtMs);
   const partition: PlannedFault = {
     name: 'partition-1',
     fault: 'partition',
-    at: { ms: atMs },
+    at: { ms: partitionAtMs },
     target: { kind: 'links', from: [node], to: nodesOf({ coordinator, members }).filter((other) => other !== node) },
     forMs: partitionMs,
     params: {},
   };
   const measured = new PartitionGauge(coordinator);
-  measured.cut = { node, atMs };
+  measured.cut = { node, atMs: partitionAtMs };
   return runInline({ ...scenario, gauge: measured.gauge }, { ...spec, plan: { faults: [partition] } }, { calendar });
 }
 

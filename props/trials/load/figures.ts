@@ -49,10 +49,13 @@ export interface Measurement extends Pick<LoadFigures, 'mode' | 'offeredPerSecon
   readonly submissions: readonly Pick<Submission, 'dueMs' | Moment>[];
   readonly fromMs: number;
   readonly toMs: number;
+  /** When each leader was killed. */
   readonly deathsMs: readonly number[];
+  /** When a node became the Raft leader. */
   readonly electionsMs: readonly number[];
 }
 
+/** The two times of a submission that are measured: when it was accepted, and when its side effect happened. */
 type Moment = 'acceptedMs' | 'effectMs';
 
 export function loadFigures(measurement: Measurement): LoadFigures {

@@ -1,3 +1,4 @@
+/** How the load reaches the cluster: over the HTTP API, or from a member that runs `inside` the test's process. */
 export const LOAD_MODES = Object.freeze(['http', 'inside'] as const);
 export type LoadMode = (typeof LOAD_MODES)[number];
 

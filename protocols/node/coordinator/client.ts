@@ -149,6 +149,10 @@ class Client implements CoordinatorClient {
 
   readonly delete: CoordinatorClient['delete'] = (key, options = {}) => this.#write({ kind: 'delete', key }, options);
 
+  /**
+   * Sends one operation as a transaction whose comparisons are the guard. Every retry has the same request id, so the
+   * store can drop duplicates. Returns the store's revision after the write.
+   */
   async #write(operation: Extract<Operation, { kind: 'put' | 'delete' }>, options: WriteOptions): Promise<number> {
     checkString('key', operation.key);
     const what = `${operation.kind} ${JSON.stringify(operation.key)}`;
@@ -156,7 +160,7 @@ class Client implements CoordinatorClient {
     const { guard: compare = [] } = options;
     const txn = { type: 'txn', requestId: newRequestId(), compare, then: [operation], else: [] } as const;
     const earlierWatches = new Set(this.#watchStarts);
-    let isInDoubt = false;
+    let mayHaveHappened = false;
     const { succeeded, revision } = await retry(what, options, (attempt) => {
       // A write could overtake the read that starts a watch, and the watch would miss it.
       const isWatchStarting = !earlierWatches.isDisjointFrom(this.#watchStarts);
@@ -164,13 +168,17 @@ class Client implements CoordinatorClient {
         throw new RequestError('unavailable', 'the store has not responded to an earlier watch()', false);
       }
       return askOnce(this.#node, txn, attempt).catch((error: unknown) => {
-        isInDoubt ||= error instanceof RequestError && error.mayHaveHappened;
+        mayHaveHappened ||= error instanceof RequestError && error.mayHaveHappened;
         throw error;
       });
     });
     if (succeeded) return revision;
     // The store remembers only recent request ids, so an earlier attempt may have succeeded.
-    throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, isInDoubt);
+    throw new CoordinationError(
+      'guard-failed',
+      `${what} was refused, because its guard does not hold`,
+      mayHaveHappened,
+    );
   }
 
   /**
@@ -198,6 +206,7 @@ class Client implements CoordinatorClient {
     return start;
   }
 
+  /** The generator behind `watch`. It returns when the node stops, and throws when the caller's signal aborts. */
   async *#events(
     prefix: string,
     fromRevision: Promise<number>,

@@ -26,6 +26,7 @@ export function winElection(claim: Claim, election: string): Promise<Right> {
  */
 class Candidate {
   readonly #connection: LocalClient;
+  /** Aborts when the candidate starts to withdraw, or the claim has ended. */
   readonly #campaigning: LinkedController;
   /** The token of each resignation that has no reply yet, by question id. */
   readonly #resignations = new Map<number, number>();
@@ -103,6 +104,7 @@ class Candidate {
     return this.#leaving;
   }
 
+  /** Stops campaigning, resigns, and waits at most `RESIGN_MS` for the confirmations. */
   async #withdraw(): Promise<void> {
     this.#campaigning.abort();
     const waiting = new LinkedController(this.claim.ended);

@@ -31,6 +31,10 @@ export class Holders {
 
   constructor(private readonly node: RunningNode) {}
 
+  /**
+   * Runs `work` while it holds the right. The inner `try` covers the waiting: first for this node's earlier callers,
+   * then for the coordinator. An error there means that `work` never started.
+   */
   async hold<T>(holdable: Holdable, work: (held: Held) => T | PromiseLike<T>, options: HoldOptions): Promise<T> {
     const { what } = holdable;
     checkOptions(what, options, ['ttlMs', 'signal']);
@@ -62,6 +66,7 @@ export class Holders {
     }
   }
 
+  /** Adds a caller to the end of this node's queue for the right. */
   #join(what: string): Turn {
     const started = this.#lastTurns.get(what) ?? Promise.resolve();
     const ended = Promise.withResolvers<Claim | undefined>();
@@ -90,6 +95,7 @@ function checkArguments(what: string, work: unknown, ttlMs: number): void {
   throw new RequestError('invalid', message, false);
 }
 
+/** Returns undefined, instead of throwing, if acquiring failed after the claim was lost. */
 async function acquireUnlessLost(holdable: Holdable, claim: Claim): Promise<Right | undefined> {
   try {
     return await holdable.acquire(claim);

@@ -121,6 +121,7 @@ class Member {
     throw new RequestError('stopped', (this.node.signal.reason as Error).message, false);
   }
 
+  /** Proposes a command, and retries with the same request id until it has a result or the call fails. */
   async command(name: string, input: unknown, options: CommandOptions = {}): Promise<unknown> {
     checkOptions(name, options, ['requestId', ...REQUEST_OPTIONS]);
     const { requestId: id = crypto.randomUUID() } = options;
@@ -163,6 +164,10 @@ class Member {
     });
   }
 
+  /**
+   * Removes a member. A retry succeeds if an earlier attempt has already removed it. While the remaining voters would
+   * have no quorum, as far as this node's connections show, each attempt fails as `unavailable` and is retried.
+   */
   async remove(removed: string, options: RequestOptions): Promise<void> {
     checkOptions('removeMember', options, REQUEST_OPTIONS);
     const { node } = this;
