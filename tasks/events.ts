@@ -117,13 +117,14 @@ export class AttemptEvents {
    */
   stored(end: AttemptEnd, state: RunState, read: () => Promise<AttemptDetails>): void {
     const event = state === 'SUCCEEDED' ? 'completed' : state === 'FAILED' ? 'failed' : 'retrying';
-    const known = this.#take(end);
+    const kept = this.#take(end);
     this.#awaited.get(end.runId)?.resolve();
     // A cancelled run emits no event. Only a durable one gets here, because its attempt stores the cancellation.
     if (state === 'CANCELLED' || this.emitter.listenerCount(event) === 0) return;
     const emit = (details: AttemptDetails): void => this.emit(event, { ...end, ...details });
-    if (known !== undefined && this.#queue === undefined) return emit(known);
-    const details = known ?? read();
+    if (kept !== undefined && this.#queue === undefined) return emit(kept);
+    // Emit once the details have been read and all earlier events have been emitted.
+    const details = kept ?? read();
     const queue: Promise<void> = Promise.all([details, this.#queue]).then(([found]) => {
       if (this.#queue === queue) this.#queue = undefined;
       emit(found);
@@ -138,8 +139,8 @@ export class AttemptEvents {
       else void this.#queue.then(then);
     };
     const last = run?.history.at(-1);
-    const isByHandler = last?.outcome === 'succeeded' || last?.outcome === 'failed';
-    if (run === null || !isByHandler || this.#details.get(run.executionId)?.attempt !== last.attempt)
+    const isDecidedByHandler = last?.outcome === 'succeeded' || last?.outcome === 'failed';
+    if (run === null || !isDecidedByHandler || this.#details.get(run.executionId)?.attempt !== last.attempt)
       return afterQueue();
     // This process ran the last attempt and still has its details, so the event is yet to come. The caller has learned
     // that the run has finished before this process got the response to its own write.
@@ -157,6 +158,7 @@ export class AttemptEvents {
     return stored;
   }
 
+  /** Keeps the details of an attempt whose handler has ended, unless a later attempt of its run has already done so. */
   #keep({ executionId: runId, attempt, signal }: Parameters<TaskFunction>[1], details: AttemptDetails): void {
     if ((this.#details.get(runId)?.attempt ?? 0) > attempt) return;
     if (this.#details.size >= DETAILS_MAX) {
@@ -167,7 +169,7 @@ export class AttemptEvents {
     if (!signal.aborted) return;
     this.#aborted.push({ runId, attempt, outcome: 'lost' });
     const oldest = this.#aborted.length > ABORTED_MAX ? this.#aborted.shift() : undefined;
-    // This only discards the details.
+    // `#take` is called only to delete the oldest details, so the `outcome` above does not matter.
     if (oldest !== undefined) this.#take(oldest);
   }
 

@@ -29,6 +29,17 @@ import { inputOfWork, invalidInput, parseInput, parserOf, settledInput, VARIES }
 import type { SubmittingClient } from './requests.js';
 import { definitionOf, type TaskOptions } from './task-options.js';
 
+/*
+ * A handler's types, and the wrappers that `Scheduler` puts around a handler to apply its options and its schema.
+ *
+ * The wrappers learn about the run from `context[WORK]`:
+ * - `options` holds the run's own options. It is absent if the member cannot amend a run (see `applyingOptions`).
+ * - `stepsBefore` is set only for a step of a workflow, and `failure` only for an `onFailure` notification.
+ * - `nominalMs` is the due time of a scheduled run, and otherwise 0.
+ *
+ * They set `context[STRIPPED]` to the input without the fields that the schema strips. The finished run stores that.
+ */
+
 /** Tells a handler about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
 export interface TaskContext<Checkpoint = Plain> extends ProgressContext<Checkpoint> {
   /**
@@ -114,6 +125,7 @@ const OF_STEP: readonly string[] = ['retry', 'timeoutMs', 'heartbeatMs', 'leaseM
 
 /** Converts options to the form that the cluster stores. Throws `TaskRejected`. */
 function handlerOptionsOf(name: string, options: TaskOptions): HandlerOptions {
+  // A definition has the dedupe options only if it has a key, so this passes a placeholder.
   return optionsOf(definitionOf(name, name, { value: null }, { kind: 'now' }, options, 'any'));
 }
 
@@ -152,16 +164,17 @@ function validOptionsOf(name: string, options: TaskOptions): HandlerOptions {
  */
 function missingIn(work: WorkInput, all: HandlerOptions): HandlerOptions {
   const { taskId, options = {}, details, stepsBefore, failure, nominalMs } = work;
-  const named = details?.options ?? [];
+  const namesOnRun = details?.options ?? [];
   const omitted = [
-    ...OF_OTHER_WORK.filter((option) => named.includes(option)),
+    // A worker is not sent the values of `onFailure` and `rollout`, so only their names show that the run has them.
+    ...OF_OTHER_WORK.filter((option) => namesOnRun.includes(option)),
     // A notification that fails must not start another one.
     ...(failure === undefined ? [] : ['onFailure']),
     ...(stepsBefore === undefined ? [] : Object.keys(all).filter((option) => !OF_STEP.includes(option))),
     // Dedupe and debounce options come too late, because the run already exists.
     ...OF_KEY,
   ];
-  const run = { ...options, id: taskId, hasKey: named.includes('key') };
+  const run = { ...options, id: taskId, hasKey: namesOnRun.includes('key') };
   const error = validateLimitCount(run, all, namespaceOf(taskId));
   if (error !== undefined) throw new PermanentFailure(`not started: ${error}`);
   const missing = missingOptions(run, optionsOf(all, [...omitted, 'orderKey']), namespaceOf(taskId));
@@ -179,9 +192,12 @@ const DECLARE_TRIES = 100;
 
 /** Tells the cluster the options of this process's handlers, so that it adds them to the runs of any producer. */
 export class HandlerDeclarations {
+  /** The declarations that are still to be sent, in their stored form. */
   readonly #unsent: { readonly name: string; readonly options: HandlerOptions }[] = [];
+  /** The options that each handler was registered with, by its name. */
   readonly #given = new Map<string, TaskOptions>();
   readonly #workflows = new Set<string>();
+  /** The latest call of `send`. Each call waits for the one before it. */
   #sent = Promise.resolve();
 
   get longestLeaseMs(): number {
@@ -247,6 +263,7 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
     // Only a run with its own stored input can be amended. A step shares its workflow's input, and the input of a
     // failure notification is not stored.
     const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
+    // A run with `idempotencyKey` has taken over the key of the run that it retries.
     const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
     const parsed = isAmendable
       ? await pinnedOutput(schema, stored, isKeyNew, context)
@@ -269,16 +286,17 @@ async function pinnedOutput(
   isKeyNew: boolean,
   context: FunctionContext,
 ): Promise<StandardSchemaV1.Result<unknown>> {
-  const least = await settledInput(parserOf(schema), stored, 'drop');
-  if (least.issues !== undefined) return least;
-  if (least.pinned === stored) return { value: least.output };
+  const minimal = await settledInput(parserOf(schema), stored, 'drop');
+  if (minimal.issues !== undefined) return minimal;
+  // The usual case: the stored input already gives a fixed output, and has nothing to strip.
+  if (minimal.pinned === stored) return { value: minimal.output };
   // The fields that this schema strips stay until the run ends, because a later attempt may have a newer schema.
   const settled = await settledInput(parserOf(schema), stored, 'keep');
   if (settled.issues !== undefined) return settled;
   const { pinned, output } = settled;
   if (pinned === undefined && !isKeyNew) throw new PermanentFailure(VARIES);
   if (pinned !== undefined && pinned !== stored) throw amending({ input: pinned });
-  context[STRIPPED] = least.pinned;
+  context[STRIPPED] = minimal.pinned;
   return { value: output };
 }
 
@@ -294,15 +312,16 @@ export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskF
       context[STRIPPED] = settled.stripped;
   };
   return async (input, context) => {
-    let waits = false;
+    let isUnfinished = false;
     try {
       return await work(input, context);
     } catch (error) {
-      // A durable run that is suspended or paused has not finished, so it keeps its whole input.
-      waits = 'seen' in (ClassifiedFailure.resultIn(error)?.durable ?? {});
+      // A durable run that is suspended or paused has not finished, so it keeps its whole input. Only those two
+      // kinds of `DurableEnd` have the field `seen`.
+      isUnfinished = 'seen' in (ClassifiedFailure.resultIn(error)?.durable ?? {});
       throw error;
     } finally {
-      if (!waits) await strip(context);
+      if (!isUnfinished) await strip(context);
     }
   };
 }

@@ -18,7 +18,10 @@ export interface SchemaOption<Schema extends StandardSchemaV1> {
 
 const ISSUES_SHOWN = 10;
 
-/** Copies the input into its stored form. Throws TaskRejected if it cannot be stored. */
+/**
+ * Copies the input into its stored form: JSON in `value`, and in `types` the notes that restore what JSON lacks, such as
+ * dates. Throws TaskRejected if it cannot be stored.
+ */
 export function storedInput(input: unknown, name = 'input', options: EncodeOptions = {}): StoredValue {
   try {
     return encodeValue(input, name, LIMITS.inputDepth, options);
@@ -78,6 +81,7 @@ export async function requireSameForAllSteps(schema: StandardSchemaV1 | undefine
   );
 }
 
+/** Returns a function that decodes a stored input and parses it with `schema`. */
 export function parserOf(schema: StandardSchemaV1): (stored: StoredValue) => ReturnType<typeof parseInput> {
   return (stored) => parseInput(schema, decodeValue(stored.value, stored.types), stored);
 }
@@ -161,6 +165,10 @@ const TRIES = 3;
 /** `possibleDrops` tests at most this many fields one by one, because each test costs a parse. */
 const SINGLE_FIELDS_MAX = 100;
 
+/**
+ * Settles the `given` input, or returns the schema's issues. If `given` needs no change, the result holds that same
+ * object, so callers can compare with `===`.
+ */
 export async function settledInput(
   parse: Parse,
   given: StoredValue,
@@ -180,19 +188,21 @@ async function isRepeatable(parse: Parse, input: StoredValue): Promise<boolean> 
   return false;
 }
 
+/** One try of `settledInput`: looks for a variant of `given` that parses to `output` again. */
 async function settle(
   parse: Parse,
   given: StoredValue,
   output: unknown,
   unknownFields: UnknownFields,
 ): Promise<Settled> {
-  const raw = (): unknown => decodeValue(given.value, given.types, true);
-  const original = raw();
+  const decodedCopy = (): unknown => decodeValue(given.value, given.types, true);
+  const original = decodedCopy();
   if (isSame(original, output)) return { output, pinned: given, stripped: given };
   const edits = editsBetween(original, output, []);
   const drops = unknownFields === 'keep' ? [] : edits.filter((edit) => !('value' in edit));
   const adds = edits.filter((edit) => 'value' in edit);
-  const edited = (some: readonly Edit[]): StoredValue => (some.length === 0 ? given : encoded(applied(raw(), some)));
+  const edited = (some: readonly Edit[]): StoredValue =>
+    some.length === 0 ? given : encoded(applied(decodedCopy(), some));
   const givesOutput = async (candidate: () => StoredValue): Promise<boolean> => {
     try {
       const parsed = await parse(candidate());
@@ -211,13 +221,16 @@ async function settle(
   }
   // No edit of the input gives this output, so the schema may have replaced a given value, as zod's `catch` does. Try
   // storing the output itself.
-  const replaced = (): StoredValue => {
-    const stored = encoded(output);
-    if (unknownFields === 'drop') return stored;
-    const kept = editsBetween(output, original, []).filter((edit) => 'value' in edit);
-    return encoded(applied(decodeValue(stored.value, stored.types, true), kept));
-  };
+  const replaced = (): StoredValue => outputAsInput(output, original, unknownFields);
   return { output, pinned: (await givesOutput(replaced)) ? replaced() : undefined, stripped: given };
+}
+
+/** The stored form of `output`. With `keep`, it also has the fields that only the `original` input has. */
+function outputAsInput(output: unknown, original: unknown, unknownFields: UnknownFields): StoredValue {
+  const stored = encoded(output);
+  if (unknownFields === 'drop') return stored;
+  const kept = editsBetween(output, original, []).filter((edit) => 'value' in edit);
+  return encoded(applied(decodeValue(stored.value, stored.types, true), kept));
 }
 
 /**
@@ -244,11 +257,12 @@ function editsBetween(input: unknown, output: unknown, path: Path): readonly Edi
   if (!isPlainObject(input) || !isPlainObject(output)) return [];
   const parts = Object.keys(output).flatMap((name) => editsBetween(own(input, name), output[name], [...path, name]));
   // A transform may have moved the missing fields into a new object with private state, so do not drop them.
-  if (Object.keys(output).some((name) => own(input, name) === undefined && isOpaque(output[name]))) return parts;
+  if (Object.keys(output).some((name) => own(input, name) === undefined && hasHiddenState(output[name]))) return parts;
   const gone = Object.keys(input).filter((name) => input[name] !== undefined && own(output, name) === undefined);
   return [...parts, ...gone.map((name) => ({ path: [...path, name] }))];
 }
 
+/** Applies the edits to `input` in place, and returns it. An edit with an empty path replaces it as a whole. */
 function applied(input: unknown, edits: readonly Edit[]): unknown {
   const root: Fields = { input };
   for (const edit of edits) {
@@ -289,8 +303,8 @@ function storedOrNull(value: unknown): StoredValue | null {
 }
 
 /** Whether a value has a function or a class instance that the codec does not know. */
-function isOpaque(value: unknown): boolean {
-  if (Array.isArray(value) || isPlainObject(value)) return Object.values(value).some(isOpaque);
+function hasHiddenState(value: unknown): boolean {
+  if (Array.isArray(value) || isPlainObject(value)) return Object.values(value).some(hasHiddenState);
   if (typeof value !== 'object' || value === null) return typeof value === 'function';
   return !/Date|URL|Uint8Array/.test(Object.prototype.toString.call(value));
 }
@@ -299,6 +313,7 @@ function own(fields: Fields, name: string): unknown {
   return Object.hasOwn(fields, name) ? fields[name] : undefined;
 }
 
+/** Whether a value is an object literal or has no prototype. It also recognises an object from another realm. */
 export function isPlainObject(value: unknown): value is Fields {
   return (
     typeof value === 'object' && value !== null && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null

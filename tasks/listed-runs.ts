@@ -55,6 +55,7 @@ export async function* listRuns(
   filter: RunFilter,
 ): AsyncGenerator<ListedRun, void> {
   const query = queryOf(filter);
+  // `before` is a cursor into the finished runs, and `NEWEST` starts it at the latest one.
   const lists: readonly Partial<SearchQuery>[] =
     filter.state === undefined ? [{ state: 'RUNNING' }, { state: 'PENDING' }, { before: NEWEST }] : [{}];
   // A run can change its state between two lists, so remember the open runs and yield each only once.
@@ -83,11 +84,12 @@ export async function* listRuns(
   }
 }
 
-/** Throws TaskRejected if the filter is invalid. */
+/** Converts a filter to the query for one page. Throws TaskRejected if the filter is invalid. */
 function queryOf(filter: RunFilter): SearchQuery {
   const searched = { name: true, key: true, error: true, attributes: true, since: true, until: true } as const;
   requireKnown(filter, { state: true, task: true, namespace: true, ...searched, onGap: true });
   const { since: _since, until: _until, onGap, ...fields } = filter;
+  // Every field is optional, so an undefined one always passes.
   const expect = (isValid: boolean, field: keyof RunFilter, form: string): void => {
     if (!isValid && filter[field] !== undefined) throw new TaskRejected(`${field}: expected ${form}`);
   };

@@ -46,12 +46,14 @@ export interface Accepted {
   readonly isDuplicate: boolean;
 }
 
+/** Submits a run, or creates or replaces a schedule. A durable run gets `signal` in the same request. */
 export async function submitTask(
   client: () => SubmittingClient,
   task: TaskDefinition,
   signal?: Signal,
 ): Promise<Accepted> {
   const submissionId = client().nextSubmissionId();
+  // `keepsSchedule` lets a run be submitted although a schedule has the same id as its task.
   const request = { type: 'submit', submissionId, task, keepsSchedule: true } as const;
   const answer = await sendSubmission(client, task.id, signal === undefined ? request : { ...request, signal });
   // A request is resent after a timeout. It may then find the run from its own first try, which is not a duplicate.
@@ -74,6 +76,7 @@ export interface RetryRunOptions {
   readonly fromFailedStep?: boolean;
 }
 
+/** Implements `Run.retry`. The request leaves out the options that have their default values. */
 export async function retryRun(
   client: () => SubmittingClient,
   executionId: string,

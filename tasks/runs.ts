@@ -115,6 +115,7 @@ export class Runs {
     throw new TypeError(`run: ${String(id)} is not a run id; pass the id of a Run, as a string`);
   }
 
+  /** Returns a handle to the run with this id. Sends no request. */
   of<Result>(id: string, isDuplicate = false): Run<Result> & { toJSON(): object } {
     return {
       toJSON: withoutMethods,
@@ -145,6 +146,7 @@ export class Runs {
 
   async #result(id: string): Promise<unknown> {
     const ended = await this.client().ended(id);
+    // A response with `type` holds only the result of a success. Any other is the run's whole record.
     if (ended !== null) return 'type' in ended ? keptResult(id, ended) : resultOf(ended);
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
   }
@@ -214,6 +216,7 @@ export function resultOf(run: RunRecord): unknown {
     if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
   }
+  // The message of a cancellation has a detail only if a compensation has failed, or the run has a `reason`.
   const hasReason = run.undo?.state === 'UNDO_FAILED' || run.reason !== undefined;
   const cancelDetail = hasReason ? `: ${whyFailed(run)}` : '';
   const why = state === 'CANCELLED' ? `was cancelled${cancelDetail}` : `failed: ${whyFailed(run)}`;

@@ -75,6 +75,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** Lists, pauses, resumes, removes, runs and backfills the schedules of the cluster. */
   readonly schedules: Schedules;
   readonly #factory: BackendFactory;
+  /** The wrapped handlers, durable functions and workflow steps, by name. The backend shares this map. */
   readonly #functions = new Map<string, TaskFunction>();
   readonly #declarations = new HandlerDeclarations();
   readonly #runs: Runs;
@@ -87,6 +88,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   /** Set before `#backend`, because the backend can start attempts before its own start has resolved. */
   #log: Log | undefined;
   #starting: Promise<void> | undefined;
+  /** Set when `close` is called. Requests still work during the grace period, until `#isClosed` is set. */
   #closing: Promise<void> | undefined;
   #isClosed = false;
 
@@ -349,6 +351,11 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     return inCleanContextOn(this.#factory.time, code);
   }
 
+  /**
+   * Makes `work` available to the backend, and tells the cluster about it.
+   *
+   * @param declared The options that apply to all runs of the function. A workflow's step has none.
+   */
   #register(name: string, work: TaskFunction, declared?: TaskOptions): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
     const watched = this.#events.watching(name, declared ? applyingOptions(name, declared, work) : work);

@@ -38,7 +38,9 @@ export interface ChoiceOptions {
   readonly hashKey?: string;
 }
 
+/** While the cluster is unavailable, `watch` pauses this long between requests. */
 const WATCH_AGAIN_MS = 1_000;
+/** At shutdown, how long to wait for this process's instances to be deregistered. */
 const LEAVE_MS = 2_000;
 
 /** The cluster's service registry. Every method can reject with `TaskRejected` or `SchedulerUnavailable`. */
@@ -67,6 +69,8 @@ export class Services {
     const key = `${service}/${instance}`;
     // An earlier registration of this instance stops first, so that its renewals cannot overwrite this one.
     const registered = inCleanContextOn(this.time, () => Promise.resolve(this.#kept.get(key)?.stop()).then(renew));
+    // Renewals start only if the registration succeeds. `stop` is stored before that, so a call of `deregister` that
+    // comes meanwhile waits for the registration.
     const stopping = new AbortController();
     const renewing = registered.then(
       () => inCleanContextOn(this.time, () => keepRenewing(ttlMs, stopping.signal, renew, onError)),

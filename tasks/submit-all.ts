@@ -2,7 +2,7 @@ import { WEB_CLOCK, type Clock } from './clock.js';
 import { tunableCount } from '../runtime/node/requests/tunable.js';
 
 /** The maximum number of submissions in flight. The node receives those of one event loop turn as one request. */
-const BATCH_SIZE = tunableCount(1_000);
+const GROUP_SIZE = tunableCount(1_000);
 /** Yield to the event loop this often, because the node shares it and large inputs are slow to encode. */
 const TURN_MS = 4;
 
@@ -17,11 +17,11 @@ export async function submitAll<Input, Result>(
   let turnEndsMs = clock.monotonicMs() + TURN_MS;
   for (const input of inputs) {
     const response = submit(input);
-    // The promise is awaited later, with the rest of its batch. Without this handler, an earlier rejection would count
+    // The promise is awaited later, with the rest of its group. Without this handler, an earlier rejection would count
     // as unhandled.
     response.catch(() => undefined);
     group.push(response);
-    const isGroupFull = group.length === BATCH_SIZE;
+    const isGroupFull = group.length === GROUP_SIZE;
     if (!isGroupFull && clock.monotonicMs() < turnEndsMs) continue;
     if (isGroupFull) results.push(...(await Promise.all(group.splice(0))));
     else await clock.nextTurn();

@@ -192,6 +192,7 @@ export interface ScheduleOptions {
   readonly repeatedTimes?: TickRules['repeatedTimes'];
 }
 
+// The valid option names, for `requireKnown`. Only the keys matter, and `satisfies` keeps them complete.
 const SUBMIT_OPTIONS = {
   delayMs: true,
   at: true,
@@ -206,7 +207,6 @@ const SUBMIT_OPTIONS = {
   namespace: true,
   transaction: true,
 } satisfies Record<keyof SubmitOptions, true>;
-/** The valid option names, for `requireKnown`. Only the keys matter, and `satisfies` keeps them complete. */
 export const TASK_OPTIONS = {
   retry: true,
   ...FIELDS.work,
@@ -264,7 +264,10 @@ export function withConcurrency<Options extends object>(options: Options, row: F
   return withStoredName(options, 'concurrency', `${prefix}concurrency`, validate);
 }
 
-/** Renames an option to its stored name. Validates it first, so that errors use the name that the user wrote. */
+/**
+ * Renames the option `alias` to its stored name. Both `concurrency` and `retry.immediately` are stored as `atOnce`. The
+ * value is validated first, so that errors use the name that the user wrote (`path`).
+ */
 function withStoredName<Options extends object>(
   options: Options,
   alias: string,
@@ -287,7 +290,12 @@ export function retryOver(inherited: Retry, own: Partial<Retry> = {}): Retry {
   return { ...inherited, maxMs: Math.max(inherited.maxMs, own.initialMs ?? 0), ...own };
 }
 
-/** Builds the task definition that the scheduler stores, for a submission or a schedule. */
+/**
+ * Builds the task definition that the scheduler stores, for a submission or a schedule.
+ * @param id The task's name, or the schedule's id.
+ * @param handler The name of the function that a worker calls.
+ * @param key The submission's deduplication key.
+ */
 export function definitionOf(
   id: string,
   handler: string,
@@ -397,6 +405,7 @@ export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Sch
   return waitMs > 0 ? { kind: 'delay', delayMs: waitMs } : { kind: 'now' };
 }
 
+/** Converts the options of `Task.schedule` to the stored form. Throws `TaskRejected`. */
 export function cronOf(options: ScheduleOptions): CronSchedule {
   requireKnown(options, SCHEDULE_OPTIONS);
   const line = lineOf(options);
@@ -406,6 +415,7 @@ export function cronOf(options: ScheduleOptions): CronSchedule {
   return schedule;
 }
 
+/** Reads whichever of `cron` and `crontab` is given. Several expressions are stored as one, joined by ` | `. */
 function lineOf({ cron, crontab }: ScheduleOptions): CrontabLine {
   if (crontab === undefined) {
     if (cron === undefined) throw new TaskRejected('cron: is missing; give an expression');

@@ -43,6 +43,7 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     private readonly options: TaskOptions,
     submitter: Submitter,
     schema?: StandardSchemaV1,
+    /** Set in the copies that `sharded` and `broadcast` return. */
     private readonly fanOut?: FanOut,
     /**
      * The kind of function that was registered. Undefined if the handler is elsewhere, and so may have an unknown

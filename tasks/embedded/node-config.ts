@@ -24,7 +24,10 @@ const SETTINGS: readonly string[] = [
   ...['labels', 'queues', 'scaling', 'history', 'archive', 'http', 'log'],
 ];
 
-/** Builds the node's configuration. Throws TypeError if a setting is unknown or invalid. */
+/**
+ * Builds the node's configuration. It starts from the `config` file, or from the defaults for a `folder`, and the other
+ * settings override that. Throws TypeError if a setting is unknown or invalid.
+ */
 export function configOf(settings: SchedulerSettings): NodeConfig {
   requireKnownSettings(settings, SETTINGS, 'a folder or a config');
   const slots = slotsOf(settings);
@@ -44,6 +47,7 @@ export function configOf(settings: SchedulerSettings): NodeConfig {
   };
 }
 
+/** Parses one setting. Throws a TypeError for its first issue, which says so if the field has been removed. */
 function parsed<Value>(setting: string, schema: ZodType<Value>, value: unknown): Value {
   const result = schema.safeParse(value);
   if (result.success) return result.data;

@@ -32,6 +32,7 @@ export interface MessageListener {
   end(failure?: Failure): void;
 }
 
+/** Where and how to send one request. */
 export interface Target {
   readonly transport: Transport;
   readonly cluster: Cluster;
@@ -84,6 +85,7 @@ export class MemberRequest implements Receiver {
   #willResend = false;
   #status: number | undefined;
   #isFromMember = false;
+  /** Whether the member has refused the request, without effect, because it is not ready to serve. */
   #isUnready = false;
   /** False if the body is an error page. */
   #hasMessages = true;
@@ -206,6 +208,7 @@ export class MemberRequest implements Receiver {
     else this.fail('does not respond like an Orrery member; check the address', { isForeign: true });
   }
 
+  /** The failure for a response with an error page, which is in `#unparsed`. */
   #statusFailure(): Failure {
     const status = this.#status;
     assert(status !== undefined, 'an error page has a status');
@@ -230,6 +233,9 @@ export class MemberRequest implements Receiver {
     return { error: `${prefix}: ${reason}`, mayHaveHappened, refusal, isMisconfigured, retryAfterMs };
   }
 
+  /**
+   * The failure for an error page that is not from a member. Only a refusal for size proves that nothing has happened.
+   */
   #proxyFailure(prefix: string, isForeign: boolean): Failure {
     const bytes = this.#status === 413 ? utf8Bytes(this.body ?? '') : 0;
     if (bytes > SMALL_BYTES) {

@@ -20,6 +20,7 @@ interface Call {
   readonly line: string;
   readonly kind: RequestKind;
   readonly bytes: number;
+  /** The tick at which the application made the call. */
   readonly sinceTick: number;
   readonly resolve: (outcome: Outcome) => void;
   readonly tries: Tries;
@@ -57,6 +58,7 @@ const CONNECT_TICKS = 3_000 / TICK_MS;
 const SILENT_TICKS = (KEEP_ALIVE_MS + 3_000) / TICK_MS;
 /** With this many POSTs in flight, further calls wait and then share a POST. */
 const BATCHES_MAX = 4;
+/** The most calls in one POST. */
 const BATCH_CALLS = 5_000;
 /** Below the default limit of nginx. If a proxy has a lower limit, batches stay smaller for `SMALL_BATCH_TICKS`. */
 const BATCH_BYTES = 1_000_000;
@@ -68,6 +70,7 @@ const SMALL_BATCH_TICKS = 60_000 / TICK_MS;
 const WRONG_ADDRESS_TICKS = 5_000 / TICK_MS;
 /** A member starts each response within 50 ms, so a longer gap has another cause: a proxy's buffer, or overload. */
 const GAP_TICKS = 300 / TICK_MS;
+/** The headers of a POST of watches. `wait` asks the member to end the response after that many seconds. */
 const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}, ${OPAQUE_VALUES}` });
 const STREAMED = Object.freeze({ prefer: OPAQUE_VALUES });
 /** Watches that have been open for this long are merged, so that slow runs do not need a connection each. */
@@ -95,7 +98,9 @@ export class RequestQueue {
    * busy loop.
    */
   #postponed: Call[] = [];
+  /** The current address, and the state of the backoff. */
   readonly #failover: Failover;
+  /** How often the queue has moved to the next address. */
   #failovers = 0;
   #lastError: string | undefined;
   #lastId = 0;
@@ -283,6 +288,10 @@ export class RequestQueue {
     return batch.calls.values();
   }
 
+  /**
+   * Handles a failed try of one call: leaves the batch's address, and then queues the call again or fails it. Once the
+   * call has failed more often than there are addresses, each further try waits for the next tick.
+   */
   #retry(batch: Batch, call: Call, failure: Failure): void {
     if (failure.refusal !== undefined) return this.#fail(call, failure);
     // All batches in flight fail for the same reason, which must move the address only once.
