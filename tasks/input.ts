@@ -19,8 +19,8 @@ export interface SchemaOption<Schema extends StandardSchemaV1> {
 const ISSUES_SHOWN = 10;
 
 /**
- * Copies the input into its stored form: JSON in `value`, and in `types` the notes that restore what JSON lacks, such as
- * dates. Throws TaskRejected if it cannot be stored.
+ * Copies the input into its stored form: JSON in `value`, and in `types` the notes that restore what JSON lacks, such
+ * as dates. Throws TaskRejected if it cannot be stored.
  */
 export function storedInput(input: unknown, name = 'input', options: EncodeOptions = {}): StoredValue {
   try {

@@ -34,6 +34,12 @@ import { SuspendedExecutions, type Resumptions } from './suspended-executions.js
  * Connects the replay engine (`tasks/replay`) to a worker. An attempt loads the run's journal, and executes the
  * function through a port. Any outcome other than a return, such as a sleep, reaches the worker as a
  * `ClassifiedFailure`.
+ *
+ * - `seen` says how far the run has read its inbox: the highest sequence of its messages, or 0. A later message wakes a
+ *   run that is suspended or paused.
+ * - `scope` identifies the run's journal. It changes when the run continues as new.
+ * - `compensates` is set in a retry that only resumes a failed compensation. It is the id of the run that executed the
+ *   steps. Such a retry replays a copy of the journal that it retries, under that id.
  */
 
 /** A registered durable function, and the parts of its scheduler that it needs. */
@@ -43,7 +49,7 @@ export interface DurableHandler extends Pick<ExecutionOptions, 'stepDefaults'> {
   /** Builds the definition of a child run. Rejects with `TaskRejected`. */
   defineChild(request: ChildRequest, parentId: string): Promise<TaskDefinition>;
   stepFailed(event: Omit<AttemptEvent, 'task'>): void;
-  /** Created by the first attempt. */
+  /** The function's suspended executions on this worker. Created by the first attempt. */
   suspended?: SuspendedExecutions;
 }
 
@@ -53,7 +59,10 @@ export interface TestedAttempt extends DurableAttempt, Pick<ExecutionOptions, 'r
   readonly keyPrefix?: string | undefined;
 }
 
-/** The fields of `DurableEnd` that the attempt collects while it runs. */
+/**
+ * The fields of `DurableEnd` that the attempt collects while it runs. `lastStep` tells a circuit breaker or retry
+ * budget how the latest step attempt ended. With `isUrgent`, a suspended run resumes before other runs.
+ */
 type Hints = { lastStep?: 'succeeded' | 'failed'; isUrgent?: true };
 
 /** The longest time that an assignment is assumed to take to reach this process. */
@@ -62,6 +71,7 @@ const ASSIGNMENT_LAG_MS = 15_000;
 const CAUSE_LENGTH = 150;
 const WAS_NOT_DURABLE =
   'the run that this one retries was not durable, so its steps would get other idempotency keys; check the effects of that run, cancel this one with force, and retry it with fresh';
+/** The outcome of an aborted step for its `stepFailed` event, by the name of its error. */
 const ABORTED_OUTCOMES = new Map<string, AttemptEvent['outcome']>([
   ['TimeoutError', 'timed-out'],
   ['AbortError', 'cancelled'],
@@ -89,7 +99,10 @@ export async function executeDurable(
   throw failureOf(outcome, hints);
 }
 
-/** Loads the journal. Then resumes the run's suspended execution if this worker still has it, and otherwise replays. */
+/**
+ * Prepares the journal and the input, and executes the function. If this worker still has the run's suspended execution
+ * (`resumption`), that continues. Otherwise the function is replayed from the top.
+ */
 async function outcomeOf(
   handler: DurableHandler,
   given: Plain,
@@ -97,30 +110,54 @@ async function outcomeOf(
   attempt: TestedAttempt,
   journal: AttemptJournal,
 ): Promise<Outcome> {
-  const { work, host, aroundStep, randomness, tookOldBranch } = attempt;
+  const { work } = attempt;
   const suspended = attempt.suspended ?? (handler.suspended ??= new SuspendedExecutions());
   const { scope, isFirstStart, compensates } = work.durable;
   let resumption = compensates === undefined ? suspended.take(scope) : undefined;
   let input: unknown = given;
   try {
-    const isContinued = !isFirstStart && (await journal.load(resumption?.journalEnd));
-    if (!isContinued) resumption = undefined;
+    // Load the journal. A suspended execution can continue only if the journal still has its last records.
+    const canResume = !isFirstStart && (await journal.load(resumption?.journalEnd));
+    if (!canResume) resumption = undefined;
+
+    // Two kinds of retry are special: one resumes a compensation, and one follows a run that was not durable.
     if (compensates !== undefined) await journal.copyRetriedJournal();
     else if (resumption === undefined && journal.records.length === 0 && continuesPlainRun(work))
       return { type: 'paused', reason: WAS_NOT_DURABLE, seen: journal.seen };
+
+    // Parse the input, and record the schema's output for later replays. A suspended execution already has its input.
     if (handler.schema !== undefined && resumption === undefined) {
       const stable = await stableInput(handler.schema, inputOfWork(work), journal.records);
       await journal.extend(stable.records);
       input = stable.input;
     }
   } catch (error) {
-    if (error instanceof CallRefused) return { type: 'interrupted', error };
-    if (error instanceof InputConflict) return { type: 'failed', reason: error.message };
-    if (journal.records.length === 0) throw error;
-    // The schema has changed since the run started. Failing now would skip the compensations.
-    return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
+    return outcomeWithoutExecution(error, journal);
   }
-  const options = {
+
+  const options = executionOptionsOf(handler, attempt);
+  const outcome = await (resumption?.resume(port, options) ??
+    runDurable(handler.durable, input as never, port, options));
+  if (outcome.type === 'suspended' && outcome.resumption !== undefined)
+    suspended.keep(scope, { ...outcome.resumption, journalEnd: journal.end });
+  return outcome;
+}
+
+/**
+ * The outcome of an attempt that could not load its journal or parse its input. If the schema rejects the input of a
+ * run that has no records yet, this throws that error, which fails the run.
+ */
+function outcomeWithoutExecution(error: unknown, journal: AttemptJournal): Outcome {
+  if (error instanceof CallRefused) return { type: 'interrupted', error };
+  if (error instanceof InputConflict) return { type: 'failed', reason: error.message };
+  if (journal.records.length === 0) throw error;
+  // The schema has changed since the run started. Failing now would skip the compensations.
+  return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
+}
+
+function executionOptionsOf(handler: DurableHandler, attempt: TestedAttempt): ExecutionOptions {
+  const { host, aroundStep, randomness, tookOldBranch } = attempt;
+  return {
     abortGraceMs: host.abortGraceMs,
     stalledMs: host.stalledMs,
     stepDefaults: handler.stepDefaults ?? {},
@@ -128,11 +165,6 @@ async function outcomeOf(
     randomness,
     tookOldBranch,
   };
-  const outcome = await (resumption?.resume(port, options) ??
-    runDurable(handler.durable, input as never, port, options));
-  if (outcome.type === 'suspended' && outcome.resumption !== undefined)
-    suspended.keep(scope, { ...outcome.resumption, journalEnd: journal.end });
-  return outcome;
 }
 
 /**
@@ -143,6 +175,7 @@ function continuesPlainRun({ executionId, idempotencyKey, stepsBefore, durable }
   return idempotencyKey !== undefined && stepsBefore === undefined && durable.scope === stableScope(executionId);
 }
 
+/** Builds the engine's port for one attempt. The port writes `hints.lastStep` as steps end. */
 function portOf(
   handler: DurableHandler,
   context: FunctionContext,
@@ -151,8 +184,11 @@ function portOf(
   hints: Hints,
 ): DurablePort<Child> {
   const { executionId, details, nominalMs, durable } = work;
+  // True if no earlier attempt has executed this journal.
   const isUnstarted = details?.isUnstarted === true;
-  const isGated = details?.options.some((option) => option === 'limit.breaker' || option === 'limit.retryBudget');
+  const hasBreakerOrBudget = details?.options.some(
+    (option) => option === 'limit.breaker' || option === 'limit.retryBudget',
+  );
   return {
     runId: durable.compensates ?? executionId,
     idempotencyKey: keyPrefix ?? durable.scope,
@@ -182,11 +218,12 @@ function portOf(
     prepareChild: (request) => prepareChild(handler, work, request),
     requireInput,
     stepFailed: (record) => handler.stepFailed(eventOf(work, record)),
-    countAttempt: isGated === true ? (outcome) => void (hints.lastStep = outcome) : undefined,
+    countAttempt: hasBreakerOrBudget === true ? (outcome) => void (hints.lastStep = outcome) : undefined,
     warn: (reason) => host.warn('durable-function-misused', work, reason),
   };
 }
 
+/** Builds the `stepFailed` event for the record of a failed attempt of a step or compensation. */
 function eventOf(work: DurableAttempt['work'], record: Retrying | Ended): Omit<AttemptEvent, 'task'> {
   const { step, kind, attempts = 1 } = record;
   const { value, types } = inputOfWork(work);
@@ -266,11 +303,13 @@ function failureOf(outcome: Exclude<Outcome, { readonly type: 'returned' }>, hin
     }
     case 'interrupted': {
       const error = thrownText(outcome.error);
+      // A later attempt would be refused too, so the run fails. It cannot record its compensations either.
       if (outcome.error instanceof CallRefused && outcome.error.code === 'invalid')
         return attemptEnd(error, { kind: 'failed', undo: 'UNDO_FAILED' });
       return new ClassifiedFailure({ ok: false, error, mayHaveHappened: true, outcome: 'lost' });
     }
     default: {
+      // The run has failed or was cancelled.
       const { type: kind, reason, undo } = outcome;
       const [line = '', ...stack] = reason.split('\n');
       const summary = undo?.state === 'UNDO_FAILED' ? `${line.slice(0, CAUSE_LENGTH)}; then ${undo.reason}` : line;

@@ -64,6 +64,7 @@ export async function stableInput(
   }
   const input = recorded === undefined ? parsed.value : withRecordedParts(recorded.data, parsed.value, []);
   const snapshot = snapshotOf(input);
+  // Record nothing if the journal has this snapshot, and only `UNCHANGED` if the schema has left the input as it was.
   if (isDeepStrictEqual(snapshot, recorded)) return { input, records: [] };
   if (snapshot.isWhole && isDeepStrictEqual(snapshot.data, raw())) return { input, records: recordsOf(UNCHANGED) };
   const records = recordsOf(encodeLine(encodeValue(snapshot, 'input', LIMITS.storedDepth, OUTPUT_LIMIT)));
@@ -142,7 +143,10 @@ function snapshotOf(value: unknown, parents: readonly unknown[] = []): Snapshot 
   }
 }
 
-/** Replaces the parts of `fresh` that have a recorded value. */
+/**
+ * Replaces the parts of `fresh`, the output of this parse, that have a recorded value. Throws `PermanentFailure` for a
+ * part that has changed and cannot be restored from its stored form, such as a class instance.
+ */
 function withRecordedParts(recorded: unknown, fresh: unknown, path: readonly PropertyKey[]): unknown {
   if (recorded === undefined || recorded === fresh) return fresh;
   if (Array.isArray(recorded) && Array.isArray(fresh))

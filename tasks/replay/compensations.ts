@@ -78,7 +78,8 @@ export class Compensations {
    */
   blocks({ kind, calledInTurn }: Operation): boolean {
     if (!this.owesUnwanted || (kind !== 'step' && kind !== 'call')) return false;
-    const precedes = (step: Operation | undefined): boolean => step !== undefined && step.turn < calledInTurn;
+    // Whether the function had got that step's outcome when it made this call.
+    const precedes = (step: Operation | undefined): boolean => step !== undefined && step.position < calledInTurn;
     return (this.open !== undefined && precedes(this.#compensated)) || this.#unwanted.values().some(precedes);
   }
 
@@ -88,7 +89,7 @@ export class Compensations {
    */
   callStarted({ kind, calledInTurn }: Operation): void {
     if (kind !== 'step' && kind !== 'call') return;
-    for (const step of this.#unwanted) if (step.turn < calledInTurn) this.#unwanted.delete(step);
+    for (const step of this.#unwanted) if (step.position < calledInTurn) this.#unwanted.delete(step);
   }
 
   /** The outcome of all compensations, or undefined if there were none. Valid once `next` has returned undefined. */
@@ -111,9 +112,9 @@ export class Compensations {
 
   /**
    * Adds the compensation of a step that has ended, if it is owed one.
-   * @param isLate The function has ended without this outcome.
+   * @param isAfterEnd The function has ended without this outcome.
    */
-  stepEnded(operation: Operation, ended: Ended, isLate = false): void {
+  stepEnded(operation: Operation, ended: Ended, isAfterEnd = false): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
@@ -121,7 +122,8 @@ export class Compensations {
     this.#owed.push(operation);
     // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
     // the function may already have gone on.
-    if (isLate || (error !== undefined && ended.owesUndo === true && !operation.isKept)) this.#unwanted.add(operation);
+    if (isAfterEnd || (error !== undefined && ended.owesUndo === true && !operation.isKept))
+      this.#unwanted.add(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
   }

@@ -4,59 +4,59 @@ import { isFailure, type Earlier, type JournalRecord, type Retried } from '../..
 import type { Operation } from './operation.js';
 
 /**
- * Decides the order in which the function gets its outcomes. An outcome's position in that order is its *turn*. The
- * order is that of the journal, except in a retry. There the outcomes of the earlier runs come first and in their old
- * order, so that the function makes the same calls.
+ * Decides the order in which the function gets its outcomes. An outcome's *position* is its place in that order, from
+ * 1. The journal's records call it `turn`. The order is that of the journal, except in a retry. There the outcomes of
+ * the earlier runs come first and in their old order, so that the function makes the same calls.
  *
  * For example, a run started `a` and `b` together, got `b` and then `a`, and failed at `c`. The retry's journal has
- * `earlier` records with turn 1 for `b` and turn 2 for `a`. It delivers `b`, then `a`, and then new outcomes as they
+ * `earlier` records with position 1 for `b` and 2 for `a`. It delivers `b`, then `a`, and then new outcomes as they
  * end. The point from which steps run again, here `c`, is the *cut*.
  *
- * Journals from older releases can also give an old turn to a step that runs again, and keep an outcome from after the
- * cut.
+ * Journals from older releases can also give an old position to a step that runs again, and keep an outcome from after
+ * the cut.
  */
 export class Deliveries {
   readonly retried: Retried | undefined;
-  /** In a retry, the turns that have been delivered. */
+  /** In a retry, the positions that have been delivered. */
   readonly delivered: number[] = [];
   /** The latest failure of an earlier run that has been delivered. */
   recordedFailure: Operation | undefined;
-  /** The highest turn that has been assigned. */
-  #turns = 0;
+  /** The highest position that has been assigned. */
+  #lastPosition = 0;
   /** What the earlier runs recorded about each call, by step id. */
   readonly #earlier = new Map<string, Earlier>();
-  readonly #earlierByTurn = new Map<number, Earlier>();
+  readonly #earlierByPosition = new Map<number, Earlier>();
   /** The calls with `isOwed` that the function has not made yet. */
   readonly #owed = new Set<Earlier>();
-  /** The undelivered operations that have a turn from an earlier run. */
+  /** The undelivered operations that have a position from an earlier run. */
   readonly #ordered = new Map<number, Operation>();
-  /** A heap of the turns in `#ordered`, which gives the lowest one. */
+  /** A heap of the positions in `#ordered`, which gives the lowest one. */
   readonly #order = newDueTimes();
-  /** The undelivered operations that have ended and have no turn from an earlier run. */
+  /** The undelivered operations that have ended and have no position from an earlier run. */
   readonly #others: Operation[] = [];
   /** The outcome that the earlier runs had next. Undefined once the retry has left their order. */
   #expected: Earlier | undefined;
-  /** Whether the function has had an outcome without an old turn, such as that of the failed step. */
+  /** Whether the function has had an outcome without an old position, such as that of the failed step. */
   #hasDiverged = false;
 
   constructor(records: readonly JournalRecord[]) {
     // In a retry, the second record of the journal is `retried`.
     this.retried = records[1]?.type === 'retried' ? records[1] : undefined;
     if (this.retried === undefined) return;
-    this.#turns = this.retried.turns;
+    this.#lastPosition = this.retried.turns;
     for (const record of records) {
       if (record.type !== 'earlier') continue;
       this.#earlier.set(record.id, record);
       if (record.isOwed) this.#owed.add(record);
-      if (record.turn !== undefined) this.#earlierByTurn.set(record.turn, record);
+      if (record.turn !== undefined) this.#earlierByPosition.set(record.turn, record);
     }
-    this.#expected = this.#earlierByTurn.get(1);
+    this.#expected = this.#earlierByPosition.get(1);
   }
 
   /** The step that the earlier runs had next, if the function has not called it. */
   get missing(): Earlier | undefined {
-    const turn = this.#expected?.turn;
-    return turn === undefined || this.#ordered.has(turn) ? undefined : this.#expected;
+    const position = this.#expected?.turn;
+    return position === undefined || this.#ordered.has(position) ? undefined : this.#expected;
   }
 
   /** A call from before the cut that may have had its effect, and that the function has not made again. */
@@ -64,12 +64,12 @@ export class Deliveries {
     return this.#owed.values().next().value;
   }
 
-  /** The operations that are waiting for their turn. */
+  /** The operations that are waiting to be delivered. */
   get awaited(): Iterable<Operation> {
     return [...this.#ordered.values(), ...this.#others];
   }
 
-  /** Attaches the earlier runs' record of this call, if any, with the outcome and the turn that the retry keeps. */
+  /** Attaches the earlier runs' record of this call, if any, with the outcome and the position that the retry keeps. */
   requested(operation: Operation): void {
     const earlier = this.#earlier.get(operation.step);
     if (earlier === undefined) return;
@@ -84,14 +84,15 @@ export class Deliveries {
     const runsAgain = this.#hasDiverged && canRunAgain;
     if (earlier.outcome !== undefined && !runsAgain) operation.apply(earlier.outcome);
     if (earlier.turn === undefined) return;
-    operation.turn = earlier.turn;
+    operation.position = earlier.turn;
     this.#ordered.set(earlier.turn, operation);
     setDue(this.#order, operation.step, earlier.turn);
   }
 
+  /** Gives an operation that has ended the next position, unless it has one from an earlier run. */
   ended(operation: Operation): void {
-    if (operation.hasTurn) return;
-    operation.turn = ++this.#turns;
+    if (operation.hasPosition) return;
+    operation.position = ++this.#lastPosition;
     this.#others.push(operation);
   }
 
@@ -99,28 +100,28 @@ export class Deliveries {
   take(): Operation | undefined {
     const operation = this.#next();
     if (operation === undefined || this.retried === undefined) return operation;
-    this.delivered.push(operation.turn);
+    this.delivered.push(operation.position);
     if (operation.isKept && isFailure(operation.outcome)) this.recordedFailure = operation;
     return operation;
   }
 
   #next(): Operation | undefined {
     if (this.missing !== undefined) return undefined;
-    const lowestTurn = nextDue(this.#order);
-    if (lowestTurn === undefined) {
+    const lowestPosition = nextDue(this.#order);
+    if (lowestPosition === undefined) {
       this.#hasDiverged ||= this.#others.length > 0;
       return this.#others.shift();
     }
-    const operation = this.#ordered.get(lowestTurn);
+    const operation = this.#ordered.get(lowestPosition);
     assert(operation !== undefined, 'each turn in the heap has an operation');
     if (operation.ended === undefined) return undefined;
-    const { turn, earlier } = operation;
-    takeDue(this.#order, turn);
-    this.#ordered.delete(turn);
+    const { position, earlier } = operation;
+    takeDue(this.#order, position);
+    this.#ordered.delete(position);
     // The old order is enforced only while the retry follows it. A step that ran again under a new idempotency key
     // (`undone`) may have another result, so it ends the old order too.
     const isAsBefore = earlier === this.#expected && (operation.isKept || earlier?.undone === undefined);
-    this.#expected = isAsBefore ? this.#earlierByTurn.get(turn + 1) : undefined;
+    this.#expected = isAsBefore ? this.#earlierByPosition.get(position + 1) : undefined;
     return operation;
   }
 }

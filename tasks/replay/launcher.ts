@@ -185,10 +185,15 @@ export class Launcher {
     this.changed();
   }
 
+  /**
+   * Does one of three things. It writes a `started` record if the step needs one, and `startRecorded` then starts the
+   * attempt. Or it starts the attempt now. Or, if an interrupted attempt must not be repeated, it fails the step with
+   * `OutcomeUnknown`.
+   */
   #launchStep(operation: Operation, work: Work): void {
     const { started, attempts, isBetweenAttempts } = operation;
     const { retry, timeoutMs } = work.policy;
-    // An interrupted attempt of such a step is not repeated. So each attempt needs its own `started` record.
+    // With `never: ['handed-over']`, an interrupted attempt is not repeated. So each attempt needs a `started` record.
     const isNeverHandedOver = retry.never?.includes('handed-over') === true;
     if ((isBetweenAttempts ? isNeverHandedOver : started === undefined) && timeoutMs !== 0) {
       this.#starting.set(operation, work);

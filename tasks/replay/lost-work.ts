@@ -13,6 +13,7 @@ import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './r
  * `waitFor` inside an opaque loser still takes a signal, and so *swallows* a signal that a later `waitFor` needs.
  */
 export class LostWork {
+  /** The operations whose errors have been delivered. */
   readonly #failed: Operation[] = [];
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();

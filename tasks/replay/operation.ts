@@ -59,11 +59,12 @@ export class Operation {
   isStillRunning = false;
   /** When the latest failed attempt is retried. Undefined once the start of the next one is recorded. */
   retryAtMs: number | undefined;
-  #turn: number | undefined;
+  #position: number | undefined;
   #resolve: (value: unknown) => void = () => undefined;
   #reject: (error: unknown) => void = () => undefined;
 
   constructor(
+    /** The step id: the call's name, which is numbered if the function uses it again. */
     readonly step: string,
     readonly request: Request,
     /** The async context in which the function made the call. Its step and its compensation run in that context. */
@@ -83,18 +84,21 @@ export class Operation {
     return this.ended;
   }
 
-  get hasTurn(): boolean {
-    return this.#turn !== undefined;
+  get hasPosition(): boolean {
+    return this.#position !== undefined;
   }
 
-  /** The position of its outcome among all outcomes, from 1. It is known before the outcome is delivered. */
-  get turn(): number {
-    assert(this.#turn !== undefined, 'the operation has a turn');
-    return this.#turn;
+  /**
+   * The place of its outcome among all outcomes, from 1. It is known before the outcome is delivered, which happens in
+   * turn `position + 1`, because turn 1 starts the function.
+   */
+  get position(): number {
+    assert(this.#position !== undefined, 'the operation has a turn');
+    return this.#position;
   }
 
-  set turn(turn: number) {
-    this.#turn = turn;
+  set position(position: number) {
+    this.#position = position;
   }
 
   get signalName(): string | undefined {
@@ -107,10 +111,10 @@ export class Operation {
 
   /**
    * Whether it stands still while it is the loser of a race: a `waitFor`, or a step between two attempts. A step with a
-   * turn from an earlier run must end, because later outcomes wait for it.
+   * position from an earlier run must end, because later outcomes wait for it.
    */
   get canBeSetAside(): boolean {
-    return this.kind === 'signal' || (this.isBetweenAttempts && !this.hasTurn);
+    return this.kind === 'signal' || (this.isBetweenAttempts && !this.hasPosition);
   }
 
   get isBetweenAttempts(): boolean {
@@ -122,6 +126,7 @@ export class Operation {
     return this.ended !== undefined && this.ended === this.earlier?.outcome;
   }
 
+  /** Updates the operation from one of its journal records. */
   apply(record: Started | Retrying | Ended): void {
     if (record.type === 'started') {
       this.started = record;

@@ -32,6 +32,7 @@ export class Races {
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
+  /** The first turn in which a race has rejected. */
   #rejectedTurn = Infinity;
   /**
    * The losers that may have been running a step or a child when they lost, with the turn in which they lost. A loser
@@ -59,6 +60,10 @@ export class Races {
     return left.reduce((first, [, turn]) => Math.min(first, turn), this.#rejectedTurn);
   }
 
+  /**
+   * Watches one race. Its promises are *entrants* until they settle. Once one of them decides the race, `result` stops
+   * counting as a reader of the others, so they are abandoned unless other code awaits them.
+   */
   follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
     const sources = items.map(readersOf);
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
@@ -89,6 +94,7 @@ export class Races {
     if (value && items.some((item) => !isThenable(item))) race.decide();
   }
 
+  /** Adds the pending `sources` to `#workingLosers`, except those that only await a sleep or a signal. */
   #noteLosers(sources: readonly (Readers | undefined)[]): void {
     for (const source of sources) {
       if (source === undefined || !this.#entrants.has(source)) continue;
@@ -107,6 +113,9 @@ function isIterable(value: unknown): value is Iterable<unknown> {
   return typeof (value as Partial<Iterable<unknown>> | null | undefined)?.[Symbol.iterator] === 'function';
 }
 
+/**
+ * Each method with its replacement, which calls the original and follows the race if a durable function made the call.
+ */
 const METHODS = (Object.keys(DECIDED_BY) as Method[]).map((name) => {
   const method = {
     name,

@@ -18,6 +18,7 @@ export class Readers {
   isRead = false;
   /** Whether an `await` has read the promise. */
   isAwaited = false;
+  /** The current readers: each `await`, and each derived promise that is not abandoned. */
   #count = 0;
   #isDecided = false;
 
@@ -34,6 +35,7 @@ export class Readers {
     return this.#isDecided || (this.isRead && this.#count === 0);
   }
 
+  /** Adds a reader, or removes one with -1. */
   add(count: 1 | -1): void {
     const wasAbandoned = this.isAbandoned;
     this.isRead = true;
@@ -70,6 +72,7 @@ export function uncounted<Result>(code: () => Result): Result {
   }
 }
 
+/** A replacement for `then` or `finally`. It watches the derived promise too, and counts that as a reader. */
 function deriving(method: 'then' | 'finally'): PropertyDescriptor {
   function value(this: Promise<unknown>, ...callbacks: unknown[]): Promise<unknown> {
     const derived = uncounted(() => Reflect.apply(NATIVE[method], this, callbacks) as Promise<unknown>);

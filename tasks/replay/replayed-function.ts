@@ -36,8 +36,8 @@ interface FunctionListener {
  * For example, in `await run.step('a', a); await run.step('b', b)`, turn 1 starts the function, which requests `a`.
  * Turn 2 delivers the outcome of `a`, and the function requests `b`.
  *
- * Outcomes have their own numbers (`Operation.turn`), which do not count the start. So outcome N is delivered in turn N
- * + 1: above, `a.turn` is 1. The journal stores both kinds of number, so neither can change.
+ * An outcome's *position* is its place among the outcomes: `a` has position 1. The journal refers to outcomes by their
+ * positions, also in its fields named `turn`. Only the keys of its `value` records contain the number of a turn.
  *
  * The class also tracks what the function does with each failure. If the run fails, its `stopped` record lists the
  * failures that the function had handled, so that a retry does not repeat those steps.
@@ -66,8 +66,8 @@ export class ReplayedFunction implements ContextHost {
   /** The delivered failures whose promise no code has awaited yet. */
   readonly #unread = new Set<Operation>();
   /**
-   * The failures that were awaited only after their delivery. Outcome number `turn` was awaited when outcome number
-   * `readIn` was delivered.
+   * The failures that were awaited only after their delivery, in their stored form. `turn` is the position of the
+   * failure, and `readIn` the position of the outcome on whose delivery the function awaited it.
    */
   readonly #readLater: { turn: number; readIn: number }[] = [];
   /** The step whose outcome has started this turn. */
@@ -151,26 +151,26 @@ export class ReplayedFunction implements ContextHost {
   }
 
   /**
-   * The outcome numbers of the failures that the function has handled, or undefined if nothing has failed. A failure is
+   * The positions of the failures that the function has handled, or undefined if nothing has failed. A failure is
    * handled if the function has awaited it, has requested another operation since it came, and has not thrown it. For
    * example, the function catches the failure of `charge`, and calls the step `sendInvoice` instead.
    */
-  get handledTurns(): number[] | undefined {
+  get handledPositions(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
     const passed = this.#failures.slice(0, this.#failuresBeforeLastCall).filter((one) => !this.#unread.has(one));
-    return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ turn }) => turn);
+    return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ position }) => position);
   }
 
   /** The failures that no code was awaiting when they came. `readIn` is absent if they are still not awaited. */
   get awaitedLater(): NonNullable<Stopped['awaitedLater']> {
-    return [...this.#readLater, ...[...this.#unread].map(({ turn }) => ({ turn }))];
+    return [...this.#readLater, ...[...this.#unread].map(({ position }) => ({ turn: position }))];
   }
 
-  /** The number of the outcome on whose delivery a race first rejected, or left unfinished work behind. */
+  /** The position of the outcome on whose delivery a race first rejected, or left unfinished work behind. */
   get rejectedIn(): number | undefined {
     const { gaveUpTurn } = this.#races;
-    return gaveUpTurn === Infinity ? undefined : gaveUpTurn - 1;
+    return gaveUpTurn === Infinity ? undefined : positionDeliveredIn(gaveUpTurn);
   }
 
   /** Whether `error` comes from a step that has failed in this run, and not in the run that it retries. */
@@ -184,7 +184,7 @@ export class ReplayedFunction implements ContextHost {
     const owner = new FunctionOwner(`the durable function of run ${runId}`, this.#races);
     this.#owner = owner;
     this.#isTurnNew = isNew && this.#storedRecords === 0;
-    return this.#turn(1, () => {
+    return this.#runTurn(1, () => {
       new Promise((resolve) => resolve(runUserCode(owner, call))).then(
         (value) => this.#finish({ type: 'returned', value }),
         (error: unknown) => this.#finish({ type: 'threw', error }),
@@ -194,7 +194,7 @@ export class ReplayedFunction implements ContextHost {
 
   /** Runs the turn that gives the function this operation's outcome. */
   deliver(operation: Operation): Promise<void> {
-    const { earlier, turn, outcome: ended } = operation;
+    const { earlier, position, outcome: ended } = operation;
     // In a retry, a turn of the earlier run is repeated. The function must see the same `shouldContinueAsNew` as then.
     const isRepeated = earlier?.turn !== undefined;
     this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
@@ -209,9 +209,13 @@ export class ReplayedFunction implements ContextHost {
       this.#lostWork.delivered(operation, this.#hasCalledInTurn);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);
     };
-    return this.#turn(turn + 1, () => operation.deliver(ended), delivered);
+    return this.#runTurn(turnThatDelivers(position), () => operation.deliver(ended), delivered);
   }
 
+  /**
+   * Creates the operation for a call of the function, and returns its promise. A call outside any turn is *late*: the
+   * function has awaited something other than an operation, such as a timer.
+   */
   request(name: string, request: Request): Promise<unknown> {
     const count = (this.#nameCounts.get(name) ?? 0) + 1;
     this.#nameCounts.set(name, count);
@@ -274,7 +278,8 @@ export class ReplayedFunction implements ContextHost {
     this.listener.changed();
   }
 
-  #turn(number: number, resume: () => void, ended?: () => void): Promise<void> {
+  /** Runs one turn: `resume` lets the function go on, and `ended` is called once it waits again. */
+  #runTurn(number: number, resume: () => void, ended?: () => void): Promise<void> {
     this.#turnNumber = number;
     this.#hasCalledInTurn = false;
     this.#races.turnNumber = number;
@@ -290,7 +295,7 @@ export class ReplayedFunction implements ContextHost {
   #noteReads(): void {
     for (const failure of this.#unread)
       if (failure.readers.isRead && this.#unread.delete(failure))
-        this.#readLater.push({ turn: failure.turn, readIn: this.#turnNumber - 1 });
+        this.#readLater.push({ turn: failure.position, readIn: positionDeliveredIn(this.#turnNumber) });
   }
 
   #openTurn(ended: () => void): void {
@@ -305,6 +310,16 @@ export class ReplayedFunction implements ContextHost {
     // A tick that is queued by a microtask runs after all other microtasks.
     queueMicrotask(() => nextTick(endTurn));
   }
+}
+
+/** Turn 1 starts the function, so turn 2 delivers the first outcome. */
+function turnThatDelivers(position: number): number {
+  return position + 1;
+}
+
+/** The inverse of `turnThatDelivers`. It is 0 for the start of the function. */
+function positionDeliveredIn(turn: number): number {
+  return turn - 1;
 }
 
 /** The error, its causes, and the errors of an AggregateError, at any depth. It calls no getter. */

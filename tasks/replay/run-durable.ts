@@ -85,6 +85,7 @@ class Execution {
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
+  /** Whether `#windDown` has run, which happens once, after the `stopped` record is applied. */
   #isWoundDown = false;
   #hasWaitedForRejections = false;
   #isReadingInbox = false;
@@ -135,6 +136,7 @@ class Execution {
     });
   }
 
+  /** The main loop of one attempt. `begin` starts the function, unless the attempt continues a suspended execution. */
   async #run(begin: () => Promise<void> | void): Promise<Outcome> {
     const port = this.#port;
     const interrupt = (): void => this.#end({ type: 'interrupted', error: port.signal.reason });
@@ -207,7 +209,7 @@ class Execution {
     return this.#isResumable() && (this.#open.size === this.#waits.abandoned.size || this.#function.isInTurn);
   }
 
-  /** Gives the function each outcome whose turn has come. */
+  /** Gives the function the outcomes that are ready, in the order of their positions. */
   async #deliver(): Promise<void> {
     for (let count = 1; this.#isResumable() && !this.#function.isInTurn; count++) {
       this.#checkForSkippedStep();
@@ -294,6 +296,10 @@ class Execution {
     this.#pause(mismatchReason(recorded, awaited, end));
   }
 
+  /**
+   * Applies a record to its operation. After `started` or `retrying`, the operation runs or waits. After `ended`, the
+   * function gets the outcome, unless it is that of a compensation.
+   */
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
     if (record.type === 'started' || this.#stopped === undefined) this.#compensations.callStarted(operation);
     if (record.type === 'started' && this.#launcher.startRecorded(operation, record)) return undefined;
@@ -305,11 +311,11 @@ class Execution {
     if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
     else if (operation.kind !== 'undo') {
-      const isLate = this.#function.end !== undefined;
+      const isAfterEnd = this.#function.end !== undefined;
       // A step that was never awaited must fail the run, and not be compensated as if it had lost a race.
-      if (!isLate || operation.request.undo === undefined) this.#open.delete(operation.step);
+      if (!isAfterEnd || operation.request.undo === undefined) this.#open.delete(operation.step);
       this.#launcher.recordsOrigins ||= canBeCut(record);
-      this.#compensations.stepEnded(operation, record, isLate);
+      this.#compensations.stepEnded(operation, record, isAfterEnd);
       this.#deliveries.ended(operation);
       return this.#deliver();
     }
@@ -338,17 +344,22 @@ class Execution {
       // Node reports an unhandled rejection, or a late handler, only after the turn.
       return nextTurn();
     }
+
+    // Stop the run if it must stop. If it goes on, compensate the unwanted effects first (see `Compensations`).
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
     const owesUndo = !this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise();
     // `NEWER_FORMAT` makes a worker of 0.5.0 pause the run. It would count this compensation as a turn, and draw other
     // values after it.
     if (owesUndo && this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
     if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
+
+    // Start the work that is ready. Nothing starts between the decision to stop and the wind-down.
     if (!this.#launcher.isStopping || this.#isWoundDown) {
       this.#endReadyWaits();
       this.#launchRunnable();
     }
     this.#writer.flush(this.#waits.awaitsChildren);
+
     // Wait here while anything is in flight. Otherwise suspend the run if it has work or waits left, or else end it.
     const dueMs = this.#waits.nextDueMs;
     if (this.#isReadingInbox) await this.#changes.next(undefined);
@@ -382,7 +393,7 @@ class Execution {
   #stop({ cause, reason, isMistake }: Stop): void {
     if (isMistake) this.#port.warn(reason);
     this.#launcher.isStopping = true;
-    const handled = cause === 'finished' ? [] : (this.#function.handledTurns ?? []);
+    const handled = cause === 'finished' ? [] : (this.#function.handledPositions ?? []);
     const { awaitedLater, rejectedIn } = this.#function;
     const forRetry = {
       handled,

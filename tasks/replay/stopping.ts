@@ -49,6 +49,7 @@ export function stopOf(
   const { end, exceededLimit } = durable;
   const { retried, recordedFailure } = deliveries;
   const { compensations } = status;
+  // First the reasons to stop whatever the function does, then its mistakes, and last the ways in which it can end.
   if (compensations.isResumed) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
   if ((end === undefined || compensations.owesUnwanted) && status.cancelReason !== undefined)
     return { cause: 'cancelled', reason: status.cancelReason };
@@ -58,7 +59,8 @@ export function stopOf(
   if (mistake !== undefined) return { cause: 'failed', reason: mistake, isMistake: true };
   if (end === undefined)
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };
-  // A parent gets such a result as a failure, and may then do the work in another way.
+  // If a child's result cannot be stored, its parent gets a failure, and may then do the work in another way. So the
+  // child must fail and compensate.
   const mustDeliver = end.type === 'returned' && !compensations.isEmpty && isChildRunId(runId);
   const unstorable = mustDeliver ? whyUnstorable(end.value) : undefined;
   if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
@@ -67,7 +69,7 @@ export function stopOf(
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
     return { cause: 'failed', reason: staleFailureReason(end.error, recordedFailure) };
   const hasWorkLeft = status.open.size > 0 || !compensations.isEmpty;
-  const hasFailedStep = durable.handledTurns !== undefined;
+  const hasFailedStep = durable.handledPositions !== undefined;
   const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
 }

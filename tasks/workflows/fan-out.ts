@@ -25,6 +25,7 @@ export function shardsOf(shards: Shards): FanOut {
   return { shards: { count, atOnce: atOnce ?? FIELDS.shards.atOnce.default } };
 }
 
+/** Splits the options into the stored form of the broadcast, and the options that are not about it. */
 export function broadcastOf<Options extends BroadcastOptions>(
   options: Options,
 ): readonly [FanOut, Omit<Options, keyof BroadcastOptions>] {

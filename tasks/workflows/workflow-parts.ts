@@ -84,7 +84,10 @@ function takesOnlyInput(source: string): boolean {
   return atMostOneParameter.test(source) && !/\barguments\b|\[native code\]/.test(source);
 }
 
-/** A run keeps the steps that it was submitted with, so it may lack one that a deploy has put before `work`. */
+/**
+ * Wraps `work` so that it fails if the step's dependencies have not ended as `when` requires, or if a fan-out has no
+ * element. A run keeps the steps that it was submitted with, so it may lack one that a deploy has put before `work`.
+ */
 function afterDependencies({ id, after, when = 'succeeded', forEach }: Position, work: TaskFunction): TaskFunction {
   const isMet = (state: string | undefined): boolean => {
     if (when === 'failed' || when === 'always') return state !== undefined;
@@ -105,6 +108,7 @@ function afterDependencies({ id, after, when = 'succeeded', forEach }: Position,
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
   const { undo, undoOptions = {}, ...taskOptions } = checkedStepOptions(options);
+  // Calls `undo` with the step's result. If the result was not kept, only an `undo` that ignores it can run.
   const undoWork: TaskFunction = (input, context) => {
     const stepEnd = context.steps[id];
     const notKept = stepEnd?.notKept;

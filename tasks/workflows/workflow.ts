@@ -75,7 +75,7 @@ type InputsOf<Children> = {
 };
 type ResultOf<One> = One extends Child<never, infer Result> ? Result : never;
 /** The ids of the steps whose result has the type `Returned`. */
-type StepsAnswering<StepResults, Returned> = {
+type StepsReturning<StepResults, Returned> = {
   [Id in keyof StepResults & string]: StepResults[Id] extends Returned ? Id : never;
 }[keyof StepResults & string];
 
@@ -265,7 +265,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   planned<
     const Id extends string,
     Templates extends Readonly<Record<string, Child<never, unknown>>>,
-    By extends StepsAnswering<StepResults, readonly PlannedStep<InputsOf<Templates>>[]>,
+    By extends StepsReturning<StepResults, readonly PlannedStep<InputsOf<Templates>>[]>,
   >(
     id: Id,
     by: By,
@@ -302,6 +302,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     await submitTask(this.submitter.client, inNamespace(this.#definition(id, stored, cronOf(when))));
   }
 
+  /** Turns the workflow `child` into a step. `inputFrom` names the step whose result is its input. */
   static #asPart(child: unknown, position: Position, inputFrom: string | undefined): Part {
     if (!(child instanceof Workflow))
       throw new TaskRejected(`${position.id}: must be a workflow created by Scheduler.workflow`);
@@ -314,6 +315,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     return workflowPart(routed, [...child.#parts], timeoutMs, inputFrom);
   }
 
+  /** Adds a step that calls `handler`. `argumentOf` builds its second argument from the steps in `position.after`. */
   #addFunction(
     position: Position,
     handler: (...args: never[]) => unknown,
