@@ -22,7 +22,10 @@ interface CauseOptions {
   readonly onRun?: (run: number) => void;
 }
 
-/** Returns undefined for a run with neither a database nor a late reply. Without a server, only the recorded facts are known. */
+/**
+ * Finds out why a run failed, by repeating it. Returns undefined for a run with neither a database nor a late reply. If this
+ * machine has no database server, no experiment can run, and the result has only the facts of the recorded run.
+ */
 export async function causeOfFailure(
   scenario: Scenario,
   runCase: RunCase,
@@ -35,6 +38,7 @@ export async function causeOfFailure(
   const placed = PlacedRun.inline(scenario, false);
   const untilMs = performance.now() + budgetMs;
   let runs = 0;
+  // Returns undefined for a run that cannot start or finish. `findCause` then stops its experiments.
   const execute: ExecuteRun = (spec, options) => {
     const leftMs = Math.min(HANG_MS, untilMs - performance.now());
     const timeoutMs = runs === 0 ? HANG_MS : timeoutWithinBudgetMs(spec, leftMs);

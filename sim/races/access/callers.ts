@@ -10,7 +10,7 @@ import type { Owned } from './works.js';
 /** A line of code *spells out* a statement if it contains this many of the statement's first characters. */
 const QUOTED_LENGTH = 12;
 
-/** The application's query helpers, each given as the inner part of a stack. */
+/** The application's query helpers. Each is the *inner part* of a stack: its first few frames, joined by `keyOf`. */
 export type Wrappers = ReadonlySet<string>;
 
 /** Finds the wrappers: the inner parts of stacks that send different statements depending on who calls them. */

@@ -25,9 +25,11 @@ function possibleHolders(waiter: Access, entries: readonly Entry[]): readonly st
   for (const { access, call, footprint } of entries) {
     const { session, database, transaction, reply } = access;
     if (session === waiter.session || database !== waiter.database) continue;
+    // Skip a statement that was answered after the wait, and a session that had ended before it.
     if (!isBefore(reply?.sent, waiter.reply?.sent) || isBefore(call.connection.ended, waiter.sent)) continue;
     const locks = locksOf(access).touches.filter((lock) => waiter.touches.some((own) => touchesConflict(lock, own)));
     const isAdvisory = locks.some(({ kind }) => kind === 'lock');
+    // An unlock or a failed try leaves the session without the advisory lock. The end of a transaction frees its own locks.
     if (isAdvisory && footprint.lacksLock) holders.delete(session);
     else if (endsTransaction(access)) {
       if (holders.get(session) === 'until-commit') holders.delete(session);

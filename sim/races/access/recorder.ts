@@ -18,10 +18,12 @@ import { findUncertain, type Batch } from './uncertain-owners.js';
 import { displayed, hostsOf, type Command } from './wire/exchange.js';
 import { Numbering, Works, type Owned } from './works.js';
 
+/** A query parameter such as `?token=…`, whose value must not appear in a report. */
 const SECRET_PARAMETER = /([?&][\w-]{0,40}(?:token|key|secret|pass|auth|sig)[\w-]{0,40}=)[^&]*/gi;
 
 type FootprintOf = (call: Call, command: Command) => Footprint;
 
+/** A request or a job that a process has started to handle. */
 interface Request {
   /** It gets its id in `numberRequests`, once the order of all requests is known. */
   readonly work: Mutable<Omit<Work, 'id'>>;
@@ -48,12 +50,13 @@ interface Inbound {
 
 export class AccessRecorder {
   /** The last `Moment.order` that was assigned. */
-  private order = 0;
+  private lastMomentOrder = 0;
   private connections: Connection[] = [];
   /** By connection name, for each side. A restarted node can reuse a name, so each side keeps the one it opened last. */
   private readonly open = { client: new Map<string, Connection>(), server: new Map<string, Connection>() };
   private readonly sessionCounts = new Map<string, number>();
   private readonly inbound = new Map<string, Inbound>();
+  /** The times at which a queue in memory served several requests together. */
   private readonly batches: Batch[] = [];
   // These four are keyed by `recordKey`, which is a node and a record's id.
   private readonly requests = new Map<string, Request>();
@@ -70,14 +73,18 @@ export class AccessRecorder {
   /** Takes the records since the last call, and returns their accesses. Ids start afresh with each call. */
   take(records: readonly ObservedRecord[], footprintOf: FootprintOf): AccessLog {
     for (const record of withCorrectedOrigins(records)) this.add(record);
-    const requests = this.numberRequests();
-    const workOf = (key: string): Work => required(requests.get(key), 'the work of a request');
-    const works = new Works(requests, this.settled, this.queued);
+    const requestWorks = this.numberRequests();
+    const workOf = (key: string): Work => required(requestWorks.get(key), 'the work of a request');
+
+    // Decide whose each statement is.
+    const works = new Works(requestWorks, this.settled, this.queued);
     const statements = this.takeStatements(works, footprintOf);
     const sent = statements.map(({ owned }) => owned);
     const wrappers = findWrappers(sent);
     const responses = new Map([...this.requests].map(([key, { response }]) => [workOf(key), response]));
     const uncertain = findUncertain(sent, works, responses, this.batches.splice(0));
+
+    // Turn the statements into accesses.
     const numbering = new Numbering();
     const entries = statements.map(({ owned, footprint }) => {
       const id = numbering.next(`${owned.work.id}: ${owned.shape}`);
@@ -88,7 +95,9 @@ export class AccessRecorder {
     addTransactions(entries);
     addLockHolders(entries);
     const accesses = entries.map(({ access }) => access);
-    // Code that is stuck on a pool may have sent no statement. Its work is listed anyway, so that a report can name it.
+
+    // List the works and sessions. Code that is stuck on a pool may have sent no statement. Its work is listed anyway, so
+    // that a report can name it.
     const waiting = [...this.poolWaits.values()].map(({ node, origin, since }) =>
       Object.assign(works.waiting(node, origin, since), {
         waitsForPool: { since, ...callerOf(node, origin, wrappers) },
@@ -126,7 +135,7 @@ export class AccessRecorder {
 
   private add({ node, step, atUs, observation }: ObservedRecord): void {
     const record = observation as AccessRecord;
-    const now = (): Moment => ({ step: `${node}:${step}`, atUs, order: ++this.order });
+    const now = (): Moment => ({ step: `${node}:${step}`, atUs, order: ++this.lastMomentOrder });
     const { client, server } = this.open;
     switch (record.type) {
       case 'process-socket':

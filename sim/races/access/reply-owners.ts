@@ -27,6 +27,7 @@ const RANK = Object.freeze({ result: 0, error: 1, unfinished: 2, routine: 3 });
 /** Corrects the `origin` of each call, and fills in its `replyIds`. `reads` are the client's reads of the server's bytes. */
 export function assignReplies(calls: readonly Call[], reads: readonly Transfer[], isRedis: boolean): void {
   const answered = calls.filter((call): call is Answered => call.exchange.reply !== undefined);
+  /** The calls that have been paired with a promise. */
   const assigned = new Set<Call>();
   // The replies from `fromIndex` up to `untilIndex` have bytes in the current read.
   let fromIndex = 0;
@@ -42,6 +43,7 @@ export function assignReplies(calls: readonly Call[], reads: readonly Transfer[]
     (completed.at(-1) ?? inRead[0])?.replyIds.push(readId);
     if (settled.length === 0) continue;
 
+    // Pair the promises that this read settled with the calls whose results the driver can have reported in it.
     const recent = answered.slice(Math.max(0, untilIndex - RETRY_DISTANCE), untilIndex);
     const unreported = recent.filter((call) => call.exchange.reply.errorCode && !assigned.has(call));
     const reported = reportedCalls(completed, unreported);
@@ -87,7 +89,10 @@ function assignPromises(waiting: Answered[], settled: SettledRecord[], rank: (ca
   return calls;
 }
 
-/** postgres.js prepares a failed statement again before it reports the error. That reply then stands for the failed one. */
+/**
+ * Returns the calls whose results a driver reports when these replies are complete. Usually they are the same calls. But
+ * postgres.js prepares a failed statement again before it reports the error, so that reply stands for the failed call.
+ */
 function reportedCalls(completed: readonly Answered[], unreportedErrors: readonly Answered[]): ReadonlySet<Answered> {
   const errors = new Set(unreportedErrors);
   const reported = new Set<Answered>();

@@ -43,7 +43,7 @@ function* awaitedChain(last: Owned | undefined): Generator<Owned> {
   for (let one = last; one !== undefined; one = one.awaited) yield one;
 }
 
-/** Case 1. */
+/** Case 1: the statements that their request's response did not await, and that were sent once it was no longer alone. */
 function findUnawaited(statements: readonly Owned[], works: Works, responses: Responses): ReadonlySet<Owned> {
   const awaitedByResponse = new Set<Owned>();
   for (const [work, origin = {}] of responses) {
@@ -67,7 +67,7 @@ function findUnawaited(statements: readonly Owned[], works: Works, responses: Re
   return uncertain;
 }
 
-/** Case 2. */
+/** Case 2: the statements that a queue's code awaited during a batch. */
 function findBatched(works: Works, batches: readonly Batch[]): ReadonlySet<Owned> {
   const batched = new Set<Owned>();
   for (const { node, after, since } of batches) {

@@ -7,6 +7,9 @@
 // The evidence is each statement's `Origin` (`records.ts`). A *delivery* happens when a queue in memory, such as p-queue,
 // settles a caller's promise with a task's result. The task then belongs to that caller, and not to the request that
 // started the queue.
+//
+// So there are two kinds of queue. A variable named `queue` is the name of a job queue in a database. `queued`, `delivered`
+// and `wokenBy` are about queues in memory.
 import { isBefore, type Moment, type Work } from './access.js';
 import type { Call } from './call.js';
 import { recordKey, UNTRACKED_REPLY, type Origin } from './records.js';
@@ -43,7 +46,7 @@ export class Works {
   private readonly routine = new Map<string, Origin>();
   /** The last statement of each work so far. */
   private readonly latest = new Map<Work, Owned>();
-  /** The loop that took each job. */
+  /** By job: its *worker*, which is the loop that took it from the queue. */
   private readonly workers = new Map<Work, Work>();
   /** Each shape that a request has sent after its response, as the request's id followed by the shape. */
   private readonly afterResponse = new Set<string>();
@@ -128,11 +131,11 @@ export class Works {
     const inherited = previous?.work.kind === 'request' ? previous.work : undefined;
     const requestId = this.receiverOf(node, origin) ?? origin.request;
     const request = this.requests.get(recordKey(node, requestId)) ?? inherited;
-    const transaction = this.transactions.get(session);
+    const transactionOwner = this.transactions.get(session);
     const newBackground = (): Work => this.start('background', 'background work', node, shape, sent);
     if (request !== undefined) {
       // A statement is plainly the request's until the response, and until the end of the request's transaction.
-      if (transaction === request || isBefore(sent, request.ended)) return request;
+      if (transactionOwner === request || isBefore(sent, request.ended)) return request;
       // A request can start a worker or a periodic task that outlives it. After the response, a statement that asks a
       // queue or repeats a shape reveals such a loop, which becomes background work.
       const isLoop = queue !== undefined || this.afterResponse.has(`${request.id} ${shape}`);
@@ -140,7 +143,7 @@ export class Works {
       // If the code continues a job or background work, it has already left the request, and the rules below apply.
       if (inherited !== undefined || previous === undefined) return isLoop ? newBackground() : request;
     }
-    if (transaction !== undefined) return transaction;
+    if (transactionOwner !== undefined) return transactionOwner;
     return (previous && this.continueAfter(previous, node, queue)) ?? newBackground();
   }
 
@@ -166,6 +169,7 @@ export class Works {
   }
 }
 
+/** Whether a statement asked a job queue, got something, and left no transaction open. */
 function hasTakenJob({ queue, call: { exchange } }: Owned): boolean {
   const gotData = exchange.reply?.isEmpty === false && !exchange.reply.errorCode;
   return queue !== undefined && gotData && !exchange.isInTransaction;

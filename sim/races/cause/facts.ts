@@ -18,6 +18,7 @@ type Started = Access & { readonly started: Moment };
 /** A notification that a listening node never read. */
 interface Unheard {
   readonly notify: Access;
+  /** When the server sent it, which is when it answered the commit of `notify`. */
   readonly sent: Moment;
   readonly node: string;
   /** All of the node's subscriptions to the channel. */
@@ -90,11 +91,11 @@ function describeSharedWatch({ log: { accesses } }: Order, table: Table): readon
  * later write gets the earlier time. This finds two such writes of the same shape.
  */
 function describeTimestamps(order: Order, table: Table): readonly string[] {
-  const isInKeyTransaction = ({ transaction }: Access): boolean =>
-    transaction !== undefined && [...table.keys].some((key) => key.transaction?.first === transaction.first);
+  const isInMarkedTransaction = ({ transaction }: Access): boolean =>
+    transaction !== undefined && [...table.marked].some((one) => one.transaction?.first === transaction.first);
   const writes = table.works
     .flatMap((work) => order.accessesOf(work))
-    .filter((one) => hasCommitted(one) && isWrite(one) && USES_NOW.test(one.text) && isInKeyTransaction(one));
+    .filter((one) => hasCommitted(one) && isWrite(one) && USES_NOW.test(one.text) && isInMarkedTransaction(one));
   const startedBefore = (a: Access | undefined, b: Access | undefined): boolean =>
     b?.started !== undefined && isBefore(a?.started, b.started);
   for (const older of writes) {
@@ -142,6 +143,7 @@ function laterUses({ log }: Order, { database, started }: Started, key: string):
   return later.filter((one) => one.database === database && one.touches.some(({ name }) => name === key));
 }
 
+/** Whether a command deleted or replaced its key, so that the key's earlier expiry no longer applies. */
 function endsLifetime({ reply, text, touches }: Access): boolean {
   return reply?.isEmpty === false && !KEEPS_LIFETIME.test(text) && touches.some(({ mode }) => mode === 'write');
 }
@@ -173,10 +175,12 @@ function hasStarted(access: Access): access is Started {
   return access.started !== undefined;
 }
 
+/** The channels on which an access listens (`read`) or notifies (`write`). */
 function onChannels({ database, touches }: Access, mode: 'read' | 'write'): DataUse {
   return { database, touches: touches.filter((touch) => touch.kind === 'channel' && touch.mode === mode) };
 }
 
+/** Lists each committed notification once for every node that missed it, but subscribed to its channel at some time. */
 function unheard({ order, lastReadUs, endUs }: Trial): readonly Unheard[] {
   const { accesses } = order.log;
   const listening = accesses.filter(hasStarted).filter((access) => onChannels(access, 'read').touches.length > 0);

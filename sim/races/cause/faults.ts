@@ -34,8 +34,8 @@ export function findNeededFaults(trials: Trials, original: Trial): readonly Plan
   const without = (fault: PlannedFault): PlannedFault[] => kept.filter((other) => other !== fault);
   // Remove the faults that do not matter first. Otherwise two faults that could each cause it would both seem needless.
   for (const fault of kept) if (!isDelay(fault) && outcomeWith(without(fault)) === 'fails') kept = without(fault);
-  const harmful = kept.filter((fault) => !isDelay(fault));
-  return harmful.length > FAULTS_MAX ? [] : harmful.filter((fault) => outcomeWith(without(fault)) === 'passes');
+  const suspects = kept.filter((fault) => !isDelay(fault));
+  return suspects.length > FAULTS_MAX ? [] : suspects.filter((fault) => outcomeWith(without(fault)) === 'passes');
 }
 
 /**
@@ -49,6 +49,7 @@ export function areSufficient(trials: Trials, faults: readonly PlannedFault[]): 
   return trials.run({ ...serial, faults: [] })?.outcome === 'passes';
 }
 
+/** Says what a fault did and when, as in `api crashed at 120 ms`. */
 export function describeFault(planned: PlannedFault, trial: Trial): string {
   const { name, fault, at } = planned;
   const { startUs, endUs } = periodOf(trial, name);
@@ -136,6 +137,7 @@ function findRepeatedWrites(failing: Order, passing: Order, interrupted: readonl
       const first = writes.findLast((write) =>
         interrupted.some(({ work, sent }) => work.id === write.work.id && write.sent.order <= sent.order),
       );
+      // A routine write, such as logging, counts only if the fault interrupted that very write.
       if (first === undefined || (failing.isRoutine(first) && !interrupted.includes(first))) return [];
       const later = writes.slice(writes.indexOf(first) + 1).filter(({ work }) => work.label === first.work.label);
       // A retry may have other parameters, such as a new id. After a lost connection, any extra write counts as one.
@@ -179,12 +181,13 @@ export function describeResentWrite(order: Order, table: Table): readonly string
   return [];
 }
 
+/** Whether the server answered without an error, and also committed the access's transaction if it has one. */
 export function hasCommitted(access: Access | undefined): boolean {
   if (access?.reply === undefined || access.reply.errorCode !== undefined) return false;
   return access.transaction === undefined || access.transaction.outcome === 'committed';
 }
 
-/** The committed writes that changed something. */
+/** The committed writes that changed something, by their *shape*: the text without parameters. */
 function writesByShape({ log }: Order): ReadonlyMap<string, readonly Access[]> {
   const writes = log.accesses.filter(
     (access) => isWrite(access) && hasCommitted(access) && !access.reply?.isEmpty && !endsTransaction(access),

@@ -4,7 +4,10 @@
 // (`race-search.ts`), or an injected fault (`faults.ts`). Otherwise the result lists facts, and says that nothing was proven.
 //
 // `investigate` decides, and the rest of the file writes the sentences. `table.mention(access)` returns a name such as "A's
-// SELECT (api.js:5)". It also adds the statement to the report's table, so the order of the `describe…` calls matters.
+// SELECT (api.js:5)". It also adds the statement to the report's table, so the sequence of the `describe…` calls matters.
+//
+// A `Trial` is one run, and `original` is the failing one. A trial's `order` holds its statements, and knows which of them saw
+// which commit (`order.ts`). A `Pair` is a statement and a conflicting commit.
 import { isBefore, type Access, type Moment } from '../access/access.js';
 import { conflicts, endsTransaction, isWrite, sharedNames } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
@@ -66,6 +69,7 @@ export function findCause(
   return { ...cause, ...(trials.isCutShort && { isCutShort: true }), ...table.finish() };
 }
 
+/** Looks for a wait, then for a race, and then blames the needed faults, if there are any. */
 function investigate(trials: Trials, original: Trial, table: Table): Finding {
   const { order } = original;
   const faults = findNeededFaults(trials, original);
@@ -79,6 +83,7 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
     return { kind: wait.kind, summary, notes: [...describeSharedTransaction(order, table), ...alsoFaults()] };
   }
 
+  // Whether the faults cause the failure even when the requests take turns.
   const isFaultEnough = faults.length > 0 && areSufficient(trials, faults);
   const hasRequests = order.log.works.some(({ kind }) => kind === 'request');
   // A race is unlikely if the requests fail even one at a time, or if the faults explain the failure.
@@ -104,8 +109,9 @@ function describeFaults(trials: Trials, faults: readonly PlannedFault[], passing
   const { original, settleMs } = trials;
   const { order } = original;
   const interrupted = interruptedAccesses(original, faults, settleMs * 1000);
+  // The direct effects are lost statements and lost notifications.
   const direct = [...describeLosses(order, table), ...describeUnheard(original, passing, table)];
-  const needs = describeNeed(faults, original);
+  const passesWithout = describeNeed(faults, original);
   // Lead with the lost statement only if a single reset lost exactly one. A fault that ends several connections also
   // hits statements that do not matter, so the fault itself leads then.
   const isExact = direct.length === 1 && faults.length === 1 && faults[0]?.fault === resetConnection.name;
@@ -115,7 +121,7 @@ function describeFaults(trials: Trials, faults: readonly PlannedFault[], passing
     ? [`${table.nameOf(routine.work)} lost its connection to ${routine.database} partway through.`]
     : [];
   const late = describeLateReplies(faults, original, passing);
-  const leading = isExact ? [...general, ...direct, needs] : [...late, needs, ...direct];
+  const leading = isExact ? [...general, ...direct, passesWithout] : [...late, passesWithout, ...direct];
   const notes = [
     ...leading.slice(1),
     ...describeErrors(order, passing.order, table),
@@ -124,11 +130,15 @@ function describeFaults(trials: Trials, faults: readonly PlannedFault[], passing
     ...describeSharedTransaction(order, table),
     ...describeIdleTransactions(original, table),
   ];
-  if (table.keys.size === 0 && interrupted.length > 0)
+  if (table.marked.size === 0 && interrupted.length > 0)
     notes.unshift(`The fault came after ${listed(interrupted, (access) => table.mention(access))}.`);
   return [firstOf(leading), ...notes];
 }
 
+/**
+ * Reports the facts and what the experiments showed, if the failure needs no fault and no race was proven.
+ * @param remaining The pairs that may still be the cause.
+ */
 function unproven(trials: Trials, remaining: readonly Pair[], passing: Trial | undefined, table: Table): Finding {
   const { original } = trials;
   const { order } = original;
@@ -141,7 +151,7 @@ function unproven(trials: Trials, remaining: readonly Pair[], passing: Trial | u
   const notes = [...facts, ...experiments];
   if (trials.isExhausted) notes.push('Not every order of the conflicting statements was tried.');
   if (passing && remaining.length === 0)
-    notes.push(...describeOtherWrites(order, passing.order, [...table.keys], table));
+    notes.push(...describeOtherWrites(order, passing.order, [...table.marked], table));
   notes.push(...describeIdleTransactions(original, table));
   if (passing) notes.push(...describeRepeatedValues(trials.narrate(original), trials.narrate(passing)));
   return { kind: 'unknown', summary, notes };
@@ -161,10 +171,10 @@ function listed<T>(items: readonly T[], describe: (item: T) => string): string {
   return items.length > NAMES_MAX ? `${names}; and ${items.length - NAMES_MAX} more` : names;
 }
 
-/** Runs the requests one at a time, in both directions, until a run passes. */
+/** Runs the requests one at a time without faults: first as they were called, then in reverse. Returns a run that passes. */
 function findSerialPass(trials: Trials, { plan }: Trial): Trial | undefined {
-  for (const order of [0, 1]) {
-    const trial = trials.run({ ...plan, faults: [], processes: { ...plan.processes, order } });
+  for (const permutation of [0, 1]) {
+    const trial = trials.run({ ...plan, faults: [], processes: { ...plan.processes, order: permutation } });
     if (trial?.outcome === 'passes') return trial;
   }
   return undefined;

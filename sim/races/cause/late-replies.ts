@@ -28,6 +28,7 @@ export function describeLateReplies(faults: readonly PlannedFault[], failing: Tr
   });
 }
 
+/** The start of a fault that is given by an activity, and not by a time. */
 type Aim = Extract<PlannedFault['at'], { on: string }>;
 
 function isSameTrigger(a: Aim, b: Aim): boolean {

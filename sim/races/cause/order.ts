@@ -1,6 +1,8 @@
 // Describes the order of a run as *pairs*, so that two runs can be compared. In a lost update, one pair is A's SELECT and B's
 // UPDATE. In the failing run, the SELECT does not see the UPDATE. In a passing run, it does.
 //
+// `Moment.order`, as in `started.order`, is something else: a counter that numbers the events of one run.
+//
 // An access keeps its id from run to run, so a pair from one run can be looked up in another. Some accesses cannot be
 // reordered separately: the commands of one pipeline, and the statements that share a transaction's snapshot. The first
 // of such a group is its *leader*, and the leader's start decides what all of them see.
@@ -87,7 +89,7 @@ export class Order {
     return this.leaders.get(access) ?? access;
   }
 
-  /** Undefined if the access's transaction never ended. */
+  /** The statement that ends the access's transaction, if it ended. Outside a transaction, the access itself. */
   commitOf(access: Access): Access | undefined {
     if (access.transaction === undefined) return access;
     const { last } = access.transaction;
@@ -133,6 +135,7 @@ export class Order {
     return this.allPairs.filter(isWanted);
   }
 
+  /** Pairs each commit that writes or locks something with each conflicting access of another work. */
   private findPairs(): readonly Pair[] {
     const accesses = this.log.accesses.filter(({ touches }) => touches.length > 0);
     const commits = accesses.filter(
@@ -172,6 +175,7 @@ export class Order {
     return isMirror && conflicts(pair.access, other.access);
   }
 
+  /** Whether the work was still waiting for a reply when the run ended, or is a request that had not responded. */
   private isUnfinished(work: Work): boolean {
     const last = this.accessesOf(work).at(-1);
     if (last === undefined) return false;

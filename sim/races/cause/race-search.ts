@@ -36,6 +36,7 @@ export class RaceSearch {
   private base: Trial;
   /** By pair id: the control of that pair, if the failure still happened in it. */
   private readonly controls = new Map<string, Trial>();
+  /** The ids of the pairs that `test` has been called for. */
   private readonly tried = new Set<string>();
   /** The cache of `reversed`. */
   private readonly differences = new Map<string, readonly Pair[]>();
@@ -187,16 +188,19 @@ export class RaceSearch {
     return isSameWorks && !isBefore(sent(first), sent(outerFirst)) && !isBefore(sent(outerSecond), sent(second));
   }
 
+  /** The pairs in which two runs differ, apart from those that describe the same conflict as `pair`. */
   private otherReversed(pair: Pair, failing: Trial, passing: Trial): readonly Pair[] {
     return this.reversed(failing, passing).filter((other) => !failing.order.isSameConflict(pair, other));
   }
 
+  /** The pairs of `from` that `to` has in the opposite order. */
   private reversed(from: Trial, to: Trial): readonly Pair[] {
     const key = [from, to].map((trial) => this.trials.all.indexOf(trial)).join();
     return getOrInsert(this.differences, key, () => from.order.reversedIn(to.order));
   }
 }
 
+/** When the earlier access of a pair started, as a `Moment.order`. */
 function earlierStartOf(pair: Pair): number {
   return required(inOrder(pair)[0].started, 'the start of the earlier access of a pair').order;
 }
@@ -210,6 +214,7 @@ function lossesOf({ order }: Trial): string {
   return ids.sort().join('\n');
 }
 
+/** Whether both runs have a reply to this access, and the replies differ. */
 export function hasOtherReply(access: Access, one: Trial, other: Trial): boolean {
   const a = one.order.find(access)?.reply;
   const b = other.order.find(access)?.reply;

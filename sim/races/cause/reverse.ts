@@ -57,6 +57,7 @@ export function delayReply(trials: Trials, trial: Trial, pair: Pair): Trial | un
 /**
  * Returns the faults that can hold a message until the `later` access has run, best first. One ends at the reply to that
  * access, and one after a fixed time.
+ * @param lingerMs How long the first kind of hold goes on after that reply.
  */
 function holdsUntil(
   trials: Trials,
@@ -66,20 +67,21 @@ function holdsUntil(
   lingerMs?: number,
 ): readonly PlannedFault[] {
   const { message } = delivery;
-  const second = trial.order.find(later);
-  const others = trial.order.accessesOf(later.work);
+  // `later` may come from another run, so this run may not have it.
+  const awaited = trial.order.find(later);
+  const ofLaterWork = trial.order.accessesOf(later.work);
   const settleUs = trials.settleMs * 1000;
-  const doneUs = second?.reply?.sent.atUs ?? trial.endUs + UNREACHED_STATEMENTS * settleUs;
-  const between = others.filter(({ sent }) => sent.atUs > message.atUs && sent.atUs < doneUs);
+  const doneUs = awaited?.reply?.sent.atUs ?? trial.endUs + UNREACHED_STATEMENTS * settleUs;
+  const between = ofLaterWork.filter(({ sent }) => sent.atUs > message.atUs && sent.atUs < doneUs);
   // The rerun draws new latencies, so the hold needs a margin. It allows two round trips, in case a pool opens a connection.
   // The statements in between add a random delay, which grows with the square root of their number.
   const marginUs = (2 + Math.sqrt(between.length)) * settleUs;
   const forMs = Math.ceil((Math.max(0, doneUs - message.atUs) + marginUs) / 1000);
   // A hold normally lets the next waiting request start. If the other work has already started, that would only let a third
   // request interfere, so `aloneMs` keeps all waiting requests back during the hold.
-  const hasStarted = firstOf(others).work.started.atUs <= message.atUs;
+  const hasStarted = firstOf(ofLaterWork).work.started.atUs <= message.atUs;
   const byClock: HoldParams = hasStarted ? { aloneMs: forMs } : {};
-  const until = second && replyTrigger(trial, second, first.work, delivery);
+  const until = awaited && replyTrigger(trial, awaited, first.work, delivery);
   const byReply = until && { ...byClock, until, ...(lingerMs !== undefined && { lingerMs }) };
   const choices = byReply ? [byReply, byClock] : [byClock];
   return choices.map((params) => holdFault(`experiment-${trials.all.length}`, message, forMs, params));
@@ -115,9 +117,10 @@ function deliveriesBefore(trial: Trial, access: Access, other: Work): readonly D
   const previous = trial.order
     .accessesOf(work)
     .findLast((one) => one.connection !== connection && isBefore(one.reply?.received, sent));
-  const earlier = previous ? replyTo(trial, previous) : { message: requestOf(trial, work), readUs: work.started.atUs };
+  // The work was woken by its last reply on another connection, or else by the request that started it.
+  const waking = previous ? replyTo(trial, previous) : { message: requestOf(trial, work), readUs: work.started.atUs };
   // Redis clients pipeline, while SQL clients usually take another connection from their pool.
-  const ifShared = trial.order.isRedis(database) ? [earlier, own] : [own, earlier];
+  const ifShared = trial.order.isRedis(database) ? [waking, own] : [own, waking];
   const choices = isShared ? ifShared : [own];
   return choices.filter((choice): choice is Delivery => choice?.message !== undefined);
 }
@@ -135,6 +138,7 @@ function replyTrigger(trial: Trial, access: Access, delayed: Work, { readUs }: D
     return started.atUs <= message.atUs && (reply === undefined || message.atUs <= reply.sent.atUs);
   };
   const { node, subject, occurrence } = awaited.at;
+  // The earlier replies of the same subject that will now come after the awaited one.
   const overtaken = trial.messages
     .filter(({ at }) => at.node === node && at.subject === subject && at.occurrence < occurrence)
     .filter((message) => postponed.some((one) => repliesTo(one, message)));

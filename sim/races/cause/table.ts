@@ -22,11 +22,12 @@ export function durationText(us: number): string {
   return us < 1e6 ? `${Math.round(us / 1000)} ms` : `${Number((us / 1e6).toFixed(1))} s`;
 }
 
+/** How long the statement and its reply were each in flight. Zero stands for one that was never read. */
 function delaysUsOf({ sent, started = sent, reply }: Access): readonly [there: number, back: number] {
   return [started.atUs - sent.atUs, reply?.received === undefined ? 0 : reply.received.atUs - reply.sent.atUs];
 }
 
-/** A command that blocked, such as `BRPOP`, belongs after the command that woke it. */
+/** A row is placed at its statement's start. A blocking command, such as `BRPOP`, is placed at its reply instead. */
 function momentOf({ sent, started = sent, reply, text }: Access): Moment {
   return reply !== undefined && /^(B[LRZ]\w*(POP|MOVE)|XREAD)/i.test(text) ? reply.sent : started;
 }
@@ -34,8 +35,8 @@ function momentOf({ sent, started = sent, reply, text }: Access): Moment {
 /** Collects the statements that a report shows, and calls their works A, B and so on in the order of first mention. */
 export class Table {
   readonly works: Work[] = [];
-  /** The key statements, which a sentence mentions. They are shown even if the table is full. */
-  readonly keys = new Set<Access>();
+  /** The statements that a sentence is about (`StatementRow.isKey`). They are shown even if the table is full. */
+  readonly marked = new Set<Access>();
   private readonly shown = new Set<Access>();
 
   /** @param usualUs If given, a statement or reply that was in flight for longer is shown as delayed. */
@@ -66,10 +67,10 @@ export class Table {
     return `${this.nameOf(work)}'s ${verbOf(access)}${place}`;
   }
 
-  /** Shows these accesses as key statements. */
+  /** Marks these accesses, and gives each of their works a column. */
   mark(...accesses: readonly Access[]): void {
     this.addColumns(accesses.map(({ work }) => work));
-    for (const access of accesses) this.keys.add(access);
+    for (const access of accesses) this.marked.add(access);
     for (const access of accesses) this.shown.add(access);
   }
 
@@ -88,6 +89,7 @@ export class Table {
     }
   }
 
+  /** Returns the shown statements as rows. Each row counts the hidden statements since the previous one (`folded`). */
   finish(): StatementTable {
     const accesses = this.log.accesses
       .filter(({ work }) => this.has(work))
@@ -100,7 +102,7 @@ export class Table {
         column: this.columnOf(access.work),
         atUs: momentOf(access).atUs,
         step: (access.caller ?? access.sent).step,
-        isKey: this.keys.has(access),
+        isKey: this.marked.has(access),
         folded: previous === undefined ? 0 : index - previous - 1,
         lines: this.linesOf(access),
       });
@@ -108,7 +110,7 @@ export class Table {
     }
     const titles = this.works.map(({ id, node, label, kind }, column) => {
       const isUncertain =
-        kind === 'request' && [...this.keys].some(({ work, mayBeQueued }) => mayBeQueued && work.id === id);
+        kind === 'request' && [...this.marked].some(({ work, mayBeQueued }) => mayBeQueued && work.id === id);
       return `${letterOf(column)}: ${node}, ${isUncertain ? 'work started by ' : ''}${cut(label, NAME_LENGTH_MAX)}`;
     });
     return { titles, rows, keySteps: rows.filter(({ isKey }) => isKey).map(({ step }) => step) };
@@ -152,7 +154,7 @@ export class Table {
       (touch) => touch.kind === 'table' && changesData(touch) && !text.toLowerCase().includes(touch.name.toLowerCase()),
     );
     const remarks: string[] = [];
-    if (this.keys.has(access) && !isCommit && hiddenWrites.length > 0) {
+    if (this.marked.has(access) && !isCommit && hiddenWrites.length > 0) {
       const tables = [...new Set(hiddenWrites.map(({ name }) => name))].slice(0, HIDDEN_TABLES_MAX);
       remarks.push(`may also write ${tables.join(', ')} through a trigger, function or cascade`);
     }

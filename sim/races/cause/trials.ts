@@ -21,11 +21,12 @@ export interface Trial {
   /** A run that fails in another way, or skips a check, says nothing about this failure. */
   readonly outcome: 'passes' | 'fails' | 'inconclusive';
   readonly violation: Violation | undefined;
+  /** The run's statements, and which of them saw which commit. */
   readonly order: Order;
   readonly messages: readonly Message[];
   /** When the client of each connection last read from it. */
   readonly lastReadUs: ReadonlyMap<string | undefined, number>;
-  /** When each fault that started was active. */
+  /** By name: when each fault that started was active. */
   readonly faults: ReadonlyMap<string, Period>;
   readonly endUs: number;
 }
@@ -41,6 +42,7 @@ interface Observed {
   readonly activities: readonly PlacedActivity[];
 }
 
+// The budget for all trials of one failure together.
 const RUNS_MAX = 60;
 const STEPS_MAX = 1_000_000;
 
@@ -74,7 +76,7 @@ export class Trials {
   private runsLeft = RUNS_MAX;
   private stepsLeft = STEPS_MAX;
   /** The line at which the original run threw, if it did. */
-  private place: string | undefined;
+  private throwPlace: string | undefined;
 
   constructor(
     scenario: Scenario,
@@ -107,7 +109,10 @@ export class Trials {
     return this.execute(this.wholeRun(plan), { narrate: true })?.narration ?? [];
   }
 
-  /** The first call must have the failing run's own plan. Returns undefined if no more runs are possible. */
+  /**
+   * Runs a plan, or returns the earlier trial with the same plan. Returns undefined if no more runs are possible. The first
+   * call must have the failing run's own plan.
+   */
   run(plan: FaultPlan): Trial | undefined {
     const known = this.all.find((trial) => JSON.stringify(trial.plan) === JSON.stringify(plan));
     if (known !== undefined || this.isExhausted) return known;
@@ -120,7 +125,7 @@ export class Trials {
       this.limitTo(0);
       return undefined;
     }
-    if (isOriginal) this.place = this.placeOf(result);
+    if (isOriginal) this.throwPlace = this.placeOf(result);
     this.runsLeft--;
     this.stepsLeft -= result.steps;
     const trial = this.trialOf(plan, result, new Order(result.accessLog ?? NO_ACCESSES), activities);
@@ -140,7 +145,7 @@ export class Trials {
   }
 
   private trialOf(plan: FaultPlan, result: RunResult, order: Order, activities: readonly PlacedActivity[]): Trial {
-    const violation = this.placeOf(result) === this.place ? findTarget(result.violations, this.target) : undefined;
+    const violation = this.placeOf(result) === this.throwPlace ? findTarget(result.violations, this.target) : undefined;
     // A liveness property is not checked if the run owed no progress, so such a pass proves nothing.
     const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
     const withoutViolation = result.verdict === 'passed' && !isSkipped ? 'passes' : 'inconclusive';
@@ -167,7 +172,7 @@ export class Trials {
     const client = this.runCase.setup.nodes.find(
       ({ id, role }) => role === 'client' && violationOf(this.original).step.startsWith(`${id}:`),
     );
-    if (this.runCase.cutAtMs !== undefined && this.place !== undefined && client !== undefined) {
+    if (this.runCase.cutAtMs !== undefined && this.throwPlace !== undefined && client !== undefined) {
       const short = this.observe({ ...this.runCase, plan });
       const { result } = short;
       if (!result || findTarget(result.violations, this.target) || hasExitedNormally(client.id, result)) return short;

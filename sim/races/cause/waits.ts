@@ -76,7 +76,10 @@ export function isRetried(order: Order, { work, shape, sent }: Access): boolean 
     .some((later) => later.sent.order > sent.order && later.shape === shape && later.reply && !later.reply.errorCode);
 }
 
-/** Follows the holders of locks, until one is not waiting or the chain closes. */
+/**
+ * Follows the holders of locks, until one is not waiting or the chain closes. For example `A's UPDATE waits for a lock that B
+ * holds, and B's UPDATE waits for a lock that A holds`.
+ */
 function describeChain(order: Order, start: Access, table: Table): string {
   const waitEnd = start.reply?.sent;
   const past = order.log.accesses.filter(({ started }) => isBefore(started, waitEnd));
@@ -105,6 +108,7 @@ function describeChain(order: Order, start: Access, table: Table): string {
   return parts.join(', and ');
 }
 
+/** Finds the works that are stuck waiting for a pool's connection. The description says who used each connection last. */
 function findPoolWait({ order, endUs }: Trial): Wait | undefined {
   const { works, sessions, accesses } = order.log;
   const waiters = works.filter(({ waitsForPool }) => waitsForPool && endUs - waitsForPool.since.atUs >= STUCK_US);
@@ -138,7 +142,10 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
   return { id: 'pool', kind: 'pool', waiter: waiters.find(({ kind }) => kind !== 'background') ?? first, describe };
 }
 
-/** Only the pool of `pg` reports its waiters. An exhausted pool of another library shows as transactions that stay idle. */
+/**
+ * Describes the transactions that stayed open without a statement for a long time. Only the pool of `pg` reports its waiters,
+ * so these are the only sign that another library's pool is exhausted.
+ */
 export function describeIdleTransactions({ order, endUs }: Trial, table: Table): readonly string[] {
   const { accesses, sessions } = order.log;
   /** When each session was next used. The loop goes backwards, so it starts with the session's end. */

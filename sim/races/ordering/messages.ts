@@ -9,7 +9,9 @@ import { itemAt } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 
 const DEFAULT_LATENCY_MS = 5;
+/** The allowance for a delayed read and a disk sync. */
 const READ_AND_SYNC_MS = 15;
+/** How long a crashed process stays down. */
 const DOWN_MS = 100;
 
 /** Names one activity of a run. It names the same one in every run that is identical up to that moment. */
@@ -22,17 +24,21 @@ export type Trigger = {
 
 /** One write to a socket: a request, a statement or a reply. */
 export interface Write extends PlacedActivity {
+  /** The receiver. */
   readonly peer: NodeId;
   readonly connection: string;
+  /** The position of its first byte among all bytes that the sender wrote to the connection. */
   readonly offset: number;
 }
 
+/** An *activity* is an event that a node reports, such as a socket write. `at` lets a fault aim at this one. */
 export interface LoggedActivity extends PlacedActivity {
   readonly at: Trigger;
 }
 
 export type Message = Write & LoggedActivity;
 
+/** The parameters of a *hold*: a fault that keeps a message from its receiver. `traffic-control.ts` carries it out. */
 export type HoldParams = {
   /** The hold ends `lingerMs` after this activity. */
   readonly until?: Trigger;

@@ -2,16 +2,19 @@ import { itemAt } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { httpCallOf, type Write } from './messages.js';
 
+/** Sorts HTTP requests by client, and then by the sequence in which that client's code made the calls. */
 export function inCallOrder(a: Write, b: Write): number {
   return a.nodeIndex - b.nodeIndex || httpCallOf(a).number - httpCallOf(b).number;
 }
 
 /** The clients' HTTP requests that have no response yet, each known by its connection. One runs while the others wait. */
 export class RequestQueue {
+  /** All requests without a response: those that wait, run or are suspended. */
   private readonly open = new Set<string>();
   private readonly running = new Set<string>();
   /** The requests that were sent since the last turn began. They have no place in `line` yet. */
   private arrivals: Write[] = [];
+  /** The waiting requests whose sequence is decided. The first one gets the next turn. */
   private readonly line: Write[] = [];
 
   get isRunning(): boolean {
@@ -36,6 +39,7 @@ export class RequestQueue {
     this.arrivals.push(request);
   }
 
+  /** Adds a request that starts without waiting, because the run does not make requests take turns. */
   addRunning({ connection }: Write): void {
     this.open.add(connection);
     this.running.add(connection);

@@ -34,7 +34,7 @@ interface Hold {
   /** Whether another request was written behind the message on its connection. Its sender is then blocked too. */
   hasFollower: boolean;
   /** How many requests have ended or blocked during the hold. */
-  turns: number;
+  finishedTurns: number;
   /**
    * When to release the message, once that is known. It is `params.lingerMs` after the activity `params.until`, or the moment
    * at which the caller of a late reply closed its connection.
@@ -60,7 +60,9 @@ export class TrafficControl {
   /** By `countKey`: how often each kind of activity has happened, and when it last did. */
   private readonly counts = new Map<string, { readonly count: number; readonly atUs: number }>();
   private lastTrafficUs = 0;
+  /** When a request last arrived with none waiting, or ended, or when a message was last held or released. */
   private lastTurnChangeUs = 0;
+  /** When a waiting request last got its turn. */
   private lastAdmissionUs = 0;
   /** Until this time, no waiting request gets a turn, because of a hold's `aloneMs`. */
   private aloneUntilUs = 0;
@@ -144,6 +146,7 @@ export class TrafficControl {
       if (hold.fault.entry === lateReply && hold.message.connection === connection) hold.releaseUs ??= atUs;
   }
 
+  /** Ends a request when its client has read the response. Queues a new one, and withholds it if requests take turns. */
   private noteClient(activity: PlacedActivity, connection: string): void {
     const { queue } = this;
     const hasReadResponse = activity.isLast === true;
@@ -162,7 +165,7 @@ export class TrafficControl {
     this.lastTurnChangeUs = atUs;
     for (const hold of this.holds) {
       // A suspended request can respond if it does not await the held message. That is not the turn of another request.
-      if (!this.takesTurns || !hold.suspended.has(connection)) hold.turns++;
+      if (!this.takesTurns || !hold.suspended.has(connection)) hold.finishedTurns++;
       hold.suspended.delete(connection);
     }
   }
@@ -178,6 +181,7 @@ export class TrafficControl {
     return isMessage(activity) && target.nodes.includes(this.receiverOf(activity)) ? activity : undefined;
   }
 
+  /** Resets the message's connection, or else starts a hold, which suspends the running requests. */
   private inject(fault: DueFault, message: Write, nowUs: number): void {
     this.pending.delete(fault);
     if (fault.entry === resetConnection) {
@@ -189,7 +193,7 @@ export class TrafficControl {
     const aloneUntilUs = nowUs + (params.aloneMs ?? 0) * 1000;
     if (aloneUntilUs > nowUs) this.aloneUntilUs = aloneUntilUs;
     const suspended = new Set(this.queue.suspend());
-    const nothingSeenYet = { lockWaits: new Set<string>(), hasFollower: false, turns: 0 };
+    const nothingSeenYet = { lockWaits: new Set<string>(), hasFollower: false, finishedTurns: 0 };
     this.holds.add({ fault, message, params, aloneUntilUs, suspended, ...nothingSeenYet });
     this.lastTurnChangeUs = nowUs;
     this.withhold(message);
@@ -212,7 +216,7 @@ export class TrafficControl {
   private passTurn(hold: Hold): void {
     for (const connection of this.queue.suspend()) {
       hold.suspended.add(connection);
-      hold.turns++;
+      hold.finishedTurns++;
     }
   }
 
@@ -222,7 +226,7 @@ export class TrafficControl {
     if (nowUs < hold.aloneUntilUs) return hold.lockWaits.size > 0 && this.areOthersBlocked(hold, nowUs);
     if (!this.queue.hasWaiting && this.areOthersBlocked(hold, nowUs)) return true;
     const { requests } = hold.params;
-    return requests !== undefined && hold.turns >= requests && nowUs >= this.settledUs;
+    return requests !== undefined && hold.finishedTurns >= requests && nowUs >= this.settledUs;
   }
 
   private isTimeUp({ fault, releaseUs }: Hold, nowUs: number): boolean {

@@ -51,6 +51,7 @@ const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [
 const FIXED_SHARE_MAX = 0.75;
 
 interface SeededTrial extends Trial {
+  /** The seed on which its run was observed. Another seed of the block may run it. */
   readonly seed: number;
   /** The name under which the coverage counts the trial. A spare trial, which has no known conflict, has none. */
   readonly name: string | undefined;
@@ -81,7 +82,8 @@ export class Block {
   private readonly seeds: readonly number[];
   /** Without a database, the search tries only late replies, and requests do not take turns. */
   private readonly hasDatabase: boolean;
-  private found: BlockPlans | undefined;
+  /** The result of `derive`, once a seed has needed it. */
+  private plans: BlockPlans | undefined;
 
   constructor(
     private readonly scenario: Scenario,
@@ -103,8 +105,8 @@ export class Block {
    */
   search(seed: number, load: () => BlockPlans): SearchedSeed {
     if (!this.seeds.includes(seed)) return {};
-    this.found ??= load();
-    const { trials, facts } = this.found;
+    this.plans ??= load();
+    const { trials, facts } = this.plans;
     const { plan, name } = trials[this.seeds.indexOf(seed)] ?? {};
     if (!facts.hasDatabase && facts.trials.length === 0) return {};
     return plan === undefined ? { facts } : { plan, facts: { ...facts, trial: name } };
@@ -126,9 +128,12 @@ export class Block {
       requests.push(...workload.concurrentRequests);
       hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
       for (const trial of named([...timeouts, ...trialsOf(workload)], seed, isRandom)) trials.push(trial);
+      // Stop once the trials of the first two tiers fill more than half of the seeds.
       const hasEnough = trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2;
       if (!isRandom || hasEnough) break;
     }
+
+    // Give the trials that the scenario allows to the seeds. The coverage report lists the others as impossible.
     const { maxFaults } = this.paletteFor(this.setupOf(firstSeed));
     const isInFaultPhase = (atUs: number): boolean =>
       omitsDuration(scenario, 'faultMs') || atUs < scenario.faultMs * 1000;
@@ -161,6 +166,7 @@ export class Block {
    */
   private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
     const seedCount = this.seeds.length;
+    // The coverage counts all trials but the spares.
     const counted = trials.filter(({ name }) => name !== undefined);
     // Each block takes the next `size` items, and wraps around. With size 3, block 1 gets the items 3 to 5.
     const shareOfBlock = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
@@ -176,7 +182,7 @@ export class Block {
     return [...counted.slice(0, fixedCount), ...shareOfBlock(counted.slice(fixedCount), seedCount - fixedCount)];
   }
 
-  /** Runs a seed's requests one at a time, in several orders. */
+  /** Runs a seed's requests one at a time, in several orders. Also finds out whether other seeds send other requests. */
   private observeWorkload(seed: number, observe: Observe): ObservedWorkload {
     const setup = this.setupOf(seed);
     const options = this.optionsFor(setup);

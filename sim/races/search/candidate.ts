@@ -2,7 +2,10 @@
 import type { PlannedFault } from '../../faults/plan.js';
 import type { Statement } from './timeline.js';
 
-/** The order in which candidates are tried. A `spare` has no known conflict, and only fills seeds that are left over. */
+/**
+ * Lower tiers are tried first. Penalties are added to these values, so a tier can be a fraction. A `spare` has no known
+ * conflict, and only fills seeds that are left over.
+ */
 export const TIER = Object.freeze({ first: 0, second: 1, third: 2, spare: 100 });
 
 /**
@@ -11,7 +14,7 @@ export const TIER = Object.freeze({ first: 0, second: 1, third: 2, spare: 100 })
  */
 export interface Candidate {
   readonly kind: 'order' | 'loss';
-  /** For example `POST /a held at UPDATE items while POST /b runs`. */
+  /** For example `POST /a held before UPDATE items while POST /b can run`. */
   readonly description: string;
   /** Candidates with the same group probably have the same effect, so each further one is tried later. */
   readonly group: string;

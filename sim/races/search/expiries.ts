@@ -12,6 +12,7 @@ import { foundNothing, isVisible, type Place } from './place.js';
 import type { Statement, Timeline } from './timeline.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Workload } from './workload.js';
 
+/** Proposes the first two patterns. Both hold a write of work that has earlier taken a lock or a lease. */
 export function expiriesAt(place: Place): readonly Candidate[] {
   // One rival is enough to take over a lock.
   if (!place.isConflict || !isWrite(place.statement) || place.rivals.requests.length > 1) return [];
@@ -109,6 +110,7 @@ function storesTime({ accesses }: Statement): boolean {
 
 /** Lets a key expire between a read that found it and the same work's next command on it. This needs no rival. */
 export function expiriesOf({ statements }: Timeline, { options }: Workload): readonly Candidate[] {
+  /** By Redis key: when it expires, as of the current statement. */
   const deadlinesUs = new Map<string, number>();
   const candidates: Candidate[] = [];
   for (const statement of statements) {

@@ -46,6 +46,7 @@ export function lossesOf(timeline: Timeline, workload: Workload): readonly Candi
   });
 }
 
+/** If a request writes, loses its response, so that the client may send the request again. */
 function lostResponse({ message, statements }: ClientRequest, responses: Responses, workload: Workload): Loss[] {
   const write = statements.find((one) => isWrite(one) && !workload.isRoutine(one));
   const all = responses.get(message.connection) ?? [];
@@ -66,6 +67,7 @@ function lostNotifications(statements: readonly Statement[], responses: Response
   );
 }
 
+/** Breaks the connection before a write. If the write takes effect immediately, also breaks it or crashes at the reply. */
 function lossesAtWrite(statement: Statement, workload: Workload): Loss[] {
   const { message, reply } = statement;
   const before = resetOf(message, 'losing its connection before', statement);

@@ -24,7 +24,7 @@ export class Place {
   readonly isConflict: boolean;
   /** Whether the longest hold gives the rivals time to send their conflicting statements. */
   private readonly isReachable: boolean;
-  /** The earlier statements of the same work, without the earlier rounds of a poll. */
+  /** The earlier statements of the same work. For a background poll, only those since it last sent the same read. */
   readonly earlier: readonly Statement[];
 
   constructor(
@@ -37,6 +37,7 @@ export class Place {
     this.isConflict = this.conflictsWithRivals(statement);
     // A statement that was observed after this time would come when even the longest hold has ended.
     const limitUs = rivals.fromUs + workload.options.holdMaxMs * 1000;
+    // Only the last rival's own statements must fit into the hold. Routine ones and those of work that it starts need not.
     const needed = rivals.last.filter(
       (one) => one.work.id === firstOf(rivals.last).work.id && !workload.isRoutine(one),
     );
@@ -107,7 +108,7 @@ export class Place {
     return routinePenalty + (isAside ? PENALTY.aside : 0) + furtherRivals * PENALTY.furtherRival;
   }
 
-  /** Holds a message while the rivals run. */
+  /** Holds a message while the rivals run. With `params.aloneMs`, the hold first waits that long before a request may start. */
   hold(message: Message, params: HoldParams = {}): readonly PlannedFault[] {
     const forMs = Math.ceil(Math.min(this.rivals.forMs, this.workload.options.holdMaxMs) + (params.aloneMs ?? 0));
     return [holdFault('hold', message, forMs, { ...this.rivals.params, ...params })];
@@ -130,6 +131,7 @@ export class Place {
   }
 }
 
+/** Whether no reply had or changed any data. That includes a statement that is absent or has no reply. */
 export function foundNothing(statement: Statement | undefined): boolean {
   return statement?.accesses.every(({ reply }) => reply?.isEmpty !== false) ?? true;
 }

@@ -28,7 +28,9 @@ export interface ClientRequest {
   /** For example `POST /orders/*`. */
   readonly route: string;
   readonly message: Message;
+  /** When the server read the request, which is the start of its turn. */
   readonly startUs: number;
+  /** When the client started to read the response. */
   readonly endUs: number;
   /** Requests that started to wait during the same turn have the same number. `order` permutes them. */
   readonly batch: number;
@@ -47,6 +49,7 @@ export interface Statement {
   /** When the database replied. */
   readonly endUs: number;
   readonly work: Work;
+  /** The client's request that caused its work. Background work has none. */
   readonly request: ClientRequest | undefined;
   /** All statements of its work, and its index among them. */
   readonly chain: readonly Statement[];
@@ -60,6 +63,7 @@ export interface Timeline extends ObservedRun {
   readonly statements: readonly Statement[];
 }
 
+/** Groups a run's accesses into statements, and adds each statement to its work's `chain` and to its request. */
 export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Timeline {
   const requests = requestsOf(run.activities, clients);
   const writes = groupBy(run.activities.filter(isMessage), ({ type, connection }) => `${type} ${connection}`);

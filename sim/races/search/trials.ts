@@ -41,7 +41,10 @@ const FAILED_RUN_RANK = TIER.first - 1;
 /** How far a candidate drops for each earlier one of its group. */
 export const REPEAT_PENALTY = 0.75;
 
-/** Derives the trials of a workload, most promising first. */
+/**
+ * Derives the trials of a workload, most promising first. A trial's rank is its candidate's tier, plus a penalty for the
+ * earlier candidates of its `group`, plus a smaller one for the better candidates of its family.
+ */
 export function trialsOf(workload: Workload): readonly Trial[] {
   const byTier = candidatesOf(workload).sort((a, b) => a.tier - b.tier);
   const distinct = uniqueBy(byTier, keyOf);
@@ -71,6 +74,7 @@ function familyOf({ kind, statement: { work, database, endUs }, timeline: { requ
   return isStartUp ? 'start-up' : `${kind} ${work.kind} ${database}`;
 }
 
+/** Limits the candidates of background work. Two are alike if their statements, and the ones before, got the same replies. */
 function withoutRepeatedPolls(group: readonly Proposal[]): readonly Proposal[] {
   if (firstOf(group).statement.work.kind !== 'background') return group;
   const rounds = groupBy(group, ({ statement: { chain, index } }) =>
@@ -89,6 +93,7 @@ function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
  * request on.
  */
 function keyOf({ timeline: { routing, requests }, statement, faults, description }: Proposal): string {
+  // The first request that waited for its turn together with another.
   const firstChoice = requests.find(({ batch }, index) => requests[index + 1]?.batch === batch);
   const hasStarted = (one: ClientRequest | undefined): boolean => one !== undefined && one.startUs <= statement.endUs;
   const order = hasStarted(firstChoice) && routing.order;

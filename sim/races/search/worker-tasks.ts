@@ -3,6 +3,7 @@
 import type { Access } from '../access/access.js';
 import { append, type NonEmpty } from '../../../runtime/collections/lists.js';
 
+/** The time in which one client request ran. */
 interface Turn {
   readonly startUs: number;
   readonly endUs: number;
@@ -13,6 +14,7 @@ const LAG_MAX_US = 1_000_000;
 
 /** Splits each background loop that runs only after requests into jobs. `turnAt` gives the last request started by a time. */
 export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: number) => Turn | undefined): Access[] {
+  // First cut each background loop into rounds. A shape that is also sent long after any request, or before all, is a poll.
   const pollShapes = new Set<string>();
   const roundsByLoop = new Map<string, NonEmpty<Access>[]>();
   for (const access of accesses) {
@@ -27,6 +29,7 @@ export function withWorkerTasks(accesses: readonly Access[], turnAt: (atUs: numb
     if (round === undefined || wasIdle || round[0].shape === shape) append(roundsByLoop, work.id, [access]);
     else round.push(access);
   }
+  // Then make each round a job, unless its loop has only one round or starts any round with a poll.
   const moved = new Map<Access, Access>();
   for (const rounds of roundsByLoop.values()) {
     if (rounds.length === 1 || rounds.some(([first]) => pollShapes.has(first.shape))) continue;

@@ -21,7 +21,9 @@ export interface SearchOptions {
   /** The longest hold that waits for other work. `expiryMaxMs` is the longest hold that waits for a key to expire. */
   readonly holdMaxMs: number;
   readonly expiryMaxMs: number;
+  /** Whether the scenario allows the fault `reset`. */
   readonly losesConnections: boolean;
+  /** The servers that the scenario allows to crash. */
   readonly crashable: ReadonlySet<NodeId>;
   /** The sinks whose replies may come late, and the servers whose calls to them count. */
   readonly sinks: ReadonlySet<NodeId>;
@@ -49,6 +51,7 @@ export interface Rivals {
   readonly fromUs: number;
   /** How long the hold may have to last until the rivals have ended or blocked. */
   readonly forMs: number;
+  /** What ends the hold before `forMs` has passed. */
   readonly params: HoldParams & { readonly quietMs: number };
 }
 
@@ -62,13 +65,17 @@ const RIVAL_STATEMENTS_MAX = 4 * NEARBY_STATEMENTS;
  * the count of the most widely used shape: if 10 routes send that one, it needs 8.
  */
 const ROUTINE_SHARE = Object.freeze({ ofRoutes: 0.6, ofMost: 0.8 });
-/** A client that sleeps for longer after a response is waiting for the background work to finish. */
+/**
+ * A client that sleeps for longer after a response is waiting for the background work to finish. A longer pause between two
+ * statements also ends a round.
+ */
 const SLEEP_MAX_US = 1_000_000;
 /** A rerun draws new latencies, so a rival may take this many times its observed duration. */
 const SLOWDOWN_MAX = 1.5;
 /** Margins in round trips (`settleMs`). A rival's pool may have to open a connection and log in first. */
 const MARGIN_TRIPS = Object.freeze({ perRequest: 6, perRound: 4, silence: 2 });
 
+/** Names a statement's work for a description, such as `POST /orders/*` or `background work`. */
 export function nameOf({ work, request }: Statement): string {
   return work.kind === 'request' ? (request?.route ?? 'a request') : withoutIds(work.label);
 }
@@ -78,7 +85,7 @@ export class Workload {
   readonly timelines: readonly Timeline[];
   /** The ids of the requests that can run at the same time as another. */
   readonly concurrentRequests: ReadonlySet<string>;
-  /** Pairs of request ids. Neither request needs the other's response. */
+  /** The ids of two requests, joined by a newline, if neither request needs the other's response. */
   private readonly overlaps = new Set<string>();
   /** By request id: the different statements that it sent in any observed run. */
   private readonly footprints = new Map<string, readonly Statement[]>();
@@ -235,6 +242,7 @@ export class Workload {
     });
   }
 
+  /** Whether two requests can run at the same time. */
   private overlap(a: ClientRequest | undefined, b: ClientRequest): boolean {
     return a !== undefined && (this.overlaps.has(`${a.id}\n${b.id}`) || this.overlaps.has(`${b.id}\n${a.id}`));
   }
