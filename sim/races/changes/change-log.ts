@@ -10,13 +10,15 @@ export interface Row {
    * no contents.
    */
   readonly kind: 'table' | 'key' | 'request' | 'message' | 'result' | 'uncompared';
+  /** The table, key, request or channel, such as `orders`, `cart:7` or `POST bank/charges`. */
   readonly name: string;
-  /** JSON. */
+  /** The row's columns, as a JSON object. */
   readonly value: unknown;
   /** How many such rows were added. It is negative for removed rows. */
   readonly count: number;
   /** When it was last written, on the wall clock, if that is known. */
   readonly writtenMs?: number;
+  /** The remaining lifetime of its Redis key. Unset if the key does not expire. */
   readonly ttlMs?: number;
 }
 
@@ -45,8 +47,12 @@ export type Calls<T = void> = Generator<Call, T, unknown>;
 
 /** Follows the changes to a server's data. Every write becomes a row, if only an `uncompared` one. */
 export interface ChangeLog {
-  /** @param skippedIds How many values each sequence skips, so that new ids differ from one start to the next. */
+  /**
+   * Starts to follow the writes. The data at this moment is the state that `undo` restores.
+   * @param skippedIds How many values each sequence skips, so that new ids differ from one start to the next.
+   */
   start(skippedIds: number): Calls;
+  /** Returns how the data differs from that at `start`, and the messages that were sent since the last `read`. */
   read(): Calls<readonly Row[]>;
   /** Restores the data as of `start`, or throws if it cannot. Call `read` first. */
   undo(): Calls;

@@ -11,6 +11,7 @@ export interface Catalog {
   readonly routines: readonly Routine[];
 }
 
+/** A table, a view or a partition. Ids are PostgreSQL's OIDs, and keys refer to columns by their `number`. */
 export interface Relation {
   readonly id: string;
   readonly schema: string;
@@ -36,6 +37,7 @@ export interface Relation {
   readonly foreignKeys: readonly ForeignKey[];
   /** `type` has the bits of `pg_trigger.tgtype`. */
   readonly triggers: readonly { readonly routine: string; readonly type: number; readonly isDeferrable: boolean }[];
+  /** The expressions of the CHECK constraints. */
   readonly checks: readonly string[];
   /** The conditions of row-level security. */
   readonly policies: readonly string[];
@@ -52,6 +54,7 @@ export interface Column {
 
 export interface ForeignKey {
   readonly columns: readonly number[];
+  /** The id of the table that it points to. */
   readonly target: string;
   readonly targetColumns: readonly number[];
   /** As in `pg_constraint.confdeltype`. */
@@ -60,6 +63,7 @@ export interface ForeignKey {
   readonly isDeferrable: boolean;
 }
 
+/** A function or a procedure. `definition` is its `CREATE` statement. */
 export interface Routine {
   readonly id: string;
   readonly schema: string;
@@ -72,7 +76,10 @@ export interface Routine {
 /** Objects from this id on were created after `initdb`. */
 const FIRST_OWN_ID = 16_384;
 
-/** The schema `orrery` holds the simulator's own triggers. Compiled functions of extensions count as built in. */
+/**
+ * Returns one row in the form of `Catalog`. It leaves out the schema `orrery`, which holds the simulator's own triggers, and the
+ * compiled functions of extensions, which count as built in.
+ */
 export const CATALOG_QUERY = `set local lock_timeout = 1;
   select current_database() as database, current_setting('default_transaction_isolation') as isolation,
   to_json(array(select json_build_object(
@@ -111,6 +118,7 @@ export interface Table {
   /** As in `Touch.name`. */
   readonly name: string;
   readonly relation: Relation;
+  /** All relations that partitioning or inheritance connects with `relation`, and `relation` itself. They share one `name`. */
   readonly family: readonly Relation[];
 }
 
@@ -152,6 +160,7 @@ export class Schema {
     return this.catalog.routines.filter((each) => each.name === name && each.schema === (schema ?? each.schema));
   }
 
+  /** The foreign keys that point to any relation of the table's family, each with the table that has the key. */
   referencesTo({ relation }: Table): readonly { readonly child: Table; readonly key: ForeignKey }[] {
     const { family } = this.tableWithId(relation.id);
     return [...this.tables.values()].flatMap((child) =>

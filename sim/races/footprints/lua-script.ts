@@ -35,6 +35,7 @@ export class LuaScript {
   readonly isUnderstood: boolean;
   /** Every expression that is assigned to each name. Undefined is a value from elsewhere, such as a parameter or `self`. */
   private readonly assigned = new Map<string, (lua.Expression | undefined)[]>([['self', [undefined]]]);
+  /** The variables that hold `redis.call` or `redis.pcall`. */
   private readonly aliases = new Set<string>();
   private readonly redisCalls: readonly lua.CallExpression[];
 
@@ -96,6 +97,7 @@ export class LuaScript {
     });
   }
 
+  /** Adds the variables that this node declares or assigns to `assigned` and `aliases`. */
   private noteAssignments(node: lua.Node): void {
     const assign = (target: lua.Node | null, value: lua.Expression | undefined): void => {
       if (target?.type !== 'Identifier') return;
@@ -172,6 +174,7 @@ function isRedisCall(node: lua.Node | undefined): node is lua.MemberExpression &
   return isNamed(node.base, API_NAMES) && isNamed(node.identifier, ['call', 'pcall']);
 }
 
+/** The possible values of `KEYS[index]` or `ARGV[index]`. An index that is not a literal may mean any element. */
 function elementsOf(list: readonly string[], index: lua.Expression): Values {
   if (index.type !== 'NumericLiteral') return list;
   const element = list[index.value - 1];

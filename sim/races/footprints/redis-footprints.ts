@@ -13,7 +13,7 @@ export class RedisFootprints {
   /** By SHA-1, as `EVALSHA` names them. A script that cannot be parsed is undefined. */
   private readonly scripts = new Map<string, LuaScript | undefined>();
 
-  /** Call this in the order of sending. */
+  /** Returns the footprint of one command. Call this in the order of sending, because `EVALSHA` needs an earlier script. */
   of([first = '', ...args]: readonly string[], reply: Exchange['reply'], serverClockMs: number): Footprint {
     const name = first.toLowerCase();
     if (reply?.errorCode === 'NOSCRIPT') return { touches: [] };
@@ -39,13 +39,17 @@ export class RedisFootprints {
   }
 }
 
-/** `SET … NX` replies nil if it did nothing. With the option `GET`, nil is only the old value. */
+/**
+ * Whether a command set no lifetime after all. It failed, or it replied nil, as `SET … NX` does if the key exists. With the
+ * option `GET`, nil is only the old value.
+ */
 function wasRefused(args: readonly string[], reply: Exchange['reply']): boolean {
   const [, , ...options] = args;
   const returnsOldValue = options.some((option) => option.toLowerCase() === 'get');
   return reply?.errorCode !== undefined || (reply?.isEmpty === true && !returnsOldValue);
 }
 
+/** Combines the footprints of all commands that a script may run. */
 function scriptFootprint(script: LuaScript, keys: string[], args: string[], serverClockMs: number): Footprint {
   const calls = script.calls(keys, args);
   const commands = calls.flatMap((call) => commandsOf(call, serverClockMs));

@@ -20,7 +20,9 @@ import { fromWire, Scope, Source, union, type Bindings, type Values } from './sq
 
 /** What the server replied to a statement. */
 export interface Result {
+  /** The statement's node in the tree. It is compared by identity, so that the result is not applied to a subquery. */
   readonly statement: unknown;
+  /** Whether the statement returned or changed no row. */
   readonly isEmpty: boolean;
   readonly returned: SqlCommand['returned'];
 }
@@ -50,6 +52,7 @@ export class SqlAnalysis implements Analysis {
   readonly calls = new Set<string>();
   /** The first table that is read with `SKIP LOCKED`, which is how workers take jobs from a queue. */
   queue: string | undefined;
+  /** The keys that `once` has seen. */
   private readonly visited = new Set<string>();
   /** The locking clauses of the queries whose `FROM` clause is being analysed. */
   private locks: readonly Sql.Node[] = [];
@@ -79,7 +82,7 @@ export class SqlAnalysis implements Analysis {
     const source = new Source(table.relation.name, table);
     scope.sources.push(source);
     if (list === '*') source.readAll();
-    else if (list !== '') this.text(`SELECT ${list}`, scope);
+    else if (list !== '') this.visitSql(`SELECT ${list}`, scope);
     return [...source.columns];
   }
 
@@ -104,12 +107,13 @@ export class SqlAnalysis implements Analysis {
     });
   }
 
-  private text(sql: string, scope: Scope): void {
+  private visitSql(sql: string, scope: Scope): void {
     const statements = parseSql(sql);
     if (statements === undefined) this.add(anything('write'));
     this.visit(statements, scope);
   }
 
+  /** Analyses a statement by its type. A type that is not listed, such as `ALTER TABLE`, may write anything. */
   private statement(node: Sql.Node, scope: Scope): void {
     if ('SelectStmt' in node) this.select(node.SelectStmt, scope);
     else if ('InsertStmt' in node) this.insert(node.InsertStmt, scope);
@@ -135,7 +139,10 @@ export class SqlAnalysis implements Analysis {
     } else this.add(anything('write'));
   }
 
-  /** Returns the values of each column of the result, as far as they are known. */
+  /**
+   * Adds the reads and locks of a query. Returns the possible values of each result column, or an empty list if the columns
+   * cannot be told apart.
+   */
   private select(node: Sql.SelectStmt, outer: Scope): readonly Values[] {
     const { withClause, fromClause, larg, rarg, lockingClause = [], targetList = [], ...rest } = node;
     const scope = this.scopeWith(withClause, outer);
@@ -168,6 +175,7 @@ export class SqlAnalysis implements Analysis {
     return firstOf(rows).map((_, index) => union(rows.map((row) => scope.valuesOf(row[index]))));
   }
 
+  /** Adds the row locks of `FOR UPDATE`, `FOR SHARE` and their variants, on every table of the query. */
   private lock(clauses: readonly Sql.Node[], { sources }: Scope): void {
     for (const clause of clauses as { LockingClause: Sql.LockingClause }[]) {
       const { strength, waitPolicy } = clause.LockingClause;
@@ -180,6 +188,7 @@ export class SqlAnalysis implements Analysis {
     }
   }
 
+  /** Analyses an INSERT. With `ON CONFLICT DO UPDATE`, it is both an insert and an update. */
   private insert(node: Sql.InsertStmt, outer: Scope): void {
     const { relation, cols: _cols, selectStmt, onConflictClause: conflict, withClause, ...rest } = node;
     this.mayClash ||= conflict?.action === 'ONCONFLICT_NOTHING';
@@ -208,7 +217,10 @@ export class SqlAnalysis implements Analysis {
     }
   }
 
-  /** The possible values of a new row, and its columns whose default is new for every row. `given` is by listed column. */
+  /**
+   * Returns the possible values of a new row (`assigned`), and the columns whose default is new for every row (`fresh`).
+   * @param given The values of the columns that the statement lists, in its order.
+   */
   private insertedValues(
     { cols, override }: Sql.InsertStmt,
     { relation: { columns } }: Table,
@@ -329,12 +341,12 @@ export class SqlAnalysis implements Analysis {
 
   /** Adds the source for a table's name. A view or a WITH query gets a source without a table. */
   private relation(range: Sql.RangeVar, scope: Scope): void {
-    const isCommon = range.schemaname === undefined && scope.commonTables.has(range.relname ?? '');
+    const isWithQuery = range.schemaname === undefined && scope.commonTables.has(range.relname ?? '');
     const count = scope.sources.length;
-    for (const table of isCommon ? [] : this.tables(range, 'read')) {
+    for (const table of isWithQuery ? [] : this.tables(range, 'read')) {
       const { query } = table.relation;
       if (query === null) this.addSource(scope, range, table);
-      else this.once([query, this.locks], () => this.text(query, new Scope(NOTHING)));
+      else this.once([query, this.locks], () => this.visitSql(query, new Scope(NOTHING)));
     }
     // `FROM t AS x(a, b)` renames the columns, so conditions cannot be matched to them. Count the whole table as read.
     const renamed = range.alias?.colnames ? scope.sources.splice(count) : [];
@@ -378,6 +390,7 @@ export class SqlAnalysis implements Analysis {
     return known;
   }
 
+  /** Analyses the arguments of a call, the body of each function with that name, and what a built-in of that name touches. */
   private call({ funcname, args = [], ...rest }: Sql.FuncCall, scope: Scope): void {
     const [name = '', schema] = namesOf(funcname).reverse();
     this.calls.add(name);

@@ -12,6 +12,7 @@ const OPAQUE_FUNCTION =
 /** These settings decide which tables and rows any later statement sees. */
 export const AMBIENT_SETTINGS: readonly string[] = ['search_path', 'role', 'session_authorization'];
 
+/** The touches of a call of the function `name`. A function that is not listed here, such as `lower`, has none. */
 export function builtInTouches(name: string, args: readonly Sql.Node[], scope: Scope): readonly Touch[] {
   const first = scope.valuesOf(args[0]);
   if (name === 'pg_notify') return named('channel', 'write', first);
@@ -30,7 +31,7 @@ export function builtInTouches(name: string, args: readonly Sql.Node[], scope: S
 
 /**
  * The touches of settings that other requests can see, because a pool passes a connection on with its settings. Only
- * `AMBIENT_SETTINGS` and the application's own settings count, whose names have a dot.
+ * `AMBIENT_SETTINGS` and the application's own settings count. The name of an own setting has a dot, as in `app.tenant_id`.
  */
 export function setting(mode: Touch['mode'], names: Values): readonly Touch[] {
   const shared = names

@@ -9,6 +9,7 @@ import { columnNames, type Relation, type Routine, type Schema, type Table } fro
 import { bodyOf } from './sql-routines.js';
 import { NULL, rowsOf, storedValues, type Bindings, type Values } from './sql-scope.js';
 
+/** An insert, update or delete of some rows of one table. */
 export interface Change {
   readonly table: Table;
   readonly kind: 'insert' | 'update' | 'delete';
@@ -52,10 +53,12 @@ const TRIGGER_BITS = { row: 1, before: 2, insert: 4, delete: 8, update: 16 };
 /** In `partitionKey`, this stands for an expression, which may use any column. */
 const EXPRESSION_KEY = 0;
 
+/** The touch of a statement that may read or write any data. */
 export function anything(mode: 'read' | 'write'): Touch {
   return { kind: 'anything', name: '', mode };
 }
 
+/** A touch of the rows that have the values in `rows`. Without `columns`, it covers whole rows. */
 export function touchOf(table: Table, mode: Touch['mode'], rows: Bindings, columns?: Iterable<string>): Touch {
   return { kind: 'table', name: table.name, mode, ...rowsOf(table, rows), ...(columns && { columns: [...columns] }) };
 }
@@ -74,30 +77,43 @@ export function addChange(analysis: Analysis, change: Change): void {
   analysis.once([table.name, kind, [...before], [...assigned], isIncrement], () => addNewChange(analysis, change));
 }
 
-function addNewChange(analysis: Analysis, asked: Change): void {
-  const { table, kind, before } = asked;
+/**
+ * Adds the touches of the triggers, the rows themselves, the constraints, and the foreign keys that point to the rows.
+ * @param stated The change as its statement describes it, before the server and the triggers have set further columns.
+ */
+function addNewChange(analysis: Analysis, stated: Change): void {
+  const { table, kind, before } = stated;
   if (table.family.some(({ isOpaque }) => isOpaque)) analysis.add(anything('write'));
-  const assigned = new Map([...asked.assigned].map(([name, values]) => [name, storedValues(table, name, values)]));
-  const triggers = triggersOf(analysis.schema, asked);
+  const assigned = new Map([...stated.assigned].map(([name, values]) => [name, storedValues(table, name, values)]));
+  const triggers = triggersOf(analysis.schema, stated);
   // The server computes a generated column, and a BEFORE trigger may overwrite any. Their new values are unknown.
   for (const { name, isGenerated } of table.relation.columns) if (isGenerated) assigned.set(name, undefined);
   for (const name of triggers.flatMap((trigger) => overwrittenColumns(table, trigger))) assigned.set(name, undefined);
-  const change = { ...asked, assigned };
+  const change = { ...stated, assigned };
   const after = new Map([...before, ...assigned]);
   for (const trigger of triggers) addTrigger(analysis, trigger, before, kind === 'delete' ? new Map() : after);
   const isMove = mayMove(change);
-  // An update touches its rows under their old values and under their new ones.
-  if (isMove) for (const rows of [before, after]) analysis.add(touchOf(table, 'write', rows));
-  else if (kind === 'update') {
-    const mode = asked.isIncrement && triggers.length === 0 ? 'increment' : 'write';
-    for (const rows of [before, after]) analysis.add(touchOf(table, mode, rows, assigned.keys()));
-  } else analysis.add(kind === 'insert' ? touchOf(table, kind, after) : touchOf(table, 'write', before));
+  addRowTouches(analysis, change, after, { isMove, hasTriggers: triggers.length > 0 });
   // A row that moves must meet all constraints of its new partition.
   const arrival: Change = isMove ? { ...change, kind: 'insert' } : change;
   if (kind !== 'delete') for (const member of table.family) addConstraints(analysis, arrival, member, after);
   if (kind !== 'insert') addReferences(analysis, change);
   // A foreign key that points to a single partition treats a move as a deletion.
   if (isMove) addReferences(analysis, { ...change, kind: 'delete' });
+}
+
+/** Adds the touches of the changed rows themselves. An update touches them under their old values and under their new ones. */
+function addRowTouches(
+  analysis: Analysis,
+  { table, kind, before, assigned, isIncrement }: Change,
+  after: Bindings,
+  { isMove, hasTriggers }: { readonly isMove: boolean; readonly hasTriggers: boolean },
+): void {
+  if (isMove) for (const rows of [before, after]) analysis.add(touchOf(table, 'write', rows));
+  else if (kind === 'update') {
+    const mode = isIncrement && !hasTriggers ? 'increment' : 'write';
+    for (const rows of [before, after]) analysis.add(touchOf(table, mode, rows, assigned.keys()));
+  } else analysis.add(kind === 'insert' ? touchOf(table, kind, after) : touchOf(table, 'write', before));
 }
 
 /** Whether an update can move whole rows from one partition to another. */
@@ -123,6 +139,7 @@ function triggersOf({ catalog }: Schema, { table, kind }: Change): readonly Trig
     }));
 }
 
+/** The columns that a trigger may set in the new row. That is all of them if it may replace the row, or its body is unknown. */
 function overwrittenColumns({ relation }: Table, { routine, canChangeRow }: Trigger): readonly string[] {
   if (!canChangeRow) return [];
   const names = relation.columns.map(({ name }) => name);

@@ -54,6 +54,7 @@ export class SqlFootprints {
     };
   }
 
+  /** A statement for another database than the catalog's, or one that is nested too deeply, may write anything. */
   private analyse(statements: readonly Node[], command: SqlCommand, call: Call, catalog: Catalog): SqlAnalysis {
     const schema = this.schemas.get(catalog) ?? new Schema(catalog);
     this.schemas.set(catalog, schema);
@@ -76,6 +77,7 @@ export class SqlFootprints {
     return analysis;
   }
 
+  /** Adds a read of each of the `usedSettings`, if the statement uses a table. */
   private withSettings(touches: readonly Touch[]): readonly Touch[] {
     const usesTable = touches.some(({ kind }) => kind === 'table');
     return usesTable ? [...touches, ...setting('read', [...this.usedSettings])] : touches;

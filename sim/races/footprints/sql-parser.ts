@@ -6,15 +6,16 @@ import { createRequire } from 'node:module';
 import type { Node, ParseResult } from 'libpg-query';
 import { required } from '../../../runtime/assert.js';
 
+/** The exports of the WebAssembly build. A string or a result is passed as its address in `HEAPU8`. */
 interface Wasm {
   readonly HEAPU8: Uint8Array;
   getValue(pointer: number, type: 'i32'): number;
   UTF8ToString(pointer: number): string;
   _malloc(bytes: number): number;
   _free(pointer: number): void;
-  _wasm_parse_query_raw(text: number): number;
+  _wasm_parse_query_raw(textPointer: number): number;
   _wasm_free_parse_result(result: number): void;
-  _wasm_parse_plpgsql(text: number): number;
+  _wasm_parse_plpgsql(textPointer: number): number;
   _wasm_free_string(result: number): void;
 }
 
@@ -32,8 +33,8 @@ let instance: Wasm | undefined;
 
 /** Returns the statements of a text, or undefined if it is invalid or too large. */
 export function parseSql(sql: string): readonly Node[] | undefined {
-  return parsed(`sql ${sql}`, sql, (wasm, text) => {
-    const result = wasm._wasm_parse_query_raw(text);
+  return parsed(`sql ${sql}`, sql, (wasm, textPointer) => {
+    const result = wasm._wasm_parse_query_raw(textPointer);
     const json = wasm.getValue(result + ERROR_OFFSET, 'i32') ? '{}' : wasm.UTF8ToString(wasm.getValue(result, 'i32'));
     wasm._wasm_free_parse_result(result);
     return (JSON.parse(json) as ParseResult).stmts?.map(({ stmt }) => required(stmt, 'a parsed statement'));
@@ -42,8 +43,8 @@ export function parseSql(sql: string): readonly Node[] | undefined {
 
 /** Takes a `CREATE FUNCTION` or `DO` statement. */
 export function parsePlpgsql(definition: string): object | undefined {
-  return parsed(`plpgsql ${definition}`, definition, (wasm, text) => {
-    const result = wasm._wasm_parse_plpgsql(text);
+  return parsed(`plpgsql ${definition}`, definition, (wasm, textPointer) => {
+    const result = wasm._wasm_parse_plpgsql(textPointer);
     const json = wasm.UTF8ToString(result);
     wasm._wasm_free_string(result);
     return json.startsWith('{') ? (JSON.parse(json) as object) : undefined;
@@ -62,7 +63,7 @@ export function namesOf(nodes: readonly Node[] = []): string[] {
 }
 
 /** Copies the text into the parser's memory, and calls `parse` with its address. The trees are cached under `key`. */
-function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, text: number) => Tree): Tree | undefined {
+function parsed<Tree>(key: string, text: string, parse: (wasm: Wasm, textPointer: number) => Tree): Tree | undefined {
   if (text.length > SQL_LENGTH_MAX) return undefined;
   if (trees.has(key)) return trees.get(key) as Tree | undefined;
   cachedLength += text.length;

@@ -19,7 +19,9 @@ export type Bindings = ReadonlyMap<string, Values>;
 export const NULL = '\0';
 /** A longer list counts as any value, which keeps comparisons cheap. */
 const VALUES_MAX = 200;
+/** Only this many characters of a value are compared. */
 const COMPARED_LENGTH = 500;
+/** The types to which `cast` can convert a value. Any other cast gives an unknown value. */
 const EXACT_CAST = /^(int[248]|bool|uuid|text|varchar|citext)$/;
 const INTEGER = /^\s*[+-]?\d+\s*$/;
 
@@ -27,6 +29,7 @@ const INTEGER = /^\s*[+-]?\d+\s*$/;
 export class Source {
   /** The values to which conditions restrict each column. */
   readonly values = new Map<string, Values>();
+  /** The columns that the query reads. */
   readonly columns = new Set<string>();
 
   constructor(
@@ -116,6 +119,7 @@ export class Scope {
     return this.variables.has(names.join('.')) ? [new Source(undefined)] : found;
   }
 
+  /** What a condition says about the values of columns. Returns nothing for a condition that it does not understand. */
   private constraintsOf(node: Node): readonly Constraint[] {
     if ('A_Expr' in node) return this.comparison(node.A_Expr);
     if ('NullTest' in node && node.NullTest.nulltesttype === 'IS_NULL' && !this.hasOuterJoin)
@@ -132,6 +136,7 @@ export class Scope {
     });
   }
 
+  /** The constraints of `a = b`, `a IN (…)` and `a = ANY(…)`. NULL is dropped, because it equals nothing. */
   private comparison({ kind, name, lexpr, rexpr }: A_Expr): readonly Constraint[] {
     if (namesOf(name).at(-1) !== '=') return [];
     const isNotNull = (value: string): boolean => value !== NULL;
@@ -141,6 +146,7 @@ export class Scope {
     return kind === 'AEXPR_IN' || kind === 'AEXPR_OP_ANY' ? equals(lexpr, this.elementsOf(rexpr)) : [];
   }
 
+  /** The possible elements of a list or an array. */
   private elementsOf(node: Node | undefined): Values {
     if (node === undefined) return undefined;
     if ('TypeCast' in node) return cast(this.elementsOf(node.TypeCast.arg), node.TypeCast);
@@ -150,6 +156,7 @@ export class Scope {
     return arrays && union(arrays.map(simpleArray));
   }
 
+  /** Restricts `node` to these values, if it is a column of exactly one table. */
   private constraint(node: Node | undefined, values: Values): readonly Constraint[] {
     if (node === undefined || values === undefined || !('ColumnRef' in node)) return [];
     const names = namesOf(node.ColumnRef.fields);
@@ -160,11 +167,13 @@ export class Scope {
   }
 }
 
+/** All values of the lists. Unknown if one list is unknown, or there are too many values. */
 export function union(lists: readonly Values[]): Values {
   const all = new Set(lists.flat());
   return all.has(undefined) || all.size > VALUES_MAX ? undefined : ([...all] as string[]);
 }
 
+/** A single value as `Values`. Null is SQL's NULL, and undefined is an unknown value. */
 export function fromWire(value: SqlValue): Values {
   return value === undefined ? undefined : [value ?? NULL];
 }
@@ -193,6 +202,7 @@ export function canonical(value: string): string {
   return INTEGER.test(text) ? text.replace(/^\+?(-?)0*(?=\d)/, '$1').replace(/^-0$/, '0') : text;
 }
 
+/** The value as a column of this type holds it. Unknown for any type that is not a `Column.type`, and for an invalid integer. */
 function converted(value: string, type: string | null | undefined): Values {
   if (value === NULL) return [value];
   // PostgreSQL reads `false`, `no`, `0`, `off` and their prefixes as false.

@@ -29,6 +29,7 @@ export interface Repetition {
   readonly unstable: readonly string[];
 }
 
+/** Runs the trials of a search, and keeps what they show about noise, refusals and idle servers. */
 export class Baseline {
   /** The test's `accept` entries, and the entries that `idle` adds for data that idle servers change. */
   readonly accepted: AcceptList;
@@ -116,6 +117,7 @@ export class Baseline {
     const used: NonEmpty<TrialRun> = kind === 'used' ? await this.repeatOnUsedBoot(first) : [first];
     if (kind === 'used' && used.every((run) => this.areSame(first, run))) return { runs: used, unstable: [] };
 
+    // What differs between the fresh boots is unstable. What differs between a used and a fresh boot comes from memory.
     const runs = await this.repeatOnFreshBoots(first.trial);
     const [fresh, varied] = runs;
     const unstable = this.differingData(fresh, varied);
@@ -152,6 +154,7 @@ export class Baseline {
     return serial.flatMap((run) => this.jobsLast.get(run) ?? []);
   }
 
+  /** Each trial shows some noise, successes and uncompared writes. An ordinary serial one also shows its operations' own writes and lag. */
   private async runAndLearn(trial: Trial, kind: BootKind): Promise<TrialRun> {
     this.reportProgress();
     const run = await this.lab.run(trial, kind);
@@ -167,7 +170,7 @@ export class Baseline {
     return run;
   }
 
-  /** `Lab` learns from the times of the compared rows how long to wait for background work. */
+  /** Tells `Lab` when the compared rows were written. The *lag* is the time from an operation's return to its last write. */
   private noteLag(run: TrialRun): void {
     if (run.results.length === 0 || run.failure !== undefined) return;
     const rows = this.comparison.differences(run.rows, []).map(({ row }) => row);
@@ -183,7 +186,7 @@ export class Baseline {
     noise.learnReplicaIds(allRows(first), allRows(other));
   }
 
-  /** Returns `first` and its repeats. */
+  /** Repeats a run with variation, and learns the noise from the last two runs if they shared a boot. Returns `first` and its repeats. */
   private async repeatOnUsedBoot(first: TrialRun): Promise<NonEmpty<TrialRun>> {
     const varied = variedTrial(first.trial);
     const runs: NonEmpty<TrialRun> = [first, await this.run(varied, 'used')];
@@ -198,6 +201,7 @@ export class Baseline {
     return runs;
   }
 
+  /** Runs a trial on two fresh boots, the second time with variation, and learns the noise from them. */
   private async repeatOnFreshBoots(trial: Trial): Promise<[plain: TrialRun, varied: TrialRun]> {
     const plain = await this.run(trial, 'fresh');
     const learnFrom = async (other: Trial): Promise<TrialRun> => {
@@ -242,6 +246,7 @@ export class Baseline {
   }
 }
 
+/** Whether a Redis key was used after the run's last operation had started. */
 function lastUsesKey({ spans, accesses }: TrialRun): boolean {
   const startUs = (spans.at(-1)?.startMs ?? Infinity) * 1000;
   return accesses.some(({ sent, touches }) => sent.atUs >= startUs && touches.some(({ kind }) => kind === 'key'));

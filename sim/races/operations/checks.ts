@@ -20,9 +20,11 @@ export interface Check {
   readonly operations: readonly string[];
   /** A `brief` check repeats a `pair` check with shorter trials, to compare the Redis keys that expire during an ordinary trial. */
   readonly kind: 'pair' | 'brief' | EffectKind;
+  /** The serial orders, as trials. */
   orders(isAcross: boolean): readonly Trial[];
-  /** @param serial The runs of `orders`. */
+  /** The concurrent or interrupted trials. `serial` has the runs of `orders`. */
   trials(serial: readonly TrialRun[], isAcross: boolean): readonly Trial[];
+  /** Compares the run of one of `trials` with the serial runs. Returns undefined if its outcome is allowed. */
   problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
 }
 
@@ -123,6 +125,7 @@ export function briefCheck(pair: Check, baseline: Baseline, lab: Lab): Check | u
 export function effectCheck(operation: Operation, kind: EffectKind, baseline: Baseline, hasReplicas: boolean): Check {
   const isRepeated = kind === 'repeated';
   const { name, atomic = false } = operation;
+  // A strict check also compares traces, such as timestamps (see `effectProblem`), and always tries crashes.
   const isStrict = atomic || isRepeated;
   const operations = isRepeated ? [name, name] : [name];
   const interruptionsOf = (alone: TrialRun): readonly Interruption[] => {

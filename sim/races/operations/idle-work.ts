@@ -40,8 +40,8 @@ export class IdleWork {
   ) {}
 
   /**
-   * Watches a new boot in one short idle run and up to three long ones, and chooses when trials start. Returns a run only if it
-   * failed.
+   * Watches a new boot in one short idle run and up to three long ones. It then chooses when trials start, and learns the polls
+   * and exemptions. Returns a run only if it failed.
    */
   async watch(run: (trial: Trial) => Promise<TrialRun>): Promise<TrialRun | undefined> {
     const { period } = this.lab;
@@ -81,14 +81,17 @@ export class IdleWork {
     }
   }
 
-  /** Finds the exempt data that an operation writes with the same statements as idle servers. `runs` are its runs alone. */
+  /**
+   * Finds the exempt data that an operation writes with the same statements as idle servers. A write counts only if it comes
+   * before the operation returns, in each of `runs`, which are the operation's runs alone.
+   */
   async noteSharedWrites(
     name: string,
     runs: readonly TrialRun[],
     record: (trial: Trial) => Promise<TrialRun>,
   ): Promise<void> {
     if (runs.some(({ failure }) => failure !== undefined)) return;
-    const isInTime = ({ spans }: TrialRun, atMs: number): boolean => atMs <= firstOf(spans).endMs;
+    const isBeforeReturn = ({ spans }: TrialRun, atMs: number): boolean => atMs <= firstOf(spans).endMs;
     let recorded: TrialRun | undefined;
     for (const change of this.exempted.values()) {
       if (this.hiddenWrites.has(change.entry) || change.isTimestamp) continue;
@@ -96,10 +99,12 @@ export class IdleWork {
       const hasRow = (run: TrialRun): boolean =>
         run.rows.some(
           (row) =>
-            row.kind !== 'table' && isIn(row.name, change) && isInTime(run, (row.writtenMs ?? Infinity) - EPOCH_MS),
+            row.kind !== 'table' &&
+            isIn(row.name, change) &&
+            isBeforeReturn(run, (row.writtenMs ?? Infinity) - EPOCH_MS),
         );
       const hasStatement = (run: TrialRun): boolean =>
-        run.accesses.some((access) => isInTime(run, access.sent.atUs / 1000) && writes(access, change));
+        run.accesses.some((access) => isBeforeReturn(run, access.sent.atUs / 1000) && writes(access, change));
       if (runs.every(hasRow)) this.noteHidden(change, name);
       else if (runs.every(hasStatement)) {
         // A frequent job may have sent the statement during the operation. Only a recorded boot knows who sent each statement.
@@ -111,11 +116,12 @@ export class IdleWork {
     }
   }
 
+  /** Notes that the operation `name` writes exempt data. A timestamp hides nothing, because it is noise anyway. */
   private noteHidden({ entry, isTimestamp }: Change, name: string): void {
     if (!isTimestamp && !this.hiddenWrites.has(entry)) this.hiddenWrites.set(entry, name);
   }
 
-  /** Trials begin at `startMs`, so what the servers did only before then does not count. */
+  /** Fills `polls` and `exempted` from the idle runs. Trials start at `startMs`, so what the servers did only before then does not count. */
   private learn(runs: readonly TrialRun[], startMs: number): void {
     const { exempted, comparison } = this;
     for (const { shape, sent } of runs.flatMap(({ accesses }) => accesses))
@@ -142,6 +148,7 @@ export class IdleWork {
   }
 }
 
+/** Whether a statement writes the table, column or key of a change. */
 function writes(access: Access, change: Change): boolean {
   const { column } = change;
   return (
@@ -155,6 +162,7 @@ function writes(access: Access, change: Change): boolean {
   );
 }
 
+/** Whether `name` is the change's table or key. A masked part, as in `cart:<new>`, matches anything. */
 function isIn(name: string, { table }: Change): boolean {
   return name === table || (table.includes('<') && new AcceptList([patternOf(table)]).applyToName(name));
 }

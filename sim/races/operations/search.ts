@@ -51,6 +51,7 @@ export class OperationSearch implements SearchResult {
   readonly lab: Lab;
   readonly tested = new Set<string>();
   private readonly baseline: Baseline;
+  /** The checks that are done, so that the search skips them when it resumes. */
   private readonly completed = new Set<string>();
   private failedRestores = 0;
   private shareDone = 0;
@@ -118,6 +119,7 @@ export class OperationSearch implements SearchResult {
     return usable;
   }
 
+  /** All checks in the order in which they run: each pair, the pairs again with shorter trials, and then single operations. */
   private checksOf(operations: readonly Operation[]): readonly Check[] {
     const { baseline, lab, hasReplicas } = this;
     const hasFaults = typeof this.definition.faults === 'object';
@@ -187,7 +189,7 @@ export class OperationSearch implements SearchResult {
       const run = await this.baseline.run(suspect.run.trial, 'recorded');
       const result = await this.endRecording({ ...suspect, run });
       // The serial orders come last, so that the next check can use their boot.
-      const confirmed = await this.judgeAgain(check, suspect, run);
+      const confirmed = await this.compareWithFreshOrders(check, suspect, run);
       const unaccepted = confirmed && this.unaccepted(confirmed);
       if (unaccepted !== undefined) await this.report(unaccepted, result);
       isConfirmed &&= confirmed?.kind === suspect.kind;
@@ -199,7 +201,7 @@ export class OperationSearch implements SearchResult {
    * Checks a suspect against serial orders on fresh boots. Returns undefined if its outcome is allowed there.
    * @param run The suspect's trial on a fresh boot.
    */
-  private async judgeAgain(check: Check, known: Suspect, run: TrialRun): Promise<Suspect | undefined> {
+  private async compareWithFreshOrders(check: Check, known: Suspect, run: TrialRun): Promise<Suspect | undefined> {
     if (known.kind === 'assertion')
       return assertionSuspects(check, run).find(({ operation }) => operation === known.operation);
     const allowed = await this.allowedRuns(check, run.trial.isAcross ?? false);
@@ -223,6 +225,7 @@ export class OperationSearch implements SearchResult {
     return [...serial, ...jobsLast];
   }
 
+  /** Repeats a trial that crashed or hung on a recorded boot, so that its finding has an artifact. */
   private async reportError(name: string, { trial, failure }: TrialRun): Promise<void> {
     const run = await this.baseline.run(trial, 'recorded');
     const suspect = errorSuspect(name, { ...run, failure: run.failure ?? failure });
@@ -242,6 +245,7 @@ export class OperationSearch implements SearchResult {
     return this.lab.fail({ type: 'trial-ended', message, digest, noise, ignored: accepted.entries });
   }
 
+  /** Adds a confirmed suspect to the findings and saves its artifact, unless it only repeats an earlier finding. */
   private async report(suspect: Suspect, result: RunResult): Promise<void> {
     const { findings } = this;
     if (!addsTo(findings, suspect)) return;
@@ -287,6 +291,7 @@ export class OperationSearch implements SearchResult {
     if (!this.applyAccept(name)) this.addGap(unstableGap(name, entries));
   }
 
+  /** Adds the gaps and warnings that are known only after all checks, and fills `tested`. */
   private addGaps(usable: readonly Operation[]): void {
     const { baseline } = this;
     for (const { name } of usable) {

@@ -15,6 +15,7 @@ export interface Suspect extends Problem {
   readonly reader?: string;
 }
 
+/** Returns undefined if the run's outcome is allowed. `serial` has the runs of the allowed orders. */
 export function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun[]): Suspect | undefined {
   if (run.failure !== undefined) return errorSuspect(check.name, run);
   const problem = check.problemOf(run, serial);
@@ -34,8 +35,12 @@ export function assertionSuspects({ name, kind }: Check, run: TrialRun): readonl
 }
 
 /**
- * Returns undefined if a suspect differs from a serial order only in cache entries that no later operation reads. The trial is
- * repeated for each later operation, because one of them may remove the entry that another would read.
+ * Decides a suspect that differs from some serial orders only in keys that expire (its `cacheMatches`). Any other suspect is
+ * returned as it is, and so is every suspect if no operation is known to use Redis.
+ *
+ * The suspect is harmless, and the result is undefined, if one of those orders differs only in cache entries that no later
+ * operation reads. The trial is repeated for each operation that uses Redis, with that operation after it. They cannot share a
+ * trial, because one of them may remove the entry that another would read.
  */
 export async function withLaterReads(
   suspect: Suspect,
@@ -44,22 +49,23 @@ export async function withLaterReads(
   baseline: Baseline,
   kind: BootKind,
 ): Promise<Suspect | undefined> {
-  let unread = suspect.cacheMatches ?? [];
-  if (unread.length === 0 || baseline.keyUsers.size === 0) return suspect;
+  let harmlessSoFar = suspect.cacheMatches ?? [];
+  if (harmlessSoFar.length === 0 || baseline.keyUsers.size === 0) return suspect;
   for (const later of baseline.keyUsers) {
     const run = await baseline.run({ ...suspect.run.trial, later }, kind);
     // This run has its own generated ids, so its own differences name the keys.
     const again = suspectOf(check, run, serial);
     if (again === undefined) continue;
-    const derived = (again.cacheMatches ?? []).filter(({ differences }) =>
+    const onlyInCache = (again.cacheMatches ?? []).filter(({ differences }) =>
       differences.every((difference) => isDerived(difference, run.accesses)),
     );
-    if (derived.length === 0) return suspect;
-    const harmless = derived.filter(
+    if (onlyInCache.length === 0) return suspect;
+    const unread = onlyInCache.filter(
       ({ differences }) => !differences.some((one) => isRead(one, run.laterAccesses ?? [])),
     );
-    unread = unread.filter(({ nearest }) => harmless.some((match) => match.nearest.rows === nearest.rows));
-    if (unread.length === 0) return { ...suspect, reader: later };
+    // Keep the orders that this operation leaves harmless too. The matches of both runs share each order's `rows`.
+    harmlessSoFar = harmlessSoFar.filter(({ nearest }) => unread.some((match) => match.nearest.rows === nearest.rows));
+    if (harmlessSoFar.length === 0) return { ...suspect, reader: later };
   }
   return undefined;
 }
@@ -77,6 +83,7 @@ export function serverErrorWarnings({ kind }: Check, run: TrialRun, serial: read
     );
 }
 
+/** Makes a suspect of a problem. Each entry gets the name of the check, or of the operation whose assertion failed. */
 function named(name: string, run: TrialRun, problem: Problem): Suspect {
   return { ...problem, name, run, entries: problem.entries.map((part) => `${problem.operation ?? name}: ${part}`) };
 }

@@ -27,7 +27,8 @@ const SERVER_STATE = `
 /**
  * Each catalog has two checksums. The `stamp` is cheap, and changes with every write. The `digest` changes only with the
  * contents, so replacing a function by the same one is no change. The rows from `initdb` are many, so both checksums only count
- * them.
+ * them. A row is from `initdb` if its transaction is older than `initdb_age()`. The digest also leaves out temporary schemas
+ * and TOAST tables, which the server creates by itself. `compare_catalogs` updates the digest of each catalog whose stamp has changed.
  *
  * `orrery.marks` lists the relations that were written without any other sign, as by `ALTER TABLE … USING`.
  */
@@ -71,8 +72,8 @@ export const INSTALL_CATALOGS = `
   create event trigger orrery_rewrite on table_rewrite execute function orrery.note_rewrite();`;
 
 /**
- * Takes the first checksums, so it must run after all other installation. Only one database `includesShared`, and follows the
- * catalogs that all databases share.
+ * Takes the first checksums, so it must run after all other installation.
+ * @param includesShared Whether to follow the catalogs that all databases share, such as the roles. True for only one database.
  */
 export function startCatalogs(includesShared: boolean): string {
   return `insert into orrery.catalogs select oid, case when relisshared then relname else 'pg_catalog' end from pg_class

@@ -4,7 +4,13 @@ import { FORMATS } from './session.js';
 
 /**
  * `orrery.sources` lists the views and the two catalogs of large objects, each with a `query` that returns its rows as JSON.
- * `orrery.differences` keeps the result of the latest comparison.
+ * `orrery.copies` has those rows as of the start. `compare_copies` puts the rows that were added (`count > 0`) or removed since
+ * then into `orrery.differences`.
+ *
+ * `undo_copies` refreshes the changed views, which gives their old rows once the tables are restored. It restores the large
+ * objects row by row.
+ *
+ * The last three statements take the copy. Compared with an empty copy, every row is a difference.
  */
 export const INSTALL_COPIES = `
   create unlogged table orrery.sources as

@@ -9,6 +9,9 @@ import { connect, query } from './session.js';
 const SESSION = 'the queue of notifications';
 
 /**
+ * `pad(round)` sends the padding that ends a round. Each of its notifications nearly fills a page of 8,192 bytes, and its payload
+ * starts with the round's number. `notifications(round)` returns the entries between the previous round's padding and this one's.
+ *
  * An entry of the queue has four 32-bit numbers: its length, its database, its transaction and its sender. Its channel and
  * payload follow, each with a closing zero. An entry without a database fills the end of a page.
  *
@@ -48,6 +51,7 @@ const INSTALL = `
   end $$;`;
 
 export class Notifications {
+  /** How often `take` has been called. The padding of `start` is round 0. */
   private round = 0;
 
   /** Call this once the schema `orrery` exists in the database. */

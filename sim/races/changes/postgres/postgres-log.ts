@@ -13,6 +13,7 @@ const OTHER_DATABASES = `select datname from pg_database
   where datallowconn and not datistemplate and datname <> current_database() order by 1`;
 const READ_ROWS = `${COMPARE_COPIES} ${READ_TABLES} union all ${READ_COPIES} order by 1, 2`;
 
+/** A row of `READ_ROWS`. `shown` is the changed row as JSON, and `count` is negative if it was removed. */
 type ChangedRow = { name: string; shown: string; count: number; writtenMs: number | null };
 
 export class PostgresLog implements ChangeLog {
@@ -20,10 +21,10 @@ export class PostgresLog implements ChangeLog {
    * For each database of the server: the ids of the sequences that `undo` must reset. The key also names the database's
    * session.
    */
-  private readonly databases = new Map<string, readonly number[]>();
+  private readonly resetIdsByDatabase = new Map<string, readonly number[]>();
   private readonly notifications = new Notifications();
   /** The name of something that has changed and cannot be restored. */
-  private lasting: string | undefined;
+  private irreversibleChange: string | undefined;
 
   constructor(private readonly params: DatabaseParams) {}
 
@@ -33,12 +34,12 @@ export class PostgresLog implements ChangeLog {
     yield* this.notifications.start(user, database);
     for (const { datname } of yield* query<{ datname: string }>(database, OTHER_DATABASES))
       yield* this.install(datname, skippedIds);
-    for (const name of this.databases.keys()) yield* query(name, startCatalogs(name === database));
+    for (const name of this.resetIdsByDatabase.keys()) yield* query(name, startCatalogs(name === database));
   }
 
   *read(): Calls<readonly Row[]> {
     let rows = yield* this.notifications.take();
-    for (const database of this.databases.keys()) {
+    for (const database of this.resetIdsByDatabase.keys()) {
       const prefix = database === this.params.database ? '' : `${database}.`;
       const changes = yield* this.changesIn(database);
       rows = rows.concat(changes.map((row) => ({ ...row, name: prefix + row.name.replaceAll('"', '') })));
@@ -47,8 +48,9 @@ export class PostgresLog implements ChangeLog {
   }
 
   *undo(): Calls {
-    if (this.lasting !== undefined) throw new ServerError(`the change of ${this.lasting} cannot be undone`);
-    for (const [database, resetIds] of this.databases)
+    if (this.irreversibleChange !== undefined)
+      throw new ServerError(`the change of ${this.irreversibleChange} cannot be undone`);
+    for (const [database, resetIds] of this.resetIdsByDatabase)
       yield* query(database, UNDO_TABLES + UNDO_COPIES + undoSequences(resetIds));
   }
 
@@ -56,9 +58,10 @@ export class PostgresLog implements ChangeLog {
     yield* connect(database, this.params.user, database);
     const parts = [INSTALL_TABLES, INSTALL_CATALOGS, INSTALL_COPIES, installSequences(skippedIds)];
     yield* query(database, `create schema orrery; ${parts.join('')}`);
-    this.databases.set(database, []);
+    this.resetIdsByDatabase.set(database, []);
   }
 
+  /** Reads the changes of one database, and notes for `undo` which sequences to reset and what cannot be restored. */
   private *changesIn(database: string): Calls<readonly Row[]> {
     const changed = (yield* query<ChangedRow>(database, READ_ROWS)).map(({ name, shown, count, writtenMs }): Row => ({
       kind: 'table',
@@ -71,12 +74,12 @@ export class PostgresLog implements ChangeLog {
       const row = sequenceRow(move, changed);
       return row === undefined ? [] : { id: move.id, row };
     });
-    this.databases.set(
+    this.resetIdsByDatabase.set(
       database,
       moves.map(({ id }) => id),
     );
     const others = yield* query<{ name: string }>(database, readUncompared(database === this.params.database));
-    this.lasting ??= others[0]?.name;
+    this.irreversibleChange ??= others[0]?.name;
     return [...changed, ...moves.map(({ row }) => row), ...others.map(({ name }) => uncompared(name))];
   }
 }

@@ -11,7 +11,9 @@ import { MOMENTS_AND_UUIDS, uncompared, type Row } from '../change-log.js';
 export interface Move {
   readonly id: number;
   readonly name: string;
+  /** Whether `setval` was called on it, or it was restarted. */
   readonly wasSet: boolean;
+  /** Whether a column owns it, or uses it in its default. */
   readonly fillsColumn: boolean;
   readonly last: number | string | null;
   readonly increment: number | string;
@@ -23,7 +25,8 @@ export interface Move {
  * different ids.
  *
  * A sequence that a column owns also moves to a range of its own, unless its maximum is too low. New users may then start at
- * 10,001, and new orders at 20,001, so equal numbers in two tables are the same id.
+ * 10,001, and new orders at 20,001, so equal numbers in two tables are the same id. In `pg_depend`, the types `a` and `i` mean
+ * that a column owns the sequence.
  */
 function spreadSequences(skippedIds: number): string {
   return `select setval(seqrelid, next::bigint) from (
@@ -44,7 +47,10 @@ const MARK_SETVAL = `
     begin atomic select orrery.mark($1); select pg_catalog.orrery_setval($1, $2, $3); end;
   grant execute on function orrery.mark, pg_catalog.setval to public;`;
 
-/** `first` and `was_called` are a sequence's state at the start. `last` and `file` are its state before the trial. */
+/**
+ * `orrery.sequences` has a row for each sequence. `first` and `was_called` are its state at the start. `last` and `file` are its
+ * state before the trial. A restart gives a sequence another file. `orrery.moves` lists the sequences that the trial has changed.
+ */
 export function installSequences(skippedIds: number): string {
   return `${spreadSequences(skippedIds)} ${MARK_SETVAL}
     create unlogged table orrery.sequences as select seqrelid::regclass as rel, seqincrement as increment,
@@ -69,6 +75,7 @@ export const READ_SEQUENCES = `select rel::oid as id, rel::text as name, was_set
     latest as last, increment, div(latest::numeric - coalesce(last, first::numeric - increment), increment) as steps
   from orrery.moves order by 2`;
 
+/** Resets the given sequences to their state at the start. The others keep their values, from which the next trial is counted. */
 export function undoSequences(resetIds: readonly number[]): string {
   return `select orrery_setval(rel, first, was_called) from orrery.sequences where rel = any('{${resetIds.join()}}'::oid[]);
     update orrery.sequences s set last = latest, file = pg_relation_filenode(s.rel) from orrery.moves m where m.rel = s.rel;
@@ -89,6 +96,7 @@ export function sequenceRow(move: Move, rows: readonly Row[]): Row | undefined {
   return storedCount === 0 ? { kind: 'table', name, value: { advance: steps }, count: 1 } : uncompared(name);
 }
 
+/** Whether the number is one of the `steps` values that end with `last`. */
 function wasDrawn(number: bigint, { last, increment, steps }: Move): boolean {
   const distance = BigInt(last ?? 0) - number;
   const stepsBack = distance / BigInt(increment);

@@ -3,9 +3,15 @@
 import { FORMATS } from './session.js';
 
 /**
- * `note` is the trigger, and `watch` adds it to every table. The log is a table too, so a rollback takes its entries back.
- * A row is logged twice: `data` is exact, for `undo_tables`, and `shown` is JSON, for reports.
- * `watch` runs again after each change of the schema, which may have added a table or disabled the triggers.
+ * `orrery.log` has one entry for each old or new version of a row. `rel` is its table, and `place` is its `ctid`. The entry has
+ * the row in two forms: `data` is exact, for `undo_tables`, and `shown` is JSON, for reports. The log is a table too, so a
+ * rollback takes its entries back. `orrery.entries` is the log without the entries of dropped tables.
+ *
+ * `note` is the trigger. `watch` adds it to every table, and sets it to fire always (`tgenabled` is `A`). `watch` runs again
+ * after each change of the schema, which may have added a table or disabled the triggers.
+ *
+ * `undo_tables` sums the signs of each version. It deletes the versions with a positive sum, inserts those with a negative one,
+ * and empties the log. Deleted entries still take space, so it truncates a log that has grown large.
  */
 export const INSTALL_TABLES = `
   create unlogged table orrery.log (rel oid, place tid, sign int, data text, shown text, at timestamptz default clock_timestamp());
@@ -62,6 +68,7 @@ export const INSTALL_TABLES = `
   select orrery.watch();
   create event trigger orrery_change on ddl_command_end execute function orrery.watch_again();`;
 
+/** The rows that were added (`count > 0`) or removed. A row of a partition is named after the partitioned table. */
 export const READ_TABLES = `select coalesce(pg_partition_root(rel), rel::regclass)::text as name, shown, sum(sign) as count,
     floor(extract(epoch from max(at)) * 1000) as "writtenMs"
   from orrery.entries group by rel, shown having sum(sign) <> 0`;

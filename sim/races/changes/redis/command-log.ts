@@ -58,6 +58,10 @@ export class CommandLog {
     this.published.push({ kind: 'message', name: `PUBLISH ${channel}`, value: { payload }, count: 1, writtenMs });
   }
 
+  /**
+   * Returns what the commands did since the last call. The server's counts say which commands ran, and `MONITOR` gave their
+   * arguments.
+   */
   *take(): Calls<Commands> {
     const counts = yield* readCounts();
     const called = [...counts.keys()].filter((name) => counts.get(name) !== (this.counts.get(name) ?? 0));
@@ -97,6 +101,7 @@ function isUncompared(name: string, info: Info | undefined): boolean {
   return flags.includes('write') || flags.includes('admin');
 }
 
+/** How often each command has succeeded. A subcommand has a name such as `config|set`. */
 function* readCounts(): Calls<ReadonlyMap<string, number>> {
   const text = yield* command<string>(['INFO', 'commandstats']);
   const lines = [...text.matchAll(/^cmdstat_(.+?):calls=(\d+)(?:.*failed_calls=(\d+))?/gm)];

@@ -8,8 +8,11 @@ export interface Entry {
   readonly database: number;
   /** Negative if the key does not expire. */
   readonly ttlMs: number;
+  /** The reply of `DUMP`, from which the key is restored. */
   readonly dump: string;
+  /** The reply of `TYPE`, such as `hash`. */
   readonly type: string;
+  /** The value as the script `READ` returns it for this type. An empty string for an unknown type. */
   readonly contents: unknown;
   /** The fields of a hash that expire. */
   readonly expiringFields: readonly (readonly [field: string, value: string, ttlMs: number])[];
@@ -17,6 +20,10 @@ export interface Entry {
 
 type Reply = [string, number, number, string, string, unknown, Entry['expiringFields']];
 
+/**
+ * A Lua script that returns one `Reply` for each key in each database. Its first argument says whether the fields of a hash can
+ * expire. The other arguments are the keys. It is a script so that all keys are read at one moment.
+ */
 const READ = `
   local reads = { string = {'GET'}, hash = {'HGETALL'}, set = {'SMEMBERS'}, list = {'LRANGE', 0, -1},
     zset = {'ZRANGE', 0, -1, 'WITHSCORES'}, ['ReJSON-RL'] = {'JSON.GET'} }
@@ -74,7 +81,7 @@ export function* readEntries(keys: readonly string[], canFieldsExpire: boolean):
   });
 }
 
-/** Each `saved` key and field gets the lifetime that it had when it was read. */
+/** Deletes the `current` entries, and writes the `saved` ones. Each key and field gets the lifetime that it had when it was read. */
 export function* replaceEntries(current: readonly Entry[], saved: readonly Entry[]): Calls {
   const deletions = current.flatMap(({ key, database }) => [
     ['SELECT', database],

@@ -1,4 +1,8 @@
-// Compares the entries of a Redis key before and after a trial.
+// Compares a Redis key before and after a trial, and returns the change as rows.
+//
+// Each state of the key becomes a list of row values. Most are the key's contents, such as `{ value: 'a' }` for an item of a set
+// (see `members.ts`). The others are *markers* for facts that are not contents. A marker's column has a name in parentheses,
+// such as `(lifetime)` or `(expiring field)`. Old values count -1 and new values +1, so the unchanged ones cancel out.
 import { LIFETIME, uncompared, type Row } from '../change-log.js';
 import type { Entry } from './entries.js';
 import { decoded, membersOf, orderMembers } from './members.js';
@@ -10,7 +14,9 @@ export interface KeyChange {
   readonly after: readonly Entry[];
   /** When `before` was read or restored. */
   readonly savedMs: number;
+  /** When the trial last wrote the key. */
   readonly writtenMs: number;
+  /** When `after` was read. */
   readonly readMs: number;
   /** Whether a command may have reordered the key's list. */
   readonly wasEdited: boolean;
@@ -18,7 +24,7 @@ export interface KeyChange {
 
 /**
  * Lifetimes are compared from this length on. A shorter one depends too much on timing, so only the fact that the key expires
- * is compared.
+ * is compared. `operations/outcome/noise.ts` rounds lifetimes to 5 minutes, and 7.5 minutes is the first that rounds up to 10.
  */
 const COMPARED_LIFETIME_MS_MIN = 450_000;
 /**
@@ -27,39 +33,40 @@ const COMPARED_LIFETIME_MS_MIN = 450_000;
  */
 const CLOCK_ERROR_MS = 50;
 
-/** The change of one key as rows. Old members count -1 and new members +1, so only the changed ones remain. */
+/** The rows that the trial added to the key or removed from it. A changed key of an unknown type gives an `uncompared` row. */
 export function keyRows(change: KeyChange): readonly Row[] {
   const { before, after, writtenMs, readMs, wasEdited } = change;
   const rows = new Map<string, Row>();
-  const add = (entry: Entry, members: readonly object[], sign: -1 | 1): void => {
+  const add = (entry: Entry, values: readonly object[], sign: -1 | 1): void => {
     const { ttlMs } = entry;
     const name = nameOf(entry);
-    for (const member of members) {
-      const value = { ...member, ...(ttlMs >= 0 && { '(expires)': true }) };
+    for (const columns of values) {
+      const value = { ...columns, ...(ttlMs >= 0 && { '(expires)': true }) };
       const id = JSON.stringify([name, value]);
       const count = (rows.get(id)?.count ?? 0) + sign;
       rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }) });
     }
   };
-  const unknown: Row[] = [];
+  const uncomparedRows: Row[] = [];
   for (const database of new Set([...before, ...after].map((entry) => entry.database))) {
     const [old, current] = [before, after].map((entries) => entries.find((entry) => entry.database === database));
     const [oldLifetimes, newLifetimes] = changedLifetimes(old, current, change);
     for (const [entry, lifetimes, sign] of [[old, oldLifetimes, -1] as const, [current, newLifetimes, 1] as const]) {
       if (entry === undefined) continue;
-      const members = membersOf(entry.type, entry.contents, readMs);
-      if (members === undefined && old?.dump !== current?.dump) unknown.push(uncompared(withoutIds(nameOf(entry))));
+      const contents = membersOf(entry.type, entry.contents, readMs);
+      if (contents === undefined && old?.dump !== current?.dump)
+        uncomparedRows.push(uncompared(withoutIds(nameOf(entry))));
       const expiring = entry.expiringFields.map(([field]) => ({ '(expiring field)': decoded(field) }));
-      add(entry, [...(members ?? []), ...expiring, ...lifetimes], sign);
+      add(entry, [...(contents ?? []), ...expiring, ...lifetimes], sign);
     }
     if (current?.type === 'list') add(current, orderMembers(itemsOf(old), itemsOf(current), wasEdited), 1);
   }
-  return [...[...rows.values()].filter(({ count }) => count !== 0), ...unknown];
+  return [...[...rows.values()].filter(({ count }) => count !== 0), ...uncomparedRows];
 }
 
 /**
- * Returns the old and the new lifetimes whose deadline has moved, each as a row's value. A new lifetime counts from the key's
- * last write.
+ * Returns the `(lifetime)` markers of the old and the new state, for each deadline that was set, moved or removed. A new
+ * lifetime counts from the key's last write, so the time from that write to the read is added back.
  */
 function changedLifetimes(
   old: Entry | undefined,
@@ -67,16 +74,19 @@ function changedLifetimes(
   { savedMs, writtenMs, readMs }: KeyChange,
 ): readonly [readonly object[], readonly object[]] {
   const [oldMs, newMs] = [lifetimesOf(old), lifetimesOf(current)];
-  const hasSameDeadline = (field: string | undefined): boolean =>
-    Math.abs(savedMs + (oldMs.get(field) ?? NaN) - readMs - (newMs.get(field) ?? NaN)) <= CLOCK_ERROR_MS;
-  const members = (lifetimesMs: typeof oldMs, passedMs: number): readonly object[] =>
+  const hasSameDeadline = (field: string | undefined): boolean => {
+    const [oldTtlMs, newTtlMs] = [oldMs.get(field), newMs.get(field)];
+    if (oldTtlMs === undefined || newTtlMs === undefined) return false;
+    return Math.abs(savedMs + oldTtlMs - (readMs + newTtlMs)) <= CLOCK_ERROR_MS;
+  };
+  const markers = (lifetimesMs: typeof oldMs, passedMs: number): readonly object[] =>
     [...lifetimesMs]
       .filter(([field, ttlMs]) => !hasSameDeadline(field) && ttlMs + passedMs >= COMPARED_LIFETIME_MS_MIN)
       .map(([field, ttlMs]) => ({
         ...(field !== undefined && { field: decoded(field) }),
         [LIFETIME]: Math.round((ttlMs + passedMs) / 1000),
       }));
-  return [members(oldMs, 0), members(newMs, readMs - writtenMs)];
+  return [markers(oldMs, 0), markers(newMs, readMs - writtenMs)];
 }
 
 /** The lifetime of each field of a hash, in ms. The key's own lifetime is stored under `undefined`. */

@@ -1,5 +1,8 @@
-// Turns the value of a Redis key into *members*, so that keys can be compared like tables. A member is a row, such as one item
-// of a list. Keys and values arrive as Latin-1 strings, because they may be binary.
+// Turns the value of a Redis key into *members*, so that keys can be compared like tables. A member is the value of one row. A
+// string or a hash is one member. A list, a set, a sorted set or a stream has one for each item.
+//
+// Some members are *markers*, which stand for a fact about the key and not for an item. A marker has a column whose name is in
+// parentheses, such as `(order)` or `(group)`. Keys and values arrive as Latin-1 strings, because they may be binary.
 import { Buffer, isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { itemAt } from '../../../../runtime/collections/lists.js';
@@ -12,6 +15,7 @@ type Group = readonly [
   consumers: readonly string[],
   pending: readonly Pending[],
 ];
+/** As `entries.ts` reads a stream. `idempotence` has the settings and the count of its idempotent writes, if Redis has them. */
 type Stream = readonly [
   entries: readonly StreamEntry[],
   lastId: string,
@@ -33,9 +37,12 @@ export function membersOf(type: string, contents: unknown, nowMs: number): reado
 }
 
 /**
- * Describes the order of a changed list. The order of items that were pushed to the same end does not count, just as the order
+ * Returns at most one marker for the order of a changed list. The order of items that were pushed to the same end does not count, just as the order
  * of a table's rows does not. The whole order counts if the list was edited in place, or if its earlier items have changed
  * places.
+ *
+ * Otherwise only the end at which items were added or removed counts. From `[a]` to `[b, a]`, the marker is
+ * `{ '(added at the head)': 1 }`. From `[a]` to `[a, b]`, there is none.
  */
 export function orderMembers(
   before: readonly string[],
@@ -43,6 +50,7 @@ export function orderMembers(
   wasEdited: boolean,
 ): readonly object[] {
   if (after.length < 2 || JSON.stringify(before) === JSON.stringify(after)) return [];
+  // An item can be followed from one list to the other only if it occurs exactly once in each.
   const kept = uniqueIn(before).intersection(uniqueIn(after));
   const keptOf = (list: readonly string[]): string => JSON.stringify(list.filter((item) => kept.has(item)));
   if (wasEdited || keptOf(before) !== keptOf(after)) return [{ '(order)': after.map(decoded) }];
@@ -51,11 +59,13 @@ export function orderMembers(
   return addedAhead === 0 ? [] : [{ '(added at the head)': addedAhead }];
 }
 
+/** Turns a Latin-1 string from Redis into readable text: UTF-8 if it is valid, and otherwise hex. */
 export function decoded(text: string): string {
   const bytes = Buffer.from(text, 'latin1');
   return bytes.toString(isUtf8(bytes) ? 'utf8' : 'hex');
 }
 
+/** Decodes a flat reply such as `[field, value, field, value]` into pairs. */
 export function pairsOf(contents: unknown): readonly (readonly [string, string])[] {
   const words = (contents as string[]).map(decoded);
   return words.flatMap((word, index) => (index % 2 === 0 ? [[word, itemAt(words, index + 1)] as const] : []));
@@ -96,11 +106,14 @@ function sparseRegisters(body: Buffer): Uint8Array {
 
 /** An id that Redis has generated only says when its entry was added, so entries are told apart by their fields. */
 function streamMembers([entries, lastId, groups, idempotence]: Stream, nowMs: number): readonly object[] {
-  const chosen = (id: string): object => {
+  /** The column `(id)` if the application chose the id, and no column if Redis generated it. */
+  const idColumn = (id: string): object => {
     const ageMs = nowMs - Number.parseInt(id);
     return ageMs > -1000 && ageMs < RUN_MS_MAX ? {} : { '(id)': id };
   };
-  const byId = new Map(entries.map(([id, fields]) => [id, { ...Object.fromEntries(pairsOf(fields)), ...chosen(id) }]));
+  const byId = new Map(
+    entries.map(([id, fields]) => [id, { ...Object.fromEntries(pairsOf(fields)), ...idColumn(id) }]),
+  );
   const ofGroups = groups.flatMap(([name, lastDeliveredId, consumers, pending]) => {
     const group = { '(group)': decoded(name) };
     return [
@@ -117,7 +130,7 @@ function streamMembers([entries, lastId, groups, idempotence]: Stream, nowMs: nu
   });
   return [
     ...byId.values(),
-    { '(last entry)': chosen(lastId), ...(idempotence.length > 0 && { idempotence }) },
+    { '(last entry)': idColumn(lastId), ...(idempotence.length > 0 && { idempotence }) },
     ...ofGroups,
   ];
 }

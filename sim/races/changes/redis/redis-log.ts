@@ -24,14 +24,15 @@ export class RedisLog implements ChangeLog {
   /** The keys as of `start`. A key has one entry for each numbered database that has it. */
   private saved: ReadonlyMap<string, readonly Entry[]> = new Map();
   /** When each changed key was last written. */
-  private readonly changed = new Map<string, number>();
+  private readonly writtenMsByKey = new Map<string, number>();
   /** For each saved key that expires or has a field that does: when it was saved or restored, and its shortest lifetime. */
   private readonly expiring = new Map<string, { readonly savedMs: number; readonly ttlMs: number }>();
+  /** Whether this version of Redis lets the fields of a hash expire. */
   private canFieldsExpire = false;
   /** When the data was last saved or restored. */
   private restoredMs = 0;
   /** A command that has run and cannot be undone. */
-  private lasting: string | undefined;
+  private irreversibleCommand: string | undefined;
 
   constructor(
     private readonly params: DatabaseParams,
@@ -50,6 +51,7 @@ export class RedisLog implements ChangeLog {
     yield* this.commands.start();
   }
 
+  /** Takes the output of two sessions: commands from `monitor`, and the names of written keys from `events`. */
   notify(session: string, received: Buffer): number {
     let used = 0;
     for (;;) {
@@ -60,19 +62,19 @@ export class RedisLog implements ChangeLog {
       else {
         // A message is `[kind, channel, keys]`. A flush names no keys.
         const [, , named] = reply.value as (string[] | null)[];
-        for (const key of named ?? this.saved.keys()) this.changed.set(key, this.wallMs());
+        for (const key of named ?? this.saved.keys()) this.writtenMsByKey.set(key, this.wallMs());
       }
     }
   }
 
   *read(): Calls<readonly Row[]> {
     const commands = yield* this.commands.take();
-    this.lasting ??= commands.uncompared[0];
+    this.irreversibleCommand ??= commands.uncompared[0];
     // Tracking reports neither `SWAPDB` nor a change of a stream's groups.
     for (const key of commands.hasWrittenAllKeys ? this.saved.keys() : commands.written)
-      if (this.saved.has(key) && !this.changed.has(key)) this.changed.set(key, this.restoredMs);
-    const changed = [...this.changed];
-    const current = Map.groupBy(yield* this.current(), ({ key }) => key);
+      if (this.saved.has(key) && !this.writtenMsByKey.has(key)) this.writtenMsByKey.set(key, this.restoredMs);
+    const changed = [...this.writtenMsByKey];
+    const current = Map.groupBy(yield* this.readChangedKeys(), ({ key }) => key);
     const readMs = this.wallMs();
     const rows = changed.flatMap(([key, writtenMs]) => {
       const { savedMs } = this.expiring.get(key) ?? { savedMs: 0 };
@@ -83,6 +85,7 @@ export class RedisLog implements ChangeLog {
       const before = (this.saved.get(key) ?? []).filter((entry) => !hasExpired(entry));
       return keyRows({ before, after, savedMs, writtenMs, readMs, wasEdited: commands.edited.has(key) });
     });
+    // The bookkeeping of Bull and BullMQ is not the application's data.
     const compared = withoutQueueState([...rows, ...commands.published], {
       namedKeys: [...commands.named].map(decoded),
       fieldsOf: (name) => this.fieldsOf(name, current),
@@ -91,11 +94,13 @@ export class RedisLog implements ChangeLog {
   }
 
   *undo(): Calls {
-    if (this.lasting !== undefined) throw new ServerError(`${this.lasting} cannot be undone`);
+    if (this.irreversibleCommand !== undefined) throw new ServerError(`${this.irreversibleCommand} cannot be undone`);
+    // To renew a key, count it as written. It is then restored with its saved lifetime.
     const soonMs = this.expiring.size <= RENEWAL.keys ? Infinity : this.wallMs() + RENEWAL.withinMs;
-    for (const [key, { savedMs, ttlMs }] of this.expiring) if (savedMs + ttlMs < soonMs) this.changed.set(key, savedMs);
-    const keys = [...this.changed.keys()];
-    const current = yield* this.current();
+    for (const [key, { savedMs, ttlMs }] of this.expiring)
+      if (savedMs + ttlMs < soonMs) this.writtenMsByKey.set(key, savedMs);
+    const keys = [...this.writtenMsByKey.keys()];
+    const current = yield* this.readChangedKeys();
     this.noteRestored(keys);
     if (keys.length === 0) return;
     yield* replaceEntries(
@@ -103,12 +108,14 @@ export class RedisLog implements ChangeLog {
       keys.flatMap((key) => this.saved.get(key) ?? []),
     );
     // The restore counts as a write too. Its notifications arrive before this reply, so they are cleared below.
-    this.lasting = (yield* this.commands.take()).uncompared[0];
-    for (const key of keys) this.changed.delete(key);
+    this.irreversibleCommand = (yield* this.commands.take()).uncompared[0];
+    for (const key of keys) this.writtenMsByKey.delete(key);
   }
 
-  private *current(): Calls<readonly Entry[]> {
-    return this.changed.size === 0 ? [] : yield* readEntries([...this.changed.keys()], this.canFieldsExpire);
+  private *readChangedKeys(): Calls<readonly Entry[]> {
+    return this.writtenMsByKey.size === 0
+      ? []
+      : yield* readEntries([...this.writtenMsByKey.keys()], this.canFieldsExpire);
   }
 
   /** The fields that a hash has now, or had at the start. `name` is a row's name, so it may start with the number of a database. */
@@ -118,6 +125,7 @@ export class RedisLog implements ChangeLog {
     return entries.flatMap(({ type, contents }) => (type === 'hash' ? pairsOf(contents).map(([field]) => field) : []));
   }
 
+  /** Notes that these keys have their saved lifetimes as of now. */
   private noteRestored(keys: Iterable<string>): void {
     this.restoredMs = this.wallMs();
     for (const key of keys) {

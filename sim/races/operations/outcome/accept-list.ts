@@ -20,6 +20,7 @@ export class AcceptList {
     return this.entries.filter((entry) => !this.used.has(entry));
   }
 
+  /** In an entry, `*` matches any text. All other characters match themselves. */
   add(entry: string): void {
     const source = entry.split(/\*+/).map(RegExp.escape).join('.*');
     this.patterns.set(entry, new RegExp(`^${source}$`, 's'));

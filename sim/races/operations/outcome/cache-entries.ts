@@ -11,8 +11,8 @@ const REPLACES_VALUE = /^(set(?!.* get\b)|p?setex|mset|del|unlink)\b/i;
 const REPORTS_MISSING_KEY = /^(mget|exists)\b/i;
 
 /**
- * Whether a key that expires may be a cache entry. A long-lived key is one only if the trial looked it up, as a cache does. So
- * a voucher that was issued twice counts as a race, although no operation reads it.
+ * Whether a key that expires may be a cache entry. A missing or short-lived key always may. A long-lived key is one only if the
+ * trial looked it up, as a cache does. So a voucher that was issued twice counts as a race, although no operation reads it.
  */
 export function isDerived({ row, count }: Difference, ofTrial: readonly Access[]): boolean {
   if (count < 0 || (row.ttlMs ?? Infinity) <= SHORT_LIVED_MS_MAX) return true;
@@ -32,6 +32,7 @@ export function isRead({ row, count }: Difference, later: readonly Access[]): bo
   return REPLACES_VALUE.test(first.text) ? isEmpty : !isEmpty;
 }
 
+/** The commands that read or write the value of a row's key, in order. */
 function usesOf(name: string, accesses: readonly Access[]): readonly Access[] {
   // The name of a row starts with the number of its database, unless that is 0.
   const keys = [name, name.replace(/^\d+:/, '')];

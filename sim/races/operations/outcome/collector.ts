@@ -29,6 +29,7 @@ export class Collector {
 
   constructor(private readonly setup: Setup) {}
 
+  /** The outcome so far. Of the PUTs and DELETEs to one URL, all but the last are marked `(replaced)` to show which came last. */
   get outcome(): Outcome {
     const { uncompared = [], compared = [] } = Object.groupBy(this.rows, ({ kind }) =>
       kind === 'uncompared' ? kind : 'compared',
@@ -67,6 +68,7 @@ export class Collector {
     return this.setup.nodes.find(({ id }) => id === node)?.hostName ?? node;
   }
 
+  /** Adds a row for a request to a sink. Its columns are the fields of the query and the body. */
   private addRequest(node: string, { method, url, body, isForm, idempotencyKey }: SinkRequest, atUs: number): void {
     const [path, query] = url.split(/\?(.*)/s);
     const name = `${method} ${this.hostNameOf(node)}${path}`;

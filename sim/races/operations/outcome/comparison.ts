@@ -25,6 +25,7 @@ export class Comparison {
     private readonly accepted: AcceptList,
   ) {}
 
+  /** The masked rows that one side has more often than the other. With an empty `expected`, these are all compared rows of `actual`. */
   differences(actual: readonly Row[], expected: readonly Row[]): readonly Difference[] {
     // Return the differences of the first round that has any. In later rounds, one wrong row changes the names of all related
     // ids.
@@ -73,6 +74,7 @@ export class Comparison {
   }
 }
 
+/** Merges equal rows by adding their counts, and drops those that cancel out. */
 function sum(rows: readonly Difference[]): readonly Difference[] {
   const sums = new Map<string, Difference>();
   for (const row of rows) {

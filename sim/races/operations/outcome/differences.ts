@@ -15,12 +15,17 @@ export interface Change {
   readonly isTimestamp: boolean;
 }
 
+/** One value of a differing row, such as `3` under the label `stock`. `count` has a sign, as in `Difference`. */
 interface Cell {
   readonly label: string;
   readonly text: string;
   readonly count: number;
 }
 
+/**
+ * Groups differences by what they change. A table with as many surplus rows as missing ones counts as updated, and gets one
+ * change for each column that differs. Any other table gets one change as a whole.
+ */
 export function changesOf(differences: readonly Difference[]): readonly Change[] {
   return [...byName(differences)].flatMap(([table, rows]): Change | Change[] => {
     const cells = changedCells(rows);
@@ -66,6 +71,7 @@ function areTimes(cells: readonly Cell[]): boolean {
   return values.length > 0 && values.every(({ text }) => text === '<time>');
 }
 
+/** The signed sum, in which a surplus and a missing item cancel out. `sizeOf` counts both. */
 function totalOf(items: readonly { readonly count: number }[]): number {
   return items.reduce((sum, { count }) => sum + count, 0);
 }

@@ -6,6 +6,7 @@ import { LIFETIME, parseJson, type Row } from '../../changes/change-log.js';
 export interface Field {
   /** Where the field is: its table, its column, its place in any JSON, and its type. Noise is learnt for each path. */
   readonly path: string;
+  /** A `flag` is any value other than a string or number, such as `true`, `null` or `[]`. */
   readonly type: 'time' | 'lifetime' | 'number' | 'text' | 'flag';
   readonly text: string;
   /** The innermost key, or `id` for a part of a name. */
@@ -29,7 +30,10 @@ const DEPTH_MAX = 30;
 const TIME = /^(\d{4}-\d\d-\d\d([T ][\d:.]+ ?(Z|[+-][\d:]+)?)?|1[6-9]\d{8}(\d{3}){0,2}(\.\d+)?)$/;
 const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/;
 
-/** Replaces each field of a row with what `reader` returns for it. */
+/**
+ * Replaces each field of a row with what `reader` returns for it. The paths are only compared, never parsed. For example,
+ * `total: 5` in the table `orders` has the path `table/orders /total= number`.
+ */
 export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRow {
   const columns: [string, string][] = [];
   /** Extends a path by a JSON key or a part of the row's name. If that part is not a fixed word, it is read as a field. */

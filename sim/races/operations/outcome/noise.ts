@@ -37,6 +37,7 @@ const ID_WITHIN_TEXT = /^[\w-]{5,64}$/;
 const LIFETIMES = { stepMs: 300_000, jitterMs: 5_000 };
 /** Matches a string that may be random: it has six or more word characters, with a digit or a capital among them. */
 const RANDOM_PART = /(?=[\w-]*(\d|[a-z][A-Z]))[\w-]{6}/;
+/** A time this close to the write of its row is taken for a timestamp of that write. */
 const RECENT_MS = 60_000;
 const DAY_MS = 86_400_000;
 /**
@@ -118,6 +119,7 @@ export class Noise {
     }
   }
 
+  /** Whether a field looks random although it is the same in each run, as an id from a replica's start-up does. */
   mayHoldReplicaIds(rows: readonly Row[]): boolean {
     return this.fieldsOf(rows).some((field) => this.mayBeReplicaId(field));
   }
@@ -135,7 +137,10 @@ export class Noise {
     }
   }
 
-  /** Replaces a row's noise. `rename` gets each generated id. */
+  /**
+   * Replaces a row's noise, field by field. A lifetime is rounded. An ignored field becomes `<time>` or `<varies>`, and a generated
+   * id becomes what `rename` returns for it. If a template fits a string, only its holes are replaced. All other fields stay.
+   */
   mask(row: Row, rename: (id: Field) => string): FlatRow {
     return this.flatten(row, (field) => {
       if (field.type === 'lifetime') return maskedLifetime(Number(field.text) * 1000, this.ignored.has(field.path));
@@ -145,13 +150,14 @@ export class Noise {
         return fillHoles(templates, field.text, () => '<varies>') ?? '<varies>';
       }
       if (!this.ids.has(field.path) || this.constants.has(constantOf(field))) return field.text;
-      const whole = SHORT_ID.test(field.text) ? rename(field) : undefined;
+      const renamed = SHORT_ID.test(field.text) ? rename(field) : undefined;
       const fill = (text: string, index: number): string => {
-        if (whole !== undefined) return index === 0 ? whole : '<varies>';
+        // A short string is one id, however many holes it has. Its name goes into the first hole.
+        if (renamed !== undefined) return index === 0 ? renamed : '<varies>';
         if (typeOf(text) === 'time') return maskedTime(text, row.writtenMs);
         return ID_WITHIN_TEXT.test(text) ? rename({ ...field, text }) : '<varies>';
       };
-      return fillHoles(templates, field.text, fill) ?? whole ?? '<varies>';
+      return fillHoles(templates, field.text, fill) ?? renamed ?? '<varies>';
     });
   }
 
@@ -177,6 +183,7 @@ export class Noise {
     return field.type === 'text' && this.constants.has(constantOf(field)) && RANDOM_PART.test(field.text);
   }
 
+  /** The fields of the added rows, by path. A row that was added twice gives its fields twice. */
   private addedByPath(rows: readonly Row[]): ReadonlyMap<string, readonly Field[]> {
     const added = rows.flatMap((row) => Array.from({ length: row.count }, () => row));
     return groupBy(this.fieldsOf(added), ({ path }) => path);

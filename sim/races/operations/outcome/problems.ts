@@ -28,6 +28,7 @@ export interface Match extends Mismatch {
 
 /** A serial order without one or both of its operations. */
 interface PartialOrder extends Match {
+  /** Whether the trial's responses are right for this order. See `withoutRefused`. */
   readonly explainsResponses: boolean;
 }
 
@@ -72,6 +73,11 @@ const RETRY_STATUSES = new Set([409, 423, 429, 503]);
 const RESPONSES = 'responses';
 const NOTHING: Reference = { label: 'no request', rows: [], results: [] };
 
+/**
+ * Returns undefined if the trial has the data and the responses of one serial order, or of an order without its refused
+ * operations. Otherwise the problem is of the kind `response` if some order has the same data, and else of the kind `data`.
+ * An order that has the same responses and differs only in keys that expire always makes it `data`.
+ */
 export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefined {
   const { comparison } = knowledge;
   const { outcome, serial } = race;
@@ -79,24 +85,29 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
     nearest,
     ...mismatchOf(comparison.differences(outcome.rows, nearest.rows)),
   }));
-  const alike = orders.filter(({ nearest }) => areAlike(comparison, race, outcome.results, nearest.results));
-  if (alike.some(isEqual)) return undefined;
+  const withSameResponses = orders.filter(({ nearest }) =>
+    areAlike(comparison, race, outcome.results, nearest.results),
+  );
+  if (withSameResponses.some(hasSameData)) return undefined;
   const partial = withoutRefused(knowledge, race);
   const explained = partial.filter(({ explainsResponses }) => explainsResponses);
-  if (explained.some(isEqual)) return undefined;
+  if (explained.some(hasSameData)) return undefined;
 
   const all = [...orders, ...partial];
-  const equal = all.find(isEqual);
-  const cacheMatches = alike.filter(({ differences }) => differences.every(({ row }) => row.ttlMs !== undefined));
-  if (equal !== undefined && cacheMatches.length === 0)
+  const withSameData = all.find(hasSameData);
+  const cacheMatches = withSameResponses.filter(({ differences }) =>
+    differences.every(({ row }) => row.ttlMs !== undefined),
+  );
+  if (withSameData !== undefined && cacheMatches.length === 0)
     return {
       kind: 'response',
-      nearest: (orders.find(isEqual) ?? firstOf(orders)).nearest,
+      nearest: (orders.find(hasSameData) ?? firstOf(orders)).nearest,
       differences: [],
       entries: [RESPONSES],
     };
   const nearest = nearestOf(cacheMatches.length > 0 ? cacheMatches : all);
-  const entries = alike.length > 0 || explained.length > 0 ? nearest.entries : [...nearest.entries, RESPONSES];
+  const entries =
+    withSameResponses.length > 0 || explained.length > 0 ? nearest.entries : [...nearest.entries, RESPONSES];
   return { kind: 'data', ...nearest, entries, cacheMatches };
 }
 
@@ -109,15 +120,15 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
   const operations = outcome.results.map((result, slot) => {
     const { rows, results } = itemAt(alone, slot);
     const isLike = (other: Result): boolean => areAlike(comparison, race, [result], [other]);
-    const isSeen = serial.some((order) => order.results.some(isLike));
+    const isInSerialOrder = serial.some((order) => order.results.some(isLike));
     // A login that is refused even when it runs alone must still count its attempt.
-    const isUsual = firstOf(results).isRefused && firstOf(results).status === result.status;
+    const isRefusedAloneToo = firstOf(results).isRefused && firstOf(results).status === result.status;
     // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
-    const isRefused = result.isRefused ? !isUsual : !isSeen && isRefusal(result.value);
+    const isRefused = result.isRefused ? !isRefusedAloneToo : !isInSerialOrder && isRefusal(result.value);
     return {
       rows,
       isRefused,
-      mayBeRefused: isSeen || mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted),
+      mayBeRefused: isInSerialOrder || mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted),
       respondsAsFirst: serial.some((order) => isLike(firstOf(order.results))),
     };
   });
@@ -143,7 +154,7 @@ function mayLoseConflict({ status = 0, isAssertion }: Result, onlyReads: boolean
   return isAssertion === true || wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
 }
 
-/** Compares responses. All refusals of an operation are alike. */
+/** Whether two lists have the same responses. All refusals of an operation are alike, and so are all responses of an observer. */
 function areAlike(comparison: Comparison, { observers }: Race, a: readonly Result[], b: readonly Result[]): boolean {
   const rowsOf = (results: readonly Result[]): Outcome['rows'] =>
     resultRows(
@@ -176,7 +187,7 @@ export function effectProblem(
     if (!isStrict) return { nearest, ...effects.withoutTraces(differences, firstOf(whole).rows) };
     return { nearest, ...mismatchOf(differences.filter(({ row }) => (row.ttlMs ?? Infinity) > SHORT_LIVED_MS_MAX)) };
   });
-  if (matches.some(isEqual)) return undefined;
+  if (matches.some(hasSameData)) return undefined;
   // The entry names both what was written and what is missing, as in `items.stock without orders`. If it named only what is
   // missing, accepting a harmless interruption at the first write would also accept all later ones.
   const sides = allowed.includes(NOTHING) ? [lastOf(matches), firstOf(matches)] : [firstOf(matches)];
@@ -197,7 +208,7 @@ function mismatchOf(differences: readonly Difference[]): Mismatch {
   return { differences, entries: entriesFor(differences) };
 }
 
-function isEqual({ differences }: Mismatch): boolean {
+function hasSameData({ differences }: Mismatch): boolean {
   return differences.length === 0;
 }
 

@@ -20,7 +20,10 @@ const HOLES_MAX = 8;
 /** The indexes of a hole's first token, and of the token after its last. */
 type Hole = readonly [start: number, end: number];
 
-/** Returns undefined if the strings share no word or number, or differ in too many places. */
+/**
+ * The template that fits two strings, with a hole wherever they differ. Returns undefined if the strings share no word or
+ * number, or differ in too many places.
+ */
 export function templateOf(first: string, second: string): string | undefined {
   const [a, b] = [tokensOf(first), tokensOf(second)];
   const common = joinedHoles(commonTokens(a, b));
@@ -52,7 +55,10 @@ export function fillHoles(
   return parts.join('') + between(holes.at(-1)?.[1]);
 }
 
-/** Matches a template, and makes each hole as short as possible. A regular expression would backtrack over all holes. */
+/**
+ * Finds a template's holes in the tokens, and makes each as short as possible. Returns undefined if the template does not match.
+ * It does not use a regular expression, which would backtrack over all holes.
+ */
 function holesIn(tokens: readonly string[], template: string): readonly Hole[] | undefined {
   const symbols = tokens.map(symbolOf).join('');
   const isWide = template.includes(SYMBOL.wideHole);
@@ -75,7 +81,7 @@ function commonTokens(a: readonly string[], b: readonly string[]): readonly (str
     a.map((token, index) => (token === other(index) && !TIME_OR_UUID.test(token) ? token : undefined));
   const fromStart = common((index) => b[index]);
   if (a.length === b.length) return fromStart;
-  // Only the start and the end can be aligned.
+  // With different lengths, only the start and the end can be aligned. Everything between them becomes one hole.
   const shift = b.length - a.length;
   const startLength = a.findIndex((token, index) => token !== b[index]);
   const endIndex = a.findLastIndex((token, index) => token !== b[index + shift]) + 1;
@@ -98,6 +104,7 @@ function tokensOf(text: string): readonly string[] {
   return text.match(TOKEN) ?? [];
 }
 
+/** The one character that stands for a token in a template, so that an index into a template is also an index of a token. */
 function symbolOf(token: string): string {
   return STARTS_VALUE.test(token) ? SYMBOL.value : token.charAt(0);
 }

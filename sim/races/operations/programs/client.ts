@@ -7,6 +7,7 @@ import type { OperationsDefinition } from '../definition.js';
 import type { Command, Result } from './protocol.js';
 import { currentReplica } from './routing.js';
 
+/** How an operation ended: the part of its `Result` that comes from the returned value or the error. */
 type Ending = Omit<Result, 'type' | 'operation' | 'slot'>;
 
 const REASON_LENGTH_MAX = 200;
@@ -21,6 +22,7 @@ async function endingOf(returned: unknown): Promise<Ending> {
   return { status, isRefused: status >= 400, reason: status >= 400 ? body.slice(0, REASON_LENGTH_MAX) : '' };
 }
 
+/** The ending of an operation that threw. */
 function refusalOf(error: unknown): Ending {
   const { response, cause, name, matcherResult } = Object(error) as Record<string, unknown>;
   const status = statusOf(response) ?? statusOf(error);

@@ -13,6 +13,7 @@ const BODY_BYTES_MAX = 1024 * 1024;
 
 /** How many HTTP/1 requests each socket has carried. */
 const requestCounts = new WeakMap<Socket, number>();
+/** The servers whose TLS connections are already watched. */
 const servers = new WeakSet<Server>();
 
 subscribe('net.server.socket', (message) => {
@@ -23,7 +24,10 @@ subscribe('net.server.socket', (message) => {
   servers.add(socket.server);
 });
 
-/** A socket has a `parser` while it speaks HTTP/1, which ends with an upgrade to a WebSocket. */
+/**
+ * Reports a socket that receives bytes outside of HTTP/1. A socket has a `parser` while it speaks HTTP/1, which ends with an
+ * upgrade to a WebSocket. Node passes all other bytes through `push`.
+ */
 function watchBytes(socket: Socket): void {
   const { localPort: port = 0 } = socket;
   const hasParser = (): boolean => Boolean(Reflect.get(socket, 'parser'));

@@ -43,7 +43,11 @@ export function nestedNameOf({ label, connection }: Work): string | undefined {
   return label.endsWith(` from ${sender}`) ? label : `${label} from ${sender}`;
 }
 
-/** @param tables The tables in which the trial left wrong rows. */
+/**
+ * One column for each operation, unless a callback takes the column of an operation that had no part in the race. An operation
+ * has a part if it changed one of `tables`, or made a write that conflicts with the callback.
+ * @param tables The tables in which the trial left wrong rows.
+ */
 export function layoutOf(run: TrialRun, tables: ReadonlySet<string>, accesses: readonly Access[]): Layout {
   const columns = byOperation(run, accesses);
   if (!isRace(run.trial) || tables.size === 0) return { columns, notes: [] };
@@ -68,6 +72,10 @@ export function layoutOf(run: TrialRun, tables: ReadonlySet<string>, accesses: r
   return { columns, notes: [] };
 }
 
+/**
+ * Assigns each statement to an operation by the time at which its root started (see `rootOf`). If the operations started together,
+ * the first column gets the request that sent the first statement, and the titles name no operation.
+ */
 function byOperation(run: TrialRun, accesses: readonly Access[]): readonly Column[] {
   const { spans, trial } = run;
   const firstRoot = rootOfFirstRequest(accesses, run);

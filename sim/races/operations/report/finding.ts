@@ -39,6 +39,7 @@ const SHORT_ID_LENGTH = 8;
 const BACKGROUND_NOTE =
   'In a serial order, the second operation waits for the background work of the first. So this may also happen when the requests do not overlap.';
 
+/** The first line of a finding, such as `pay + refund: no serial order leaves this in orders`. */
 export function summaryOf({ name, kind, run, differences, operation }: Suspect): string {
   const tables = tablesOf(differences);
   const failed = run.results.find((result) => result.isAssertion && result.operation === operation);
@@ -54,7 +55,10 @@ export function summaryOf({ name, kind, run, differences, operation }: Suspect):
   return `${name}: ${texts[kind]}`;
 }
 
-/** @param keep Saves the artifact, and returns the lines that say how to open it. */
+/**
+ * Writes the finding for a confirmed suspect, and saves its artifact.
+ * @param keep Saves the artifact with its explanation (a `Cause`), and returns the lines that say how to open it.
+ */
 export async function describeFinding(
   suspect: Suspect,
   log: AccessLog | undefined,
@@ -70,7 +74,7 @@ export async function describeFinding(
   const hasBackground = isRace(run.trial) && shown.some((access) => isBackground(access, run));
   const notes = [...notesOf(suspect), ...(hasBackground && suspect.nearest ? [BACKGROUND_NOTE] : [])];
   const heading = headingOf(suspect);
-  const cause =
+  const explanation =
     kind === 'error' ? undefined : causeOf(suspect, headline(heading, places), [...notes, ...stored.notes], stored);
   return {
     name,
@@ -79,7 +83,7 @@ export async function describeFinding(
     summary: summaryOf(suspect),
     cause: heading,
     places,
-    details: [...notes, ...lines, ...(await keep(cause))],
+    details: [...notes, ...lines, ...(await keep(explanation))],
     entries,
   };
 }

@@ -79,16 +79,17 @@ function cellOf(check: string, { coverage, findings, acceptedFindings, gaps }: S
   return acceptedFindings.has(check) ? `${text}a` : text;
 }
 
+/** The table of what was tried: a triangle with one cell for each pair, and a further column for each kind of single-operation check. */
 function tableLines(result: SearchResult): readonly string[] {
   const { operations, coverage, hasReplicas, tested } = result;
   const names = operations.map(({ name }) => name);
-  const extras = EFFECT_KINDS.filter((extra) => names.some((name) => coverage.has(`${name} ${extra}`)));
+  const effectKinds = EFFECT_KINDS.filter((kind) => names.some((name) => coverage.has(`${name} ${kind}`)));
   const cells = names.map((name, row) => [
     ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`, result))),
-    ...extras.map((extra) => cellOf(`${name} ${extra}`, result)),
+    ...effectKinds.map((kind) => cellOf(`${name} ${kind}`, result)),
   ]);
   const labelOf = (name: string): string => (tested.size === 0 || tested.has(name) ? name : `${name} (tested nothing)`);
-  const header = ['', '', ...names.map((_, index) => `#${index + 1}`), ...extras];
+  const header = ['', '', ...names.map((_, index) => `#${index + 1}`), ...effectKinds];
   const rows = [header, ...names.map((name, index) => [`#${index + 1}`, labelOf(name), ...itemAt(cells, index)])];
   const widths = header.map((_, column) => Math.max(...rows.map((row) => itemAt(row, column).length)));
   const legend = Object.entries(MARKS).filter(([mark]) => cells.join().includes(mark));

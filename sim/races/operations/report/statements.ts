@@ -9,13 +9,13 @@ import { cut } from '../../../explanation/format/short-value.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
 import { isRace, type Polls, type Trial, type TrialRun } from '../trials/trial.js';
 import { required } from '../../../../runtime/assert.js';
-import { changesAny, isBackground, layoutOf, nestedNameOf, usesAny } from './columns.js';
+import { changesAny, isBackground, layoutOf, nestedNameOf, usesAny, type Layout } from './columns.js';
 import { storedTable } from './stored-table.js';
 
 /** A trial, and the tables in which it left wrong rows. */
 type Case = { readonly run: TrialRun; readonly tables: ReadonlySet<string>; readonly polls: Polls };
 
-/** Consecutive lines in the column of a statement. */
+/** Consecutive lines (`cells`) in the column of a statement. `order` is their moment's position in the run, by which they are sorted. */
 interface Entry {
   readonly access: Access;
   readonly order: number;
@@ -35,7 +35,7 @@ export function lineOf(access: Access | undefined): string | undefined {
   return access?.caller?.place.split('/').slice(-2).join('/');
 }
 
-function noteOf({ interruption }: Trial, subject: string): string {
+function interruptionNote({ interruption }: Trial, subject: string): string {
   const { place, kind } = required(interruption, 'the interruption of an interrupted trial');
   return `${place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[kind]}`;
 }
@@ -73,7 +73,11 @@ function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[
   });
 }
 
-/** Picks the statements that explain the wrong rows, and the ends of their transactions. */
+/**
+ * Picks the statements that explain the wrong rows, and the ends of their transactions. The interrupted statement and those that
+ * waited for a lock are always candidates. In a race, so are those that conflict or change a wrong table. After a fault, all
+ * writes are. The candidates with the lowest `RANK` are picked.
+ */
 function select(
   { run, tables }: Case,
   columns: readonly (readonly Access[])[],
@@ -137,6 +141,18 @@ function entriesOf(access: Access, shown: readonly Access[], notes: readonly str
   ];
 }
 
+/** The remarks above a statement: who sent it, unless its column's title says so, and whether it was interrupted. */
+function notesOf(access: Access, run: TrialRun, layout: Layout, faultedAccess: Access | undefined): readonly string[] {
+  const { kind, node } = access.work;
+  const notes: string[] = [];
+  const isInTitle = layout.columns.some(({ work }) => work === access.work);
+  const nestedName = isInTitle ? undefined : nestedNameOf(access.work);
+  if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
+  else if (nestedName !== undefined) notes.push(nestedName);
+  if (access === faultedAccess) notes.push(interruptionNote(run.trial, 'this'));
+  return notes;
+}
+
 interface SideBySide {
   readonly shown: readonly Access[];
   readonly lines: readonly string[];
@@ -166,29 +182,23 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
   const titles = layout.columns.map(({ title }) => title);
   const placed = shown
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
-    .map((access) => {
-      const { kind, node } = access.work;
-      const notes: string[] = [];
-      const isInTitle = layout.columns.some(({ work }) => work === access.work);
-      const nestedName = isInTitle ? undefined : nestedNameOf(access.work);
-      if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
-      else if (nestedName !== undefined) notes.push(nestedName);
-      if (access === faultedAccess) notes.push(noteOf(trial, 'this'));
-      return { access, column: columnOf(access), notes };
-    });
+    .map((access) => ({ access, column: columnOf(access), notes: notesOf(access, run, layout, faultedAccess) }));
   const lines = placed
     .flatMap(({ access, notes }) => entriesOf(access, shown, notes, width))
     .sort((a, b) => a.order - b.order)
     .flatMap(({ access, cells }) =>
       cells.map((cell) => row(spans.map((_, column) => (column === columnOf(access) ? cell : '')))),
     );
-  const folded = accesses.length - shown.length;
+  const hiddenCount = accesses.length - shown.length;
+  // An interrupted request to another server has no statement, so a sentence above the table names it.
   const elsewhere =
-    run.interrupted && !faultedAccess ? [noteOf(trial, `the request to ${trial.interruption?.place.subject}`)] : [];
-  const other = [...layout.notes, ...elsewhere];
+    run.interrupted && !faultedAccess
+      ? [interruptionNote(trial, `the request to ${trial.interruption?.place.subject}`)]
+      : [];
+  const sentences = [...layout.notes, ...elsewhere];
   return {
     shown,
-    lines: [...other, row(titles), ...lines, ...(folded > 0 ? [`(${folded} more not shown)`] : [])],
-    stored: { ...storedTable(titles, placed), notes: other },
+    lines: [...sentences, row(titles), ...lines, ...(hiddenCount > 0 ? [`(${hiddenCount} more not shown)`] : [])],
+    stored: { ...storedTable(titles, placed), notes: sentences },
   };
 }

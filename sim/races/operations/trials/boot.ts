@@ -24,6 +24,7 @@ const SEED = 1;
 /** A boot for a varied trial skips this many values of each sequence, so that its new ids differ from the ids of other boots. */
 const VARIED_SKIPPED_IDS = 7;
 const SETUP_MS_MAX = 3_600_000;
+/** How long to wait for the report of a change log, or for a verdict to end the run. */
 const REPORT_MS_MAX = 60_000;
 
 /** The methods advance the simulation, so call them inside `fromEventLoop`. */
@@ -70,7 +71,7 @@ export class Boot {
     if (!run.runUntil(() => this.collector.isSetUp, SETUP_MS_MAX))
       return this.failure() ?? `setup() did not return within an hour of simulated time: ${run.waitsOf(CLIENT)}`;
     run.runFor(Math.max(healMs, untilMs - run.nowMs));
-    this.require({ changes: 'start', skippedIds: isVaried ? VARIED_SKIPPED_IDS : 0 });
+    this.askOrThrow({ changes: 'start', skippedIds: isVaried ? VARIED_SKIPPED_IDS : 0 });
     return this.failure();
   }
 
@@ -95,7 +96,7 @@ export class Boot {
 
   /** Adds the databases' changes to the outcome. */
   readChanges(): void {
-    this.require({ changes: 'read' });
+    this.askOrThrow({ changes: 'read' });
   }
 
   /** Returns false if only a new boot can restore the data, for example because the schema has changed. */
@@ -106,6 +107,7 @@ export class Boot {
     return error === undefined;
   }
 
+  /** The message of the violation that has stopped the run, such as a crashed process. */
   failure(): string | undefined {
     return this.run.hasStopped ? this.run.stop().violations[0]?.message : undefined;
   }
@@ -117,7 +119,7 @@ export class Boot {
     return this.run.stop();
   }
 
-  private require(request: ChangeRequest): void {
+  private askOrThrow(request: ChangeRequest): void {
     const error = this.ask(request);
     if (error !== undefined && !this.run.hasStopped) throw new InvalidRun(`cannot follow the changes of ${error}`);
   }
@@ -139,6 +141,7 @@ export class Boot {
     this.run.send(addressOf(node, PROCESS_ACTOR), { type: 'message', value });
   }
 
+  /** Passes the servers' messages to `onMessage`. It leaves out the client's own requests to a server, and their responses. */
   private note(activity: LoggedActivity): void {
     if (!isMessage(activity)) return;
     const ends = [activity.at.node, activity.peer];

@@ -51,6 +51,7 @@ function isWide({ kind, isPrefix }: Touch): boolean {
   return kind === 'anything' || isPrefix === true;
 }
 
+/** Whether a touch may select a row of the group. It cannot if both restrict a column, and have no value of it in common. */
 function sharesRows({ rows = {} }: Touch, { values }: Group): boolean {
   return Object.entries(rows).every(([column, own]) => {
     const known = values.get(column);

@@ -58,13 +58,16 @@ export interface Rival {
 
 /**
  * Returns a hold before each step that conflicts with the rival, except the first. A hold there would only give a serial order.
- * A *meeting* also holds a statement of the rival, and releases both statements together.
+ * A step conflicts if its statements do. A request to another server conflicts if the rival uses that server too.
+ *
+ * A *meeting* also holds a statement of the rival, and releases both statements together. It is added where both steps commit
+ * by themselves and one reads what the other writes, also at the first step.
  */
 export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): readonly Interruption[] {
   const rivalSteps = rival.steps.flat();
   const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
   const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
-  const contested = steps.filter((step) =>
+  const conflicting = steps.filter((step) =>
     step.accesses.length === 0 ? rivalPeers.has(step.peer) : rivalData.conflictsWith(footprintOf(step)),
   );
   const rivalCommits = rival.steps[0].filter(commitsItself);
@@ -73,7 +76,7 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   // The rival gets twice its observed duration, plus time for a cold start and for its background work.
   const neededMs = COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
   const limitMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
-  return withoutMiddleRounds(contested).flatMap((step, index): Interruption[] => {
+  return withoutMiddleRounds(conflicting).flatMap((step, index): Interruption[] => {
     const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
     // One statement can race with another that starts before it has committed.
     const partner = commitsItself(step) && rivalCommits.find((other) => mayOverlap(step, other));
@@ -87,7 +90,10 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   });
 }
 
-/** Breaks the connection before each write. If the write commits, further trials lose its reply, and may crash its sender. */
+/**
+ * Breaks the connection before each write. If the write commits, further trials lose its reply, and may crash its sender.
+ * @param alwaysCrashes Whether to try crashes even if the operation does not write to Redis.
+ */
 export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
   const writes = steps.filter(
     ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
@@ -133,6 +139,7 @@ function commitsItself(step: Step): boolean {
   return !usesRedis(step) && step.accesses.some((access) => isWrite(access) && isWhole(access));
 }
 
+/** Of the steps that repeat one statement or request, keeps only the first and last `ROUNDS_AT_EACH_END`. */
 function withoutMiddleRounds(steps: readonly Step[]): readonly Step[] {
   const rounds = groupBy(steps, ({ accesses, place }) => accesses[0]?.shape ?? place.subject);
   const skipped = new Set([...rounds.values()].flatMap((all) => all.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));

@@ -11,7 +11,10 @@ import { Boot } from './boot.js';
 import { TrialRunner, type Waits } from './trial-runner.js';
 import type { Trial, TrialRun } from './trial.js';
 
-/** A `used` trial may share its boot with earlier ones. A `recorded` boot is fresh, and keeps what an artifact needs. */
+/**
+ * A `used` trial may share its boot with earlier ones. A `fresh` trial gets a new boot. A `recorded` boot is fresh too, and keeps
+ * what an artifact needs.
+ */
 export type BootKind = 'used' | 'fresh' | 'recorded';
 
 /** A boot is replaced before the tokens from `setup` are likely to expire, and before its memory has grown much. */
@@ -54,7 +57,10 @@ export class Lab {
     this.period = { startMs: 0, lengthMs: 2 * healMs + OPERATIONS_MS };
   }
 
-  /** @throws TrialsLengthened */
+  /**
+   * Runs a trial on a boot of the given kind.
+   * @throws TrialsLengthened if it ran on a fresh boot and took longer than `period`.
+   */
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     const run = await this.runOnce(trial, kind);
     const lengthMs = run.endMs - run.startMs;
@@ -80,6 +86,7 @@ export class Lab {
     });
   }
 
+  /** A full wait for background work lasts `healMs`. A trial on a used boot, or a brief one, usually waits only for `settleMs`. */
   private waitsFor(trial: Trial, kind: BootKind): Waits {
     const waitsFully = !trial.isBrief && (trial.waitsFully || kind !== 'used');
     return {
@@ -142,7 +149,7 @@ export class Lab {
     return boot.restore();
   }
 
-  /** Boots the servers and runs `setup`. Returns any failure. */
+  /** Boots the servers, runs `setup`, and lets them idle until `period` starts. Returns any failure. */
   private start(isVaried: boolean, kind: BootKind): string | undefined {
     this.close();
     this.boots++;

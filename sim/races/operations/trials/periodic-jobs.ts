@@ -36,9 +36,9 @@ export async function runWithJobLast(serial: TrialRun, polls: Polls, record: Rec
   for (let attempt = 1; ; attempt++) {
     // Time the first operation alone, to learn how long its own background work takes.
     const alone = await record({ operations: serial.trial.operations.slice(0, 1), timing: { delayMs, pauseMs: 0 } });
-    const first = roundsOf(alone.accesses, polls);
-    if (!first.some(({ isPeriodic }) => isPeriodic)) return undefined;
-    const pauseMs = Math.max(0, ownEndMs(first) - firstOf(alone.spans).endMs);
+    const roundsAlone = roundsOf(alone.accesses, polls);
+    if (!roundsAlone.some(({ isPeriodic }) => isPeriodic)) return undefined;
+    const pauseMs = Math.max(0, ownEndMs(roundsAlone) - firstOf(alone.spans).endMs);
     const run = await record({ ...serial.trial, timing: { delayMs, pauseMs } });
     if (run.failure !== undefined) return undefined;
     const rounds = roundsOf(run.accesses, polls);
@@ -80,6 +80,7 @@ function jobStopsSecond(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: 
   });
 }
 
+/** Whether a statement has changed data. A write that matched no row has not, and neither has `COMMIT` itself. */
 export function hasWritten(access: Access): boolean {
   return isWrite(access) && access.reply?.isEmpty !== true && !endsTransaction(access);
 }
@@ -90,8 +91,9 @@ function ownEndMs(rounds: readonly Round[]): number {
 }
 
 /**
- * Splits the statements into rounds. Leaves out a periodic round that changed nothing, as on a replica that did not get the
- * lock.
+ * Splits the statements into rounds. Background work is periodic if it starts with a poll, or while a periodic round is busy on
+ * the same node. A job from a queue is periodic if it sends only polls. A periodic round that changed nothing is left out, as on
+ * a replica that did not get the lock.
  */
 function roundsOf(all: readonly Access[], polls: Polls): Round[] {
   const isPoll = ({ shape }: Access): boolean => polls.has(shape);

@@ -31,8 +31,10 @@ const MARGIN_MS = 1_000;
 /** Finds the first period of `lengthMs` in which only pollers run. The servers were watched from `fromMs` to `untilMs`. */
 export function quietPeriod(events: IdleEvent[], fromMs: number, untilMs: number, lengthMs: number): QuietPeriod {
   const sorted = events.toSorted((a, b) => a.atMs - b.atMs);
+  /** A poller's first burst covers the whole watch, so it never pauses long enough for a trial. */
   const isPoller = ({ firstMs, lastMs }: Burst): boolean =>
     firstMs <= fromMs + lengthMs && lastMs >= untilMs - lengthMs;
+  /** The bursts of each kind of event, except for the pollers. */
   const jobs = [...groupBy(sorted, ({ kind }) => kind).values()]
     .map((own) => burstsOf(own, lengthMs))
     .filter((bursts) => !isPoller(firstOf(bursts)));

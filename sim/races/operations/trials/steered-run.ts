@@ -131,6 +131,7 @@ export class SteeredRun {
     return adviceOf(prepared.setup, (index) => group.databaseOf(index), problems);
   }
 
+  /** Ends the run. The result has the workload and the faults that the caller chose, so that it can be replayed. */
   stop(): RunResult {
     const { world, group, prepared, workload, faults } = this;
     world.isStopped = true;

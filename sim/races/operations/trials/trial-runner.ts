@@ -1,3 +1,5 @@
+// Runs one trial on a boot. `boot.run` is the simulation, which advances only when this file calls `runFor` or `runUntil`. A `slot`
+// is an operation's index in the trial, and a `subject` is a kind of message, such as `db (UPDATE carts)`.
 import { lateReplyFault } from '../../ordering/late-replies.js';
 import { crashFault, holdFault, resetFault, type Message } from '../../ordering/messages.js';
 import type { PlannedFault } from '../../../faults/plan.js';
@@ -7,6 +9,7 @@ import type { Access } from '../../access/access.js';
 import type { Boot } from './boot.js';
 import { isRace, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
+/** An operation that takes longer counts as hung. */
 const RESPONSE_MS_MAX = 120_000;
 /** A varied trial starts later, so that times in whole seconds differ, and each of its messages takes longer. */
 const VARIED = { laterMs: 1_100, extraMs: 3 };
@@ -45,6 +48,7 @@ export class TrialRunner {
     private readonly waits: Waits,
   ) {}
 
+  /** Runs the operations, waits for their background work, and reads the outcome. Then it runs the trial's `later` operation. */
   run(): TrialRun {
     const { boot, trial } = this;
     const { run, collector } = boot;
@@ -108,6 +112,7 @@ export class TrialRunner {
     return boot.run.takeAccesses().filter(({ sent }) => sent.atUs >= fromUs);
   }
 
+  /** Starts the operations as the trial says: with a hold, together, or one after the other. Waits until all have returned. */
   private runOperations(): void {
     const { operations, interruption } = this.trial;
     const { run } = this.boot;
@@ -128,6 +133,7 @@ export class TrialRunner {
     for (const slot of operations.keys()) this.finish(slot);
   }
 
+  /** Starts the first operation, and runs until its message is held. If that message never comes, `interrupted` stays empty. */
   private runUntilHeld(): void {
     const { interrupted } = this;
     const { run } = this.boot;
@@ -146,8 +152,8 @@ export class TrialRunner {
     // A request of the same kind that comes before any timeout could fire is a concurrent call, and not a retry.
     run.runFor(TIMEOUT_MS_MIN);
     const sent = this.counts.get(place.subject);
-    const isAwaited = !this.hasEnded(0);
-    run.runUntil(() => this.counts.get(place.subject) !== sent || (isAwaited && this.hasEnded(0)), limitMs);
+    const wasRunning = !this.hasEnded(0);
+    run.runUntil(() => this.counts.get(place.subject) !== sent || (wasRunning && this.hasEnded(0)), limitMs);
     run.endFaults();
   }
 
@@ -175,6 +181,7 @@ export class TrialRunner {
     boot.command({ operation: itemAt(trial.operations, slot), slot, replica });
   }
 
+  /** Waits for an operation to return, and notes the time in its span. */
   private finish(slot: number): void {
     const { run } = this.boot;
     if (!this.isStuck) run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
