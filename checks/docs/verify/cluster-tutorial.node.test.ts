@@ -56,7 +56,7 @@ async function writeFiles(): Promise<void> {
 it('runs the task before and after the leader is killed', async () => {
   await writeFiles();
   runShell('Start the cluster');
-  await expect.poll(() => orrery('status --config n1'), POLL).toMatch(/cluster version 14[^]*, leader/);
+  await expect.poll(() => orrery('status --config n1'), POLL).toMatch(/cluster version 15[^]*, leader/);
   expect(await orrery('task submit')).toMatch(/heartbeat\s+accepted\s+schedule, generation 1/);
   await expect.poll(() => orrery('task list'), POLL).toMatch(/heartbeat@\S+\s+SUCCEEDED/);
 
