@@ -76,8 +76,9 @@ describe.skipIf(!hasDatabases || !hasPackages(`${FOLDER}/programs`))('the search
       if (run.verdict !== 'failed') continue;
       expect(run.violations[0]!.message).toContain('AssertionError');
       failedTrials.push(run.trial);
-      break;
+      // An order that aims at another conflict can show the race by chance.
+      if (trial.test(run.trial ?? '')) break;
     }
-    expect(failedTrials).toEqual([expect.stringMatching(trial)]);
+    expect(failedTrials).toContainEqual(expect.stringMatching(trial));
   });
 });
