@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../runtime/schema/data.js';
+import { isChildRunId } from '../scheduler/durable/index.js';
 import { DECLARED_MAX } from '../scheduler/requests/index.js';
 import {
   handlerOptionsType,
@@ -25,7 +26,17 @@ import type { RunLogger } from '../service/executors/run-logger.js';
 import { amending, ClassifiedFailure } from '../service/executors/function/function-result.js';
 import { thrownText } from '../service/process/user-code.js';
 import { PermanentFailure } from './errors.js';
-import { inputOfWork, invalidInput, parseInput, parserOf, settledInput, VARIES } from './input.js';
+import {
+  copyOf,
+  inputOfWork,
+  invalidInput,
+  isRepeatable,
+  parseInput,
+  parserOf,
+  settledInput,
+  VARIES,
+  VARIES_BETWEEN_STEPS,
+} from './input.js';
 import type { SubmittingClient } from './requests.js';
 import { definitionOf, type TaskOptions } from './task-options.js';
 
@@ -264,6 +275,9 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
     // failure notification is not stored.
     const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
     // A run with `idempotencyKey` has taken over the key of the run that it retries.
+    const reason = whyNoDefaultMayBeDrawn(run);
+    if (reason !== undefined && !(await isRepeatable(() => parseInput(schema, copyOf(input), stored))))
+      throw new PermanentFailure(reason);
     const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
     const parsed = isAmendable
       ? await pinnedOutput(schema, stored, isKeyNew, context)
@@ -271,6 +285,13 @@ export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFun
     if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
     return work(parsed.value as never, context);
   };
+}
+
+/** A step has nowhere to store a default, and the default of a retried child is stored with the earlier run. */
+function whyNoDefaultMayBeDrawn(run: WorkInput | undefined): string | undefined {
+  if (run?.stepsBefore !== undefined) return VARIES_BETWEEN_STEPS;
+  if (run?.idempotencyKey === undefined || !isChildRunId(run.idempotencyKey)) return undefined;
+  return 'schema: has a random default, which would differ from the one in the earlier run of this child; check the effects of that run, and name its call in repeat';
 }
 
 /**

@@ -73,15 +73,15 @@ export async function validInput(
   return (defaults === 'now' ? settled.pinned : undefined) ?? settled.stripped;
 }
 
+export const VARIES_BETWEEN_STEPS =
+  'schema: has a random default, which would differ between the steps of a run; draw the value in a step, or pass it in the input';
+
 /** Throws `TaskRejected` if the steps of a scheduled run would each draw their own defaults. */
 export async function requireSameForAllSteps(schema: StandardSchemaV1 | undefined, input: StoredValue): Promise<void> {
-  if (schema === undefined || (await isRepeatable(parserOf(schema), input))) return;
-  throw new TaskRejected(
-    'schema: has a random default, which would differ between the steps of a run; draw the value in a step',
-  );
+  if (schema !== undefined && !(await isRepeatable(() => parserOf(schema)(input))))
+    throw new TaskRejected(VARIES_BETWEEN_STEPS);
 }
 
-/** Returns a function that decodes a stored input and parses it with `schema`. */
 export function parserOf(schema: StandardSchemaV1): (stored: StoredValue) => ReturnType<typeof parseInput> {
   return (stored) => parseInput(schema, decodeValue(stored.value, stored.types), stored);
 }
@@ -183,9 +183,17 @@ export async function settledInput(
 }
 
 /** Whether an input gives the same output at every parse. */
-async function isRepeatable(parse: Parse, input: StoredValue): Promise<boolean> {
-  for (let tries = 0; tries < TRIES; tries++) if (isSame(await parse(input), await parse(input))) return true;
+export async function isRepeatable(parse: () => ReturnType<Parse>): Promise<boolean> {
+  for (let tries = 0; tries < TRIES; tries++) if (isSame(await parse(), await parse())) return true;
   return false;
+}
+
+/** Copies the data of an input, because a transform may change its argument. Other class instances are shared. */
+export function copyOf(input: unknown): unknown {
+  if (Array.isArray(input)) return input.map(copyOf);
+  if (input instanceof Date) return new Date(input);
+  if (!isPlainObject(input)) return input;
+  return Object.fromEntries(Object.entries(input).map(([name, part]) => [name, copyOf(part)]));
 }
 
 /** One try of `settledInput`: looks for a variant of `given` that parses to `output` again. */

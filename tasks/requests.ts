@@ -4,10 +4,9 @@ import {
   type SchedulerRequest,
   type Signal,
 } from '../scheduler/requests/index.js';
-import { submittedRunId, type TaskDefinition } from '../scheduler/model/index.js';
+import { submittedRunId, type TaskDefinition, type StoredValue } from '../scheduler/model/index.js';
 import type { RequestFailure, SchedulerReply } from '../service/client/scheduler-client.js';
 import { SchedulerUnavailable, TaskRejected } from './errors.js';
-import { storedInput } from './input.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
 
 /* Sends the library's requests to the scheduler's API actor, and turns its replies into results or errors. */
@@ -80,9 +79,9 @@ export interface RetryRunOptions {
 export async function retryRun(
   client: () => SubmittingClient,
   executionId: string,
-  { input, fresh = false, repeat = [], keepOthers = false, fromFailedStep = false }: RetryRunOptions,
+  stored: StoredValue | undefined,
+  { fresh = false, repeat = [], keepOthers = false, fromFailedStep = false }: RetryRunOptions,
 ): Promise<Accepted> {
-  const stored = input === undefined ? undefined : storedInput(input, 'input', { notesUndefined: true });
   const changes = stored && { input: stored.value, ...(stored.types !== undefined && { inputTypes: stored.types }) };
   const request = {
     type: 'retry-run',

@@ -1,3 +1,4 @@
+import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { ExecutionState } from '../scheduler/index.js';
 import type { Plain } from '../runtime/schema/data.js';
 import {
@@ -7,6 +8,7 @@ import {
   stepRunId,
   whyNotKept,
   type RunRecord,
+  type StoredValue,
   type TypedResult,
 } from '../scheduler/model/index.js';
 import type { AnySignals, PayloadOf, SignalArguments, SignalName } from './replay/signal-types.js';
@@ -14,6 +16,7 @@ import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import { sendSignal, type SignalOptions } from './durable/signals.js';
 import { ResultNotKept, TaskFailed } from './errors.js';
+import { parserOf, settledInput, storedInput } from './input.js';
 import { retryRun, unwrapReply, type Accepted, type RetryRunOptions } from './requests.js';
 import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 import { requireKnown } from './task-options.js';
@@ -104,6 +107,9 @@ export interface Run<Result, Signals = AnySignals> {
 
 /** Creates `Run` handles. */
 export class Runs {
+  /** The schemas that this process knows, by task name. They apply to the new input of a retry. */
+  readonly schemas = new Map<string, StandardSchemaV1>();
+
   constructor(
     private readonly client: () => Connection,
     private readonly clock: Clock,
@@ -133,7 +139,8 @@ export class Runs {
       signal: (...signal) => sendSignal(this.client, id, signal),
       retry: async (options = {}) => {
         requireKnown(options, { input: true, fresh: true, repeat: true, keepOthers: true, fromFailedStep: true });
-        return this.submitted(await retryRun(this.client, id, options));
+        const input = options.input === undefined ? undefined : await this.#inputOfRetry(id, options.input);
+        return this.submitted(await retryRun(this.client, id, input, options));
       },
       retriedBy: () => this.#retriedBy(id),
     };
@@ -142,6 +149,17 @@ export class Runs {
   /** Returns the handle of a run that was just submitted. */
   submitted<Result>({ executionId, isDuplicate }: Accepted): Run<Result> {
     return this.of(executionId, isDuplicate);
+  }
+
+  /** Removes the fields that the task's schema strips. An invalid input is left as it is, and fails the new run. */
+  async #inputOfRetry(id: string, input: unknown): Promise<StoredValue> {
+    const stored = storedInput(input, 'input', { notesUndefined: true });
+    const executor = this.schemas.size === 0 ? undefined : (await this.#find(id))?.task.executor;
+    const schema = executor?.kind === 'function' ? this.schemas.get(executor.name) : undefined;
+    if (schema === undefined) return stored;
+    const settled = await settledInput(parserOf(schema), stored, 'drop');
+    // The worker adds the defaults. One that is drawn here would make a repeated call look like another retry.
+    return settled.issues === undefined ? settled.stripped : stored;
   }
 
   async #result(id: string): Promise<unknown> {

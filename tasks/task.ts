@@ -52,6 +52,9 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
     private readonly kind?: 'handler' | 'durable',
   ) {
     super(name, submitter, schema);
+    const { schemas } = submitter.runs;
+    // The handler's own schema takes precedence, because another one may strip a field that the handler needs.
+    if (schema !== undefined && (kind !== undefined || !schemas.has(name))) schemas.set(name, schema);
   }
 
   /** Lists, rolls back and resumes the versions in the task's `rollout`. */

@@ -44,6 +44,8 @@ export async function retryOnce(ask: AskScheduler, send: SendRetry, request: Ret
     const isAfresh = startsAfresh(run, request);
     // The stored input has its schema's defaults. So the caller's original input can look like a new one.
     const isNewByInput = isAfresh && request.fresh !== true;
+    if (isNewByInput && lacksInput(request))
+      return refused(request, 'the definition has no input, but the run had one; add that input, or pass fresh');
     if (isNewByInput && mayBeSameInput(run.task, correctedTask(run, request)))
       return refused(
         request,
@@ -96,6 +98,11 @@ function isAnsweredBy(earlier: RunRecord, request: RetryRequest, run: RunRecord)
   if ((request.task ?? request.input) === undefined && (!asksForNewKeys || earlier.continued !== undefined))
     return true;
   return hasSameWork(earlier.task, correctedTask(run, request));
+}
+
+/** A definitions file seldom has the input that an application has submitted, so that is no request for new work. */
+function lacksInput({ task, input }: RetryRequest): boolean {
+  return input === undefined && task?.executor.kind === 'function' && task.executor.input === null;
 }
 
 function mayBeSameInput(left: TaskDefinition, right: TaskDefinition): boolean {

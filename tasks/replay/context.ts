@@ -221,6 +221,8 @@ export interface DurableContext<Signals = AnySignals> {
    * signals are kept. Running steps and children are cancelled, and earlier steps can no longer be compensated. The
    * promise never settles.
    *
+   * Pass `input` as you would to `submit`. A `schema` parses it again, so reverse any transform that the schema applies.
+   *
    * @throws TypeError if `input` cannot be stored, or is too large.
    * @example
    * ```ts

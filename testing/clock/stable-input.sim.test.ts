@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { fail } from '../durable/trial.fixture.js';
+import { deployed } from './deploys.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
 
@@ -139,4 +140,75 @@ test('a failed run keeps the fields that were stripped, for a retry with a newer
   await scheduler.task('pay').submit({ order: 1, coupon: 'HALF' });
   await scheduler.advance('1m');
   expect(await storedInputs(scheduler)).toContain('HALF');
+});
+
+test.each(['the input', 'an element'])('a sub-workflow that gets %s refuses to draw a default', async (source) => {
+  const { scheduler } = await startedScheduler();
+  const orderOf = (name: string, element: object) => {
+    const pay = scheduler.workflow(`${name}-pay`, { schema: z.object({ id }) }).step('charge', [], (given) => given.id);
+    const order = scheduler.workflow<object>(name).step('list', [], () => [element]);
+    return source === 'the input' ? order.workflow('pay', [], pay) : order.eachWorkflow('pay', 'list', pay);
+  };
+  await expect((await orderOf('drawn', {}).submit({})).result()).rejects.toThrow('has a random default');
+  const given = await orderOf('given', { id: 'p1' }).submit({ id: 'p1' });
+  expect(JSON.stringify(await given.result())).toContain('"charge":"p1"');
+});
+
+test('a step gets the output of one parse, even if a transform changes its argument', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z.custom<{ price: number }>().transform((given) => Object.assign(given, { price: 100 * given.price }));
+  const pay = scheduler.workflow('pay', { schema }).step('charge', [], ({ price }) => price);
+  const order = scheduler.workflow<{ price: number }>('order').workflow('pay', [], pay);
+  expect(await (await order.submit({ price: 1 })).result()).toEqual({ pay: { charge: 100 } });
+});
+
+test('an open workflow run does not draw a default that a deploy has added', async () => {
+  const { scheduler } = await startedScheduler();
+  const define = (one: TestScheduler, schema: z.ZodType) =>
+    one.workflow('order', { schema }).step('charge', [], () => 1);
+  const run = await define(scheduler, z.object({})).submit({}, { delayMs: 60_000 });
+  const next = await deployed(scheduler, (one) => define(one, z.object({ id })));
+  await expect(next.run(run.id).result()).rejects.toThrow('has a random default');
+});
+
+test('a plain child of a retried parent draws another default only with another key', async () => {
+  const { scheduler } = await startedScheduler();
+  const keys: string[] = [];
+  const pay = scheduler.handle('pay', (_input, context) => keys.push(context.idempotencyKey) < 2 && fail('lost'), {
+    schema: z.object({ id }),
+    retry: { maxAttempts: 1 },
+  });
+  const run = await scheduler.durable('order', (_input: null, own) => own.call('pay', pay, {})).submit(null);
+  await expect(run.result()).rejects.toThrow('lost');
+  const retry = await run.retry();
+  await expect(retry.result()).rejects.toThrow('has a random default');
+  expect(keys).toHaveLength(1);
+  await (await retry.retry({ repeat: ['pay'] })).result();
+  expect(new Set(keys).size).toBe(2);
+});
+
+test('the new input of a retry is stripped before it is stored', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z.object({ order: z.number() });
+  const pay = scheduler.handle('pay', () => fail('down'), { schema, retry: { maxAttempts: 1 } });
+  const run = scheduler.run((await pay.submit({ order: 1 })).id);
+  await scheduler.advance('1s');
+  await run.retry({ input: { order: 2, password } });
+  await scheduler.advance('1s');
+  const stored = await storedInputs(scheduler);
+  expect(stored).toContain('{"order":2}');
+  expect(stored).not.toContain(password);
+});
+
+test('continueAsNew takes the input of the schema, as submit does', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z
+    .object({ euros: z.number(), isLast: z.boolean() })
+    .transform(({ euros, isLast }) => ({ cents: 100 * euros, isLast }));
+  const bill = scheduler.durable(
+    'bill',
+    async ({ cents, isLast }, run) => (isLast ? cents : run.continueAsNew({ euros: cents / 100, isLast: true })),
+    { schema },
+  );
+  expect(await (await bill.submit({ euros: 1, isLast: false })).result()).toBe(100);
 });

@@ -72,3 +72,19 @@ test('task signal, show, cancel and retry work on a durable run', async () => {
   const fresh = await task('retry', retryId, '--fresh');
   expect(await scheduler.run(fresh.stdout.trim()).result()).toBe(4);
 });
+
+test('task retry --with needs --fresh for a definition that lacks the input of the run', async () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, 'tasks.yaml'), 'tasks: [{ id: pay, schedule: now, run: { function: pay } }]');
+  const { scheduler } = testScheduler({ folder, http: { listen: '127.0.0.1:0' } });
+  const pay = scheduler.handle('pay', (_input: object) => Promise.reject(new Error('down')), {
+    retry: { maxAttempts: 1 },
+  });
+  await scheduler.start();
+  const run = await pay.submit({ order: 1 });
+  await expect(run.result()).rejects.toThrow('down');
+  const retry = (...flags: readonly string[]) =>
+    runHere(folder, 'task', 'retry', run.id, '--with', 'tasks.yaml', '--folder', folder, ...flags);
+  expect(await retry()).toMatchObject({ code: 1, stderr: expect.stringContaining('the definition has no input') });
+  expect(await retry('--fresh')).toMatchObject({ code: 0 });
+});
