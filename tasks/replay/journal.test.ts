@@ -103,6 +103,48 @@ describe('a deploy', () => {
     }
     expect(ids).toEqual([ids[0], ids[0]]);
   });
+
+  const drawing = (method: 'uuid' | 'random', count: number, next: (run: DurableContext) => unknown) => {
+    return (run: DurableContext) => (range(count).forEach(() => run[method]()), next(run));
+  };
+
+  test.each([
+    ['uuid', 3, old],
+    ['uuid', 1, old],
+    ['random', 0, (run: DurableContext) => run.waitFor('b')],
+  ] as const)('that calls %s %i times instead of twice pauses the run without a write', async (method, count, next) => {
+    const journal = new TestJournal();
+    await journal.execute(drawing(method, 2, next));
+    const { length } = journal.records;
+    const reason = expect.stringContaining(`run.${method}()`);
+    expect(await journal.execute(drawing(method, count, next))).toMatchObject({ type: 'paused', reason });
+    expect((await journal.execute(drawing(method, 2, next))).type).toBe('suspended');
+    expect(journal.records).toHaveLength(length);
+  });
+
+  test('is not suspected if a crash has lost some values, or a foreign promise separates them', async () => {
+    const body = drawing('uuid', 2, (run) => new Promise(setImmediate).then(() => drawing('uuid', 1, old)(run)));
+    const journal = new TestJournal();
+    await journal.execute(body);
+    expect((await journal.execute(body)).type).toBe('suspended');
+    journal.records.length = 1;
+    expect((await journal.execute(body)).type).toBe('suspended');
+  });
+
+  test('that reads the time earlier does not change the later times', async () => {
+    const times: number[] = [];
+    const journal = new TestJournal();
+    for (const nowMs of [1_000, 9_000]) {
+      const body = async (run: DurableContext) => {
+        if (nowMs > 1_000) run.now();
+        await run.step('a', () => 1);
+        times.push(run.now().getTime());
+        await run.waitFor('b');
+      };
+      await journal.execute(body, { nowMs: () => nowMs });
+    }
+    expect(times).toEqual([1_000, 1_000]);
+  });
 });
 
 test('appends stay within the limits of the scheduler', async () => {

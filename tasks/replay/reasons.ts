@@ -52,6 +52,10 @@ export function missingPatchReason(name: string): string {
   return `the code does not match the journal: the run has patch ${quoted}, but the function does not; deploy code that calls run.patched(${quoted}) or run.deprecatePatch(${quoted})`;
 }
 
+export function drawsReason(method: string, comparison: 'more' | 'less'): string {
+  return `the code does not match the journal: between two awaits, the function calls run.${method}() ${comparison} often than before, which can change the values; deploy the code that started the run, and guard the change with run.patched()`;
+}
+
 export function lateCallReason(operation: Operation): string {
   return `the function called ${labelOf(operation)} after it awaited a promise that a replay cannot repeat; ${WRAP_IT}`;
 }

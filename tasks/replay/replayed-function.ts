@@ -17,6 +17,7 @@ import {
   type Stopped,
 } from '../../service/journal/records.js';
 import type { ContextHost } from './run-context.js';
+import { StoredDraws } from './stored-draws.js';
 
 /** Receives the function's calls and its end. `Execution` in `run-durable.ts` provides it. */
 interface FunctionListener {
@@ -26,6 +27,8 @@ interface FunctionListener {
   decided(record: JournalRecord): void;
   /** The function has ended, or has made its calls after a late resumption. */
   changed(): void;
+  /** The function has called `uuid` or `random` more often in this turn than the journal allows. */
+  overdrew(method: string): void;
   nowMs(): number;
 }
 
@@ -88,6 +91,9 @@ export class ReplayedFunction implements ContextHost {
   readonly #nameCounts = new Map<string, number>();
   /** The recorded results of `now`, `random` and `uuid`. */
   readonly #values = new Map<string, number | string>();
+  readonly #storedDraws = new StoredDraws();
+  /** The earliest time in the stored records. */
+  #firstStoredMs = Infinity;
   readonly #storedPatches = new Set<string>();
   /** The results of the function's calls of `patched` and `deprecatePatch`. */
   readonly #patches = new Map<string, boolean>();
@@ -107,7 +113,10 @@ export class ReplayedFunction implements ContextHost {
   preview(stored: readonly JournalRecord[]): void {
     const lastProgress = stored.findLastIndex(({ type }) => type !== 'value' && type !== 'patch');
     this.#storedRecords = this.#recordCount + lastProgress + 1;
+    this.#storedDraws.read(stored);
     for (const record of stored) {
+      const timed = record.type === 'earlier' ? record.outcome : record;
+      if (timed !== undefined && 'atMs' in timed) this.#firstStoredMs = Math.min(this.#firstStoredMs, timed.atMs);
       if (record.type === 'value') this.#values.set(record.key, record.value);
       else if (record.type === 'patch') this.#storedPatches.add(record.name);
     }
@@ -232,7 +241,13 @@ export class ReplayedFunction implements ContextHost {
   }
 
   nowMs(): number {
-    return (this.#nowMs ??= this.recorded('now', () => this.listener.nowMs()));
+    // A call that a deploy has added must not get a time after the stored outcomes, or it would raise their times too.
+    return (this.#nowMs ??= this.recorded('now', () => Math.min(this.listener.nowMs(), this.#firstStoredMs)));
+  }
+
+  /** The method that the journal has more values of than this turn has drawn. A thrown error may end a turn early. */
+  get underdrawn(): string | undefined {
+    return this.end?.type === 'threw' ? undefined : this.#storedDraws.leftOver(this.#turnNumber, this.#valuesInTurn);
   }
 
   /**
@@ -247,7 +262,8 @@ export class ReplayedFunction implements ContextHost {
     const stored = this.#values.get(key);
     if (stored !== undefined) return stored as Value;
     const value = make();
-    this.listener.decided({ type: 'value', key, value });
+    if (this.#storedDraws.isFinal(method, this.#turnNumber)) this.listener.overdrew(method);
+    else this.listener.decided({ type: 'value', key, value });
     return value;
   }
 

@@ -9,7 +9,7 @@ import { JournalWriter } from './journal-writer.js';
 import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
 import type { Operation } from './operation.js';
 import type { Attachment, DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
-import { lateCallReason, mismatchReason, missingPatchReason, stuckReason, waitReason } from './reasons.js';
+import { drawsReason, lateCallReason, mismatchReason, missingPatchReason, stuckReason, waitReason } from './reasons.js';
 import {
   NEWER_FORMAT,
   canBeCut,
@@ -110,6 +110,7 @@ class Execution {
         this.#writer.add(record);
       },
       changed: this.#changes.notify,
+      overdrew: (method) => this.#pause(drawsReason(method, 'more')),
       nowMs: () => Math.floor(this.#port.nowMs()),
     });
   }
@@ -215,9 +216,17 @@ class Execution {
       this.#checkForSkippedStep();
       const operation = this.#deliveries.take();
       if (operation === undefined) return;
+      this.#checkDraws();
+      if (this.#isOver()) return;
       await this.#function.deliver(operation);
       if (count % RECORDS_PER_YIELD === 0) await nextTurn();
     }
+  }
+
+  /** Call this only when the turn can draw no more values. It still can while the function awaits a foreign promise. */
+  #checkDraws(): void {
+    const method = this.#function.underdrawn;
+    if (method !== undefined) this.#pause(drawsReason(method, 'less'));
   }
 
   /** Pauses a retry whose function awaits other steps than the one that the earlier runs had next. */
@@ -338,6 +347,7 @@ class Execution {
       await this.#deliver();
       this.#checkForOwedStep();
     }
+    if (!this.#launcher.isStopping && !this.#awaitsForeignPromise()) this.#checkDraws();
     if (this.#isOver()) return;
     if (this.#function.end !== undefined && !this.#hasWaitedForRejections) {
       this.#hasWaitedForRejections = true;
