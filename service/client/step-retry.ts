@@ -30,6 +30,7 @@ import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, isWork, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { signalKeysOf, type RetriedJournal } from '../journal/retried-signals.js';
+import { keptUuidsOf, sharersOf, type Reversed } from '../journal/shared-uuids.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { resultOrThrow, runFinder, type AnswerOf, type AskScheduler, type SchedulerReply } from './replies.js';
@@ -112,6 +113,10 @@ interface Plan {
   readonly obstacles: readonly string[];
   /** The paths of the steps and children that may have had an effect, and keep their results or keys. */
   readonly kept: readonly string[];
+  /** The paths of the compensated steps and children that `repeat` does not name. */
+  readonly compensated: readonly string[];
+  /** The paths of the compensated and of the kept work that may have used the same uuid. */
+  readonly sharers: readonly { readonly compensated: readonly string[]; readonly kept: readonly string[] }[];
 }
 
 /** A step of the retry. `inner` is set if its child is a durable run that continues. */
@@ -151,8 +156,10 @@ class JournalCopy {
     const unknown = this.repeat.filter((name) => !paths.has(name));
     if (unknown.length > 0)
       throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
-    if (plan.obstacles.length === 0) return this.#requireSameRetry(plan).then(() => plan);
-    throw new NotPrepared(describeObstacles(plan));
+    if (plan.obstacles.length > 0) throw new NotPrepared(describeObstacles(plan));
+    if (plan.sharers.length > 0) throw new NotPrepared(describeSharers(plan));
+    await this.#requireSameRetry(plan);
+    return plan;
   }
 
   /** The first append of the retry's journal is never overwritten. It decides which request may write the rest. */
@@ -214,7 +221,14 @@ class JournalCopy {
     const obstacles = [...cut.obstacles.filter((_call, index) => remains[index]), ...stale.map((id) => ({ id }))]
       .map(nameOf)
       .filter((name) => !repeat.has(name));
+    const compensatedIn = (call: Call): readonly string[] =>
+      call.isUndone && !repeat.has(nameOf(call)) ? [nameOf(call)] : (byId.get(call.id)?.inner?.compensated ?? []);
+    const uuids = keptUuidsOf(old, failed.renumbered, cut);
+    const shared = sharersOf(uuids, uuids.length === 0 ? [] : await this.#reversed(failed.calls, compensatedIn), cut);
+    const sharers = shared.compensated.length === 0 ? [] : [{ ...shared, kept: shared.kept.map(nameOf) }];
     return {
+      compensated: failed.calls.flatMap(compensatedIn),
+      sharers: [...sharers, ...children.flatMap((child) => child.sharers)],
       journals: [{ failed: run, nextId, old, records, staleSignals }, ...children.flatMap(({ journals }) => journals)],
       steps: [
         ...steps,
@@ -225,6 +239,14 @@ class JournalCopy {
         ({ step, inner }) => inner?.kept ?? (isWork(step) && !step.hadNoEffect ? nameOf(step) : []),
       ),
     };
+  }
+
+  #reversed(calls: readonly Call[], compensatedIn: (call: Call) => readonly string[]): Promise<readonly Reversed[]> {
+    const reversed = calls.filter((call) => compensatedIn(call).length > 0);
+    return mapInBatches(reversed, async (call) => {
+      const executor = call.child && (await this.#find(call.child.runId))?.task.executor;
+      return { call, paths: compensatedIn(call), input: JSON.stringify(executor ?? null) };
+    });
   }
 
   /**
@@ -432,6 +454,15 @@ function describeObstacles({ obstacles, steps }: Plan): string {
   ]
     .filter((part) => part !== undefined)
     .join('. ');
+}
+
+function describeSharers({ sharers }: Plan): string {
+  const kept = listOf(sharers.flatMap((one) => one.kept));
+  const compensated = listOf(sharers.flatMap((one) => one.compensated));
+  return (
+    `the retry would keep a value of run.uuid() for ${kept}, but the compensated ${compensated} may have used it too. ` +
+    'If a service takes that uuid as a key, name the kept work in repeat to get a new uuid, or pass fresh. Otherwise name the compensated work in repeat'
+  );
 }
 
 function lost(runId: string): NotPrepared {

@@ -15,9 +15,21 @@ import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './record
 /** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
 const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
 
+/** Returns undefined for the key of any other value. `count` numbers the method's calls in the turn, from 1. */
+export function drawnKeyOf(key: string): { method: string; turn: number; count: number } | undefined {
+  const [, method, number, count] = DRAWN_KEY.exec(key) ?? [];
+  return method === undefined ? undefined : { method, turn: Number(number) - 1, count: Number(count) };
+}
+
 export interface Cut {
   /** Maps each turn of the old journal whose random values are kept to its number in the retry. */
   readonly replayed: ReadonlyMap<number, number>;
+  /** The same for uuids. */
+  readonly replayedUuids: ReadonlyMap<number, number>;
+  /** The calls from before the cut that may have had an effect, and were not undone. */
+  readonly effects: readonly Call[];
+  /** The turn in which the function made a call. If the journal does not say, the last turn in which it can have. */
+  readonly lastCallTurnOf: (call: Call) => number;
   /** What the retry knows about each call of the failed run, in the same order. */
   readonly steps: readonly Earlier[];
   /** The calls that forbid the retry. */
@@ -26,7 +38,7 @@ export interface Cut {
 
 /** @param named The ids of the calls that the operator wants to repeat. They count as undone. */
 export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
-  const { calls, renumbered, failed, failureTurn, caughtTurn } = run;
+  const { calls, failed, failureTurn, caughtTurn } = run;
   const isUndone = (call: Call): boolean => call.isUndone === true || named.has(call.id);
   const turns = new Map(calls.map((call) => [call.id, call.turn ?? Infinity])).set('', 0);
   const calledIn = ({ after }: Call): number | undefined =>
@@ -61,7 +73,7 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
     if (!isBefore(call)) return { ...unused, kind };
-    const after = call.after ?? ((call.turn ?? Infinity) < turn ? undefined : lastKeptId);
+    const after = call.after ?? ((call.turn ?? Infinity) < turn || !wasMade(call) ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
     if (isUndone(call)) return { ...unused, kind, ...origin };
     const same = { type: 'earlier', id, kind, ...origin, ...(undone && { undone }), ...(child && { child }) } as const;
@@ -77,15 +89,46 @@ export function cutOf(run: FailedRun, named: ReadonlySet<string>): Cut {
   const isLost = (call: Call): boolean =>
     call.kind === 'signal' ? !isKept(call) || (call.turn ?? 0) > undoneFrom : !isBefore(call);
   const nextTurns = new Map(kept.map((call, index) => [call.turn, index + 1])).set(0, 0);
-  const replayed = new Map<number, number>();
-  // A service may use a random id as a key. So a value that only undone calls can have seen is drawn again.
+  const lastCallTurnOf = (call: Call): number => calledIn(call) ?? (call.turn ?? Infinity) - 1;
+  const draws = keptDraws(run, { turn, nextTurns, isBefore, isUndone, lastCallTurnOf });
+  const obstacles = calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call));
+  return { ...draws, lastCallTurnOf, steps, obstacles };
+}
+
+interface CutCalls extends Pick<Cut, 'lastCallTurnOf'> {
+  readonly turn: number;
+  /** Maps the turns of the kept outcomes to their numbers in the retry. */
+  readonly nextTurns: ReadonlyMap<number | undefined, number>;
+  readonly isBefore: (call: Call) => boolean;
+  readonly isUndone: (call: Call) => boolean;
+}
+
+/**
+ * A service may use a random value as a key. So a value that only undone calls can have seen is drawn again. A call
+ * without an effect, such as a sleep, keeps a random number, which may have decided on that call. It keeps no uuid.
+ */
+function keptDraws(
+  { calls, renumbered }: FailedRun,
+  { turn, nextTurns, isBefore, isUndone, lastCallTurnOf }: CutCalls,
+): Pick<Cut, 'replayed' | 'replayedUuids' | 'effects'> {
+  const lastTurnOf = (some: readonly Call[]): number =>
+    some.reduce((last, call) => Math.max(last, lastCallTurnOf(call)), -1);
   const { undone = [], others = [] } = Object.groupBy(calls.filter(isBefore).filter(wasMade), (call) =>
     isUndone(call) ? 'undone' : 'others',
   );
-  const lastCallTurn = others.reduce((last, call) => Math.max(last, calledIn(call) ?? (call.turn ?? Infinity) - 1), -1);
-  const valuesEnd = undone.length === 0 ? turn : Math.min(turn, lastCallTurn + 1);
-  for (const [old, own] of renumbered) if (own < valuesEnd) replayed.set(old, nextTurns.get(own) ?? own);
-  return { replayed, steps, obstacles: calls.filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call)) };
+  const effects = others.filter(mayHaveEffect);
+  const valuesEnd = undone.length === 0 ? turn : Math.min(turn, lastTurnOf(others) + 1);
+  const lastEffectTurn = lastTurnOf(effects);
+  // A child from after the cut has undone its own work, or else the retry is refused.
+  const lastUndoneTurn = lastTurnOf(calls.filter((call) => isUndone(call) || (call.child && !isBefore(call))));
+  const [replayed, replayedUuids] = [new Map<number, number>(), new Map<number, number>()];
+  for (const [old, own] of renumbered) {
+    if (own >= valuesEnd) continue;
+    const next = nextTurns.get(own) ?? own;
+    replayed.set(old, next);
+    if (own <= lastEffectTurn || own > lastUndoneTurn) replayedUuids.set(old, next);
+  }
+  return { replayed, replayedUuids, effects };
 }
 
 /** The last turn before `cut` in which the function started a call while all its earlier calls had ended. */
@@ -111,7 +154,7 @@ export function mayHaveEffect({ kind, outcome, hadNoEffect, child }: Call): bool
 export function retriedJournal(
   records: readonly JournalRecord[],
   scope: string,
-  { replayed, steps }: Pick<Cut, 'replayed' | 'steps'>,
+  { replayed, replayedUuids, steps }: Pick<Cut, 'replayed' | 'replayedUuids' | 'steps'>,
   repeat: readonly string[],
 ): JournalRecord[] {
   const first = records.find((record) => record.type === 'retried') ?? { runId: runIdOfScope(scope), scope };
@@ -124,10 +167,10 @@ export function retriedJournal(
     if (record.type === 'patch' && record.name !== NEWER_FORMAT.name)
       return isPastCut ? { ...record, isDeprecated: true } : record;
     if (record.type !== 'value') return [];
-    const [, method, number, count] = DRAWN_KEY.exec(record.key) ?? [];
-    if (method === undefined) return record;
-    const turn = replayed.get(Number(number) - 1);
-    return turn === undefined ? [] : { ...record, key: `${method} ${turn + 1}.${count}` };
+    const key = drawnKeyOf(record.key);
+    if (key === undefined) return record;
+    const turn = (key.method === 'uuid' ? replayedUuids : replayed).get(key.turn);
+    return turn === undefined ? [] : { ...record, key: `${key.method} ${turn + 1}.${key.count}` };
   });
   const retried = { type: 'retried', runId: first.runId, scope: first.scope, turns: kept.size } as const;
   return [NEWER_FORMAT, { ...retried, ...(repeat.length > 0 && { repeat }) }, ...steps, ...decisions];

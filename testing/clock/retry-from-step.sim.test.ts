@@ -13,9 +13,10 @@ test('a retry keeps results, values and keys, and repeats compensated steps unde
     'order',
     async ({ id }, run) => {
       const results = [await step(run, 'quote'), await step(run, 'charge')];
-      const uuid = run.uuid();
+      const drawn = [run.uuid(), run.random()];
+      await run.step('label', () => drawn);
       await run.sleep('pack', { ms: DAY_MS });
-      seen.add([id, run.id, uuid, run.patched('p')].join());
+      seen.add([id, run.id, ...drawn, run.patched('p')].join());
       return [...results, await undoable(run, 'reserve'), await step(run, 'ship')];
     },
     { schema: z.object({ id: z.number().default(Math.random) }) },

@@ -272,7 +272,8 @@ async function retried(program: Program, services: Services): Promise<string> {
       expect(end).toMatchObject({ state: 'FAILED' });
       if (++services.round === ROUNDS) return end.message;
       const next = await run.retry({ fromFailedStep: true }).catch((refusal: Error) => refusal);
-      if (next instanceof Error) return (expect(next.message).toContain('came after the failure'), next.message);
+      if (next instanceof Error)
+        return (expect(next.message).toMatch(/came after the failure|may have used it too/), next.message);
       run = next;
     }
   } finally {

@@ -303,21 +303,6 @@ test('an unread signal that may be about a compensated step reaches the retry on
   expect(await second.result()).toEqual(['new', undefined]);
 });
 
-test('a random id that only compensated work has used is drawn again', async () => {
-  const { scheduler, down, step, undoable, retry } = await open();
-  const [quoteIds, paymentIds] = [new Set<string>(), new Set<string>()];
-  const order = scheduler.durable('order', async (_input: null, run) => {
-    quoteIds.add(run.uuid());
-    await step(run, 'quote');
-    paymentIds.add(run.uuid());
-    await undoable(run, 'charge');
-    await step(run, 'ship');
-  });
-  down.add('ship');
-  await (await retry(await order.submit(null))).result();
-  expect([quoteIds.size, paymentIds.size]).toEqual([1, 2]);
-});
-
 test('a signal that was taken while a compensated step was in flight refuses the retry', async () => {
   const { scheduler, down, step, retry } = await open();
   const order = scheduler.durable('order', async (_input: null, run) => {

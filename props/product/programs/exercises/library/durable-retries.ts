@@ -27,7 +27,8 @@ export const stepRetries = durableCases({
       ledger.expectConstant('the first values', [run.id, run.now(), run.uuid(), await run.waitFor('go')]);
       await step('a');
       ledger.expectConstant('the later values', [run.random(), run.uuid(), run.patched('new')]);
-      // Values that only compensated steps have seen would be drawn again.
+      // Values that only compensated steps can have used would be drawn again.
+      await run.step('keep', () => undefined);
       await run.sleep('rest', { ms: 1 });
       await book('b');
       await step('c');
