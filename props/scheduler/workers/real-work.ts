@@ -140,7 +140,9 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
   if (stored.outcome !== 'failed' && stored.outcome !== 'timed-out') return undefined;
   if (excuses(AFTER_RETURNING, failedAfterReturning(work))) return undefined;
   const delay = retryDelayOf(definition.retry, input.attempt - (stored.handOvers ?? 0), result);
-  if (delay === undefined) return stored.state === 'FAILED' ? undefined : 'was retried although its policy forbids it';
+  // A durable run that is cancelled while it compensates a failure ends as CANCELLED.
+  const hasEnded = stored.state === 'FAILED' || (stored.state === 'CANCELLED' && input.durable !== undefined);
+  if (delay === undefined) return hasEnded ? undefined : 'was retried although its policy forbids it';
   // A step also fails when its retry would miss the deadline of its workflow.
   if (stored.state !== 'PENDING')
     return hasDeadline(executionId) ? undefined : 'was not retried although its policy allows it';
