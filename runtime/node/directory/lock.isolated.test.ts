@@ -1,4 +1,5 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -66,7 +67,9 @@ describe.each([['process', []], ...(hasNamespaces ? [['container', CONTAINER] as
     expect(() => lockDirectory(directory)).toThrow(/is in use by process \d+.*; stop it/);
     signalInside(holder, 'SIGSTOP');
     expect(() => lockDirectory(directory)).toThrow(DirectoryInUseError);
-    await end(holder.child);
+    // The wrapper exits only after the process inside it. A killed wrapper would exit first.
+    signalInside(holder, 'SIGKILL');
+    await once(holder.child, 'exit');
     lockDirectory(directory)();
     expect(readdirSync(directory)).toEqual([]);
   });
