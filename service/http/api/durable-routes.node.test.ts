@@ -20,7 +20,9 @@ beforeAll(async () => {
   worker = new Scheduler({ url: node.url(), token: tokenOf('worker') });
   worker.durable('order', async (_input: null, run) => {
     for (const index of [1, 2]) await run.step('count', () => index);
-    return run.waitFor('review');
+    const review = await run.waitFor('review');
+    await run.waitFor('note');
+    return review;
   });
   await worker.start();
 });
@@ -61,7 +63,7 @@ test('a run is started with a signal, lists its steps in pages, and is signalled
   await expect.poll(() => request(OPERATOR, 'order~o1'), WAIT).toMatchObject([200, { result: 'fine' }]);
   expect(await request(OPERATOR, 'order~o1/steps?after=2')).toMatchObject([
     200,
-    { wait: null, steps: [{ name: 'review', kind: 'signal', result: 'fine' }], next: null },
+    { wait: null, steps: [{ name: 'review', kind: 'signal', result: 'fine' }, { name: 'note' }], next: null },
   ]);
   expect(await request(OPERATOR, 'order~o1/signal', { name: 'late' })).toEqual([409, expect.stringMatching(/ended/)]);
 });
@@ -78,7 +80,7 @@ test.each([
 });
 
 test('signalling needs a producer, and a token with a namespace reaches only its own runs', async () => {
-  const start = { name: 'a', runKey: 'k', submit };
+  const start = { name: 'note', runKey: 'k', submit };
   const statuses = async (token: string, task: string) => [
     (await request(token, `${task}/signal`, start))[0],
     (await request(token, `${task}~k/steps`))[0],
