@@ -1,10 +1,10 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { Plain } from '../runtime/schema/data.js';
-import { isChildRunId } from '../scheduler/durable/index.js';
 import { DECLARED_MAX } from '../scheduler/requests/index.js';
 import {
   handlerOptionsType,
   hasOptionsOf,
+  isChildRunId,
   missingOptions,
   missingOrder,
   namespaceOf,

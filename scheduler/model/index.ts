@@ -114,7 +114,7 @@ export {
   runIdOfSubmission,
   hasReusableKey,
 } from './task.js';
-export { firstRunIdOf, stepRetryId, waitOf } from './durable/durable-run.js';
+export { firstRunIdOf, isChildRunId, stepRetryId, waitOf } from './durable/durable-run.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {
   expandedRun,

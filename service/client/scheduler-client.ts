@@ -18,7 +18,7 @@ import {
 } from '../../scheduler/requests/index.js';
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
-import { previewOf, type RetryPreview } from './retry-preview.js';
+import type { RetryPreview } from './retry-preview.js';
 import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import { failure, orFailure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
@@ -103,6 +103,7 @@ export class SchedulerClient {
   /** Says what the retry of a durable run would do, and changes nothing. */
   async previewRetry(runId: string, repeat?: readonly string[]): Promise<RetryPreview | RequestFailure> {
     const { previewSteps } = await import('./step-retry.js');
+    const { previewOf } = await import('./retry-preview.js');
     const [ask, send] = [this.ask.bind(this), this.#sendRetry.bind(this)];
     return orFailure(async () => previewOf(await previewSteps(ask, send, runId, repeat)));
   }
