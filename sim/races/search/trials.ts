@@ -30,9 +30,9 @@ interface Proposal extends Candidate {
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
 const POLLS_MAX = 2;
 /**
- * A candidate drops by one tier for every so many better ones in its *family*, so that a start-up or a queue cannot crowd out
- * the requests. All candidates during start-up are one family. The others are grouped by their kind, their kind of work and
- * their database.
+ * Each time this many candidates of one *family* have been ranked, the rest of it drop by one tier. That keeps a start-up or a
+ * queue from crowding out the requests. All candidates during start-up are one family. The others are grouped by their kind,
+ * their kind of work and their database.
  */
 const FAMILY_SHARE = 12;
 
