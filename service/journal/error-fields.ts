@@ -3,6 +3,7 @@ import { jsonLength } from '../../scheduler/model/index.js';
 import type { RecordedValue } from './records.js';
 import {
   isHandle,
+  isObject,
   isOutcome,
   isRequest,
   RESPONSE_FIELDS,
@@ -141,8 +142,4 @@ function storedLength(name: string, field: unknown): number {
   } catch {
     return Number.MAX_SAFE_INTEGER;
   }
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null;
 }

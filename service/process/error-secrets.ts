@@ -117,7 +117,7 @@ function safeField(owner: object, name: string, field: unknown, levelsLeft: numb
   return hasSecrets ? withoutRequestSecrets(field) : printable(field, levelsLeft - 1);
 }
 
-function isObject(value: unknown): value is object {
+export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
 }
 
