@@ -74,7 +74,8 @@ describe.each(BACKENDS)('%s', (_name, settingsOf) => {
   });
 
   test('cancellation aborts the running step and the child, and then compensates in reverse order', async () => {
-    const { scheduler, warnings } = testScheduler(await settingsOf());
+    // A saga lets its running step finish for this long before it aborts the step.
+    const { scheduler, warnings } = testScheduler({ ...(await settingsOf()), abortGraceMs: 500 });
     const log: string[] = [];
     const undoable = (run: DurableContext, name: string) =>
       run.step(name, () => log.push(name), { undo: () => log.push(`undo ${name}`) });
