@@ -9,8 +9,13 @@ export {
 export {
   coordinatorAnswers,
   coordinatorRequests,
+  isLate,
+  LATE_REQUEST,
+  positionIn,
+  requestIdAfter,
   storeUsageType,
   type StoreUsage,
+  UNKNOWN_POSITION,
   watchEventType,
   type CoordinatorAnswer,
   type CoordinatorRequest,

@@ -115,3 +115,36 @@ export const coordinatorAnswers = messages('coordinator-answer', {
   failed: { requestId: t.string, error: coordinatorErrorType, detail: t.string, isFinal: t.optional(t.bool) },
 });
 export type CoordinatorAnswer = MessageOf<typeof coordinatorAnswers>;
+
+/*
+ * A store remembers only its recent request ids, so it could take a late retry for a new request. To prevent that, a
+ * client notes the store's position, such as a log index, before it first sends a write. Every copy of the write
+ * carries that position as `after`. The store refuses a write that it does not know if it has forgotten any request
+ * since `after`.
+ *
+ * The position is a part of the request id, so it passes through every layer, and through nodes that do not check it.
+ */
+
+/** A position that every store refuses. The refusal tells a remote client the current position. */
+export const UNKNOWN_POSITION = -1;
+
+/** The `detail` of the refusal. Clients compare it, and release 0.5.0 sends it too, so do not reword it. */
+export const LATE_REQUEST = '10000 commands came after this one was first sent, so it could be a duplicate';
+
+export function requestIdAfter(position: number, uniqueId: string): string {
+  return `after/${position}/${uniqueId}`;
+}
+
+/** Returns the position in a request id, or undefined if the id has none. */
+export function positionIn(requestId: string): number | undefined {
+  const position = requestId.startsWith('after/') ? /^after\/(-?\d{1,15})\//.exec(requestId)?.[1] : undefined;
+  return position === undefined ? undefined : Number(position);
+}
+
+/**
+ * Whether the store must refuse a request that it does not know.
+ * @param forgottenUpTo The store remembers every request that it has applied after this position.
+ */
+export function isLate(after: number | undefined, forgottenUpTo: number): boolean {
+  return after !== undefined && after < Math.max(0, forgottenUpTo);
+}
