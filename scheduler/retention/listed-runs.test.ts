@@ -179,6 +179,9 @@ it.each([true, false])('large runs leave the store early only if the archive has
   history.answerForArchive(isArchived);
   history.passMs(200, 5);
   expect(receipts().map(({ key }) => lastPartOf(key))).toEqual(isArchived ? ['a=10', 'a=11', 'a=12'] : []);
+  // An archive that was behind is asked again, and not taken to have caught up.
+  history.prune();
+  expect(receipts()).toHaveLength(isArchived ? 3 : 0);
 });
 
 it.each([

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
-import { SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
+import { intercepted, SingleNode, taskOf, withClockAhead } from '../single-node.fixture.js';
 import { expiringKeyIn } from '../store/expiring-key.js';
 import { expiringKey, KEYS, lastPartOf, openKey, signalKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
@@ -62,6 +62,26 @@ test.each([false, true])('the first scan keeps receipts that look expired (isSol
   node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('nothing'), nowMs: 0 } as Message);
   node.skipMs(1_000);
   expect(keysIn(node)).toEqual(['a=2']);
+});
+
+test('an expired key stays if a submission takes it between the scan and the removal', () => {
+  const key = expiringKey('a~k');
+  const retaken = { executionId: 'a=2', untilMs: HOUR_MS };
+  let holdsRemovals = true;
+  const removals: Message[] = [];
+  const coordinator = intercepted(raftCoordinator, (message) => {
+    const isHeld = holdsRemovals && message.type === 'txn' && JSON.stringify(message).includes('"delete"');
+    return isHeld && removals.push(message) > 0;
+  });
+  const params = DEFAULT_SCHEDULER_OPTIONS;
+  const node = new SingleNode(coordinator, { name: RETENTION_ACTOR, definition: retention, params });
+  node.write([put(key, EXPIRED)]);
+  node.node.tell(`n1/${RETENTION_ACTOR}`, { type: 'remove-old', guard: isAbsent('nothing'), nowMs: 0 } as Message);
+  node.passMs(100);
+  node.write([put(key, retaken)]);
+  holdsRemovals = false;
+  expect(node.ask('n1/coordinator', removals[0])).toMatchObject({ type: 'txn-done' });
+  expect(node.read(key).map(expiringKeyIn)).toEqual([retaken]);
 });
 
 test('the old signal key of an open run is checked once a day, and not in every scan', () => {

@@ -22,6 +22,22 @@ test('a large input is written once while its run waits, runs and ends', () => {
   expect(member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' }).execution.task.executor).toEqual(executor);
 });
 
+test.each([
+  ['a large one', 'other'.padEnd(20_000, 'x'), [inputKey('mail=a')]],
+  ['a small one', 'other', []],
+])('a debounced submission replaces a large input with %s', (_size, value, keys) => {
+  const member = new Member(1);
+  const debounced = { dedupeKey: 'k', debounceMs: 1_000 };
+  const replacing = functionCall('noop', { value });
+  member.send('a', { ...debounced, executor });
+  member.passMs(100);
+  member.send('b', { ...debounced, executor: replacing });
+  member.passMs(100);
+  expect(member.read(KEYS.inputs).map(({ key }) => key)).toEqual(keys);
+  const { execution } = member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' });
+  expect(execution.task.executor).toEqual(replacing);
+});
+
 test('a list of large inputs comes in pages of limited size', () => {
   const member = new Member(0);
   const large = functionCall('noop', { value: 'x'.repeat(440_000) });
