@@ -72,13 +72,13 @@ describe.skipIf(!hasDatabases || !hasPackages(`${FOLDER}/programs`))('the search
   test.each(Object.entries(RACES))('finds %s', async (_, [service, trial]) => {
     const background = LIBRARIES + HELPERS + service.background;
     const failedTrials: (string | undefined)[] = [];
-    for await (const run of searchedRuns(serviceScenario({ ...service, background, init: SCHEMA, hasRedis: true }))) {
+    const databases = { init: SCHEMA, hasRedis: true, redisSettings: { appendfsync: 'always' } };
+    for await (const run of searchedRuns(serviceScenario({ ...service, background, ...databases }))) {
       if (run.verdict !== 'failed') continue;
       expect(run.violations[0]!.message).toContain('AssertionError');
       failedTrials.push(run.trial);
-      // An order that aims at another conflict can show the race by chance.
-      if (trial.test(run.trial ?? '')) break;
+      break;
     }
-    expect(failedTrials).toContainEqual(expect.stringMatching(trial));
+    expect(failedTrials).toEqual([expect.stringMatching(trial)]);
   });
 });

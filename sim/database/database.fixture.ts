@@ -72,12 +72,13 @@ export interface Service {
   readonly client: string;
   readonly poolSize?: number;
   readonly hasRedis?: boolean;
+  readonly redisSettings?: Readonly<Record<string, string>>;
   readonly hasTwoReplicas?: boolean;
 }
 
 /** An HTTP server called `api` with its databases, and one client. It has the default faults. */
 export function serviceScenario(service: Service, options: Partial<ScenarioDefinition> = {}): Scenario {
-  const { init, routes, background = '', client, poolSize = 5, hasRedis = false } = service;
+  const { init, routes, background = '', client, poolSize = 5, hasRedis = false, redisSettings = {} } = service;
   const folder = writeProject({
     'api.mjs': `${PRELUDE}
       const pool = new (load('pg').Pool)({ host: 'db', user: 'postgres', max: ${poolSize} });
@@ -116,7 +117,7 @@ export function serviceScenario(service: Service, options: Partial<ScenarioDefin
   });
   const programs = {
     db: () => [postgres({ init })],
-    ...(hasRedis && { cache: () => [redis()] }),
+    ...(hasRedis && { cache: () => [redis({ settings: redisSettings })] }),
     api: () => [nodeProcess(join(folder, 'api.mjs'))],
     client: () => [nodeProcess(join(folder, 'client.mjs'))],
   };
