@@ -1,11 +1,11 @@
 // Finds the scripts of a folder that may not all be meant to run, such as a migration and its rollback.
-import { basename, dirname, extname, relative, sep } from 'node:path';
+//
+// The rule: each version has one script. The words of a name cannot tell a second migration from a rollback, so they do not count.
+import { basename, relative, sep } from 'node:path';
 import { compareNames, flywayStageOf, numberOf } from './script-names.js';
 
 /** Such a file is the whole migration of its folder. */
 const WHOLE_MIGRATION = /^(migration|up)\.\w*sql$/i;
-/** The name without the last word before its extension, as `1_users` in `1_users.revert.sql`. */
-const STEM = /^(v?\d.*?[a-z].*?)(\.[a-z]+)?\.\w*sql$/i;
 
 interface Place {
   readonly path: string;
@@ -20,7 +20,11 @@ interface Place {
 /** Returns the first two scripts of which only one may be a migration. `paths` are in the order in which they would run. */
 export function findAmbiguousPair(root: string, paths: readonly string[]): readonly [string, string] | undefined {
   const places = paths.map((path) => placeOf(root, path)).filter(({ isUnversioned }) => !isUnversioned);
+  const pathsByNumber = new Map<string, string>();
   for (const [index, place] of places.entries()) {
+    const twin = pathsByNumber.get(place.number);
+    if (twin !== undefined) return [twin, place.path];
+    if (place.number !== '') pathsByNumber.set(place.number, place.path);
     const before = places[index - 1];
     if (before !== undefined && !areInSequence(before, place)) return [before.path, place.path];
   }
@@ -32,23 +36,16 @@ function placeOf(root: string, path: string): Place {
   const isFlyway = flywayStageOf(basename(path)) >= 0;
   const numbers = (isFlyway ? names.slice(-1) : names).flatMap((name) => numberOf(name) ?? []);
   const branch = names.slice(0, -1).filter((name) => numberOf(name) === undefined);
-  const number = numbers.join('.').replace(/v/gi, '').replace(/[_-]/g, '.');
+  const number = numbers
+    .join('.')
+    .replace(/v/gi, '')
+    .replace(/[_-]/g, '.')
+    .replace(/\b0+(?=\d)/g, '');
   return { path, branch: branch.join(sep), number, isUnversioned: isFlyway && number === '' };
 }
 
 function areInSequence(first: Place, second: Place): boolean {
   if (first.branch !== second.branch) return first.number !== '' && compareNames(first.number, second.number) < 0;
-  if (dirname(first.path) !== dirname(second.path) || first.number !== second.number) return true;
-  // Two migrations can have one number, such as a date. Only their names can show that they are variants of one.
-  const names = [basename(first.path), basename(second.path)];
-  const [stem, otherStem] = names.map((name) => STEM.exec(name)?.[1] ?? name);
-  if (stem === otherStem || names.some((name) => WHOLE_MIGRATION.test(name))) return false;
-  return !extendsName(first.path, second.path) && !extendsName(second.path, first.path);
-}
-
-/** Whether a numbered script's name is that of another script with words added, as `1_users_rollback.sql` is. */
-function extendsName(path: string, shorter: string): boolean {
-  const stem = basename(shorter, extname(shorter));
-  const name = basename(path);
-  return numberOf(stem) !== undefined && (name.startsWith(`${stem}_`) || name.startsWith(`${stem}-`));
+  const areUnnumbered = first.number === '' && second.number === '';
+  return !areUnnumbered || ![first, second].some(({ path }) => WHOLE_MIGRATION.test(basename(path)));
 }

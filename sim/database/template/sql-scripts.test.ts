@@ -26,10 +26,11 @@ it.each([
     '1_a.up.sql 2_b_up.sql 3_c.sql 4_add-up.sql 5.do.e.sql',
     '1_a.down.sql 2_b_down.sql 3_c_down.sql 4_drop-down.sql 5.undo.e.sql',
   ],
-  ['20240110_add_orders.sql 20240110_add_users.sql', '20240110_add_users.md README.md index.ts meta/_journal.json'],
+  ['20240110_1_orders.sql 20240110_2_users.sql', '20240110_2_users.md README.md index.ts meta/_journal.json'],
   ['up/1.sql', 'down/1.sql'],
-  ['2024.01.10.a.sql 2024.01.10.b.sql', 'down/2024.01.10.b.sql'],
-  ['1_a/migration.sql 2_b/migration.sql 3_tables/orders.sql 3_tables/users.sql', '1_a/down.sql 2_b/Down/1.sql'],
+  ['2024.01.10.a.sql 2024.01.11.b.sql', 'down/2024.01.11.b.sql'],
+  ['schema.sql seed.sql', 'down.sql'],
+  ['1_a/migration.sql 2_b/migration.sql 3_tables/1_orders.sql 3_tables/2_users.sql', '1_a/down.sql 2_b/Down/1.sql'],
   ['1_users.sql 2_index.sql apply/3_a_up.sql', 'rollback/1_users_down.sql 2_down.sql rollback/3_b_down.sql'],
   ['sqls/1-a-up.sql', '1-a.js sqls/1-a-down.sql'],
   ['V1__a.sql V1_1__b.sql V1.2__c.sql more/V2__d.sql V10__e.sql R__a.sql R__a_b.sql afterMigrate.sql', 'U1__a.sql'],
@@ -45,6 +46,13 @@ it.each([
   '1_a.sql 1_a_index.sql 1_a-revert.sql',
   '1.sql 1-revert.sql',
   '1_a/migration.sql 1_a/rollback.sql',
+  'migration.sql rollback.sql',
+  '1_a_forward.sql 1_a_rollback.sql',
+  '01_create_a.sql 1_drop_a.sql',
+  '1-a.sql 1.1_b.sql 1_undo_a.sql',
+  '1_a/deploy.sql 1_a/revert.sql',
+  '1_apply/a.sql 1_revert/a.sql',
+  '20240110_add_orders.sql 20240110_add_users.sql',
 ])('refuses the ambiguous folder %s', (names) => {
   expect(() => namesRun(names)).toThrow(/cannot tell whether both .* run your migration tool with init: \{ command/);
 });
