@@ -1,7 +1,8 @@
 // A poller looks the same whether its queue is empty or holds a delayed job, so the simulator asks the database.
 // Any data that could be a job counts as one. A wrong match only makes a run longer.
-// Two common formats are read instead of guessed at: JWTs, and the keys of BullMQ.
+// Two common formats are read instead of guessed at: JWTs, and the keys of the queues that `LUA_QUEUE_KEYS` knows.
 import type { Buffer } from 'node:buffer';
+import { LUA_QUEUE_KEYS } from '../races/bull-queues.js';
 import { OVERTIME_MAX_US } from '../world/phases.js';
 import { postgresSession } from './engines/postgres-client.js';
 import { redisCommand } from './engines/redis-client.js';
@@ -54,25 +55,13 @@ const SQL_DECODE_TOKENS = String.raw`concat(regexp_replace(stored, '${JWT}', ' '
   select string_agg(regexp_replace(encode(decode(claims, 'base64'), 'escape'), '"exp":\d+', ''), ' ')
   from regexp_matches(stored, '${JWT}', 'g') m, rpad(translate(m[1], '-_', '+/'), (length(m[1]) + 3) / 4 * 4, '=') claims))`;
 
-/** BullMQ keeps the id of each unfinished job in a list or sorted set, so the contents of its other keys do not matter. */
-const LUA_BULLMQ = `
-  local function nameInQueue(key)
-    for start in key:gmatch(':()') do
-      if redis.pcall('HEXISTS', key:sub(1, start - 1) .. 'meta', 'opts.maxLenEvents') == 1 then return key:sub(start) end
-    end
-  end
-  local function holdsUnfinishedJobs(name, kind)
-    if kind == 'zset' then return name ~= 'completed' and name ~= 'failed' end
-    return kind == 'list' and not name:find(':logs$') and not name:find('^metrics:.*:data$')
-  end`;
-
 /**
  * Finds a list, a stream with a consumer group, a sorted set whose highest score is not a time in the past, or a key or
  * value that may hold a due time. That includes binary data, JSON or gzip in base64, a date in words and a long delay.
  */
 function redisSearch(afterMs: number): string {
   const { firstSecond, lastSecond, days, firstUtc } = dueTimes(afterMs);
-  return `${LUA_DECODE_TOKENS}${LUA_BULLMQ}
+  return `${LUA_DECODE_TOKENS}${LUA_QUEUE_KEYS}
     local reads = { string = {'GET'}, hash = {'HGETALL'}, set = {'SMEMBERS'}, zset = {'ZRANGE', 0, -1}, stream = {'XRANGE', '-', '+'} }
     local opaque = { '[%z\\1-\\8]', ' [\\128-\\191]', '[\\194-\\255][^\\128-\\191]', '%WeyJ', '%WH4sI', '20%d%d,? %d+:%d%d',
       '[Dd]elay[%a_]*%W+[1-9]%d%d%d%d', '[Dd]elay_?[Ss]%a*%W+[1-9]', '[Dd]elay_?[Mm]in%a*%W+[1-9]' }

@@ -1,4 +1,4 @@
-// All that the race finder knows about Bull and BullMQ: how a worker takes a job, and which keys are a queue's own.
+// All that the simulator knows about Bull and BullMQ: how a worker takes a job, and which keys are a queue's own.
 import { utf8 } from './access/wire/exchange.js';
 import { firstOf } from '../../runtime/collections/lists.js';
 
@@ -34,6 +34,21 @@ const OWN_STATE = new RegExp(
     ':(lock|logs|dependencies|processed|failed|unsuccessful)$',
   ].join('|'),
 );
+
+/**
+ * Two Lua functions for the search for waiting jobs. `nameInQueue` returns a key without its queue's prefix, or nil if it belongs
+ * to no queue. BullMQ keeps the id of each unfinished job in a list or sorted set, so the contents of its other keys do not matter.
+ */
+export const LUA_QUEUE_KEYS = `
+  local function nameInQueue(key)
+    for start in key:gmatch(':()') do
+      if redis.pcall('HEXISTS', key:sub(1, start - 1) .. 'meta', '${BULLMQ_SETTING}') == 1 then return key:sub(start) end
+    end
+  end
+  local function holdsUnfinishedJobs(name, kind)
+    if kind == 'zset' then return name ~= 'completed' and name ~= 'failed' end
+    return kind == 'list' and not name:find(':logs$') and not name:find('^metrics:.*:data$')
+  end`;
 
 /**
  * Whether a script belongs to Bull or BullMQ. Their scripts start with `local rcall = redis.call`, and each key has the queue's
