@@ -6,7 +6,8 @@ import { settledWithin } from '../service/client/settled-within.js';
 import { inCleanContext } from '../service/process/async-context.js';
 import type { TaskFunction } from '../service/executors/function/function-executor.js';
 import { ClassifiedFailure } from '../service/executors/function/function-result.js';
-import { isError, thrownText } from '../service/process/user-code.js';
+import { isError } from '../service/process/error-secrets.js';
+import { thrownText } from '../service/process/user-code.js';
 import { SchedulerUnavailable } from './errors.js';
 
 /** Identifies a finished attempt and its outcome. */

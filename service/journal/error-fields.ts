@@ -2,6 +2,7 @@ import { isInstance } from '../../runtime/schema/lost-contents.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 import type { RecordedValue } from './records.js';
 import {
+  isError,
   isHandle,
   isObject,
   isOutcome,
@@ -10,7 +11,6 @@ import {
   withoutRequestSecrets,
   withoutUrlSecrets,
 } from '../process/error-secrets.js';
-import { isError } from '../process/user-code.js';
 import { encodeValue } from '../values/encode.js';
 import { kindOf } from '../values/kinds.js';
 

@@ -1,11 +1,11 @@
 import type { InboxMessage } from '../../scheduler/durable/index.js';
 import { LIMITS, whyNotKept } from '../../scheduler/model/index.js';
-import { isError, thrownText } from '../process/user-code.js';
+import { thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
 import { encodeValue } from '../values/encode.js';
 import type { RecordedError, RecordedValue, Ended } from './records.js';
 import { fieldsOf } from './error-fields.js';
-import { withoutSecrets } from '../process/error-secrets.js';
+import { isError, withoutSecrets } from '../process/error-secrets.js';
 import { StepFailed } from './step-failed.js';
 
 /** Lengths in characters of JSON. */

@@ -2,8 +2,6 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { inspect } from 'node:util';
 import { isError, printable, withoutSecretFields, withoutSecrets } from './error-secrets.js';
 
-export { isError };
-
 /** The owner of running user code: an attempt, or the loading of a module. Uncaught errors are attributed to it. */
 export interface CodeOwner {
   /** A description for the log, such as `function notify, task mail, execution mail=1, attempt 2`. */

@@ -1,7 +1,8 @@
 import { nextTick, queueMicrotask } from '../../runtime/node/real-time.js';
 import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
-import { isError, runUserCode } from '../../service/process/user-code.js';
+import { isError } from '../../service/process/error-secrets.js';
+import { runUserCode } from '../../service/process/user-code.js';
 import { FunctionOwner } from './function-owner.js';
 import { LostWork } from './lost-work.js';
 import { Operation, type Request, type FunctionEnd } from './operation.js';

@@ -2,7 +2,7 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Attempt } from '../../scheduler/index.js';
 import { reasonOf, rootRunIdOf, type StoredValue } from '../../scheduler/model/index.js';
-import { isError } from '../../service/process/user-code.js';
+import { isError } from '../../service/process/error-secrets.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { PROCESS_ACTOR } from '../../sim/process/messages.js';
 import type { DatabaseQuery, Monitor } from '../../sim/properties/property.js';
