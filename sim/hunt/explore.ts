@@ -9,6 +9,7 @@ import { expectationsOf } from '../usage/expectations.js';
 import { FaultTotals } from '../usage/fault-totals.js';
 import { validateAccept } from '../usage/findings.js';
 import { findingsOf } from '../usage/hunt-findings.js';
+import { usageWithScript } from '../usage/scripted-faults.js';
 import { sampleSetups } from '../usage/sample-setups.js';
 import { Usage } from '../properties/usage.js';
 import { hunt, type ScenarioReport } from './hunt.js';
@@ -103,8 +104,8 @@ export async function exploreHere(
         placed.run({ seed: next, ...params, ...plan }, { trackUsage: true }),
       );
       faults.add(outcome.result.faults);
-      const { usage: facts = [], ...result } = outcome.result;
-      usage.merge(facts);
+      const { usage: _usage, ...result } = outcome.result;
+      usage.merge(usageWithScript(placed.scenario, outcome.result));
       for (const [name, count] of Object.entries(outcome.result.reached)) reached[name] = (reached[name] ?? 0) + count;
       if (!hasPassed(outcome)) {
         const failure = { ...outcome, result };

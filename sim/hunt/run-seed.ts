@@ -7,6 +7,7 @@ import { prepareRun } from '../world/inputs/prepared-run.js';
 import type { ProgramsOf } from '../world/run-hooks.js';
 import { digestOf } from '../trace/run-digest.js';
 import type { Usage } from '../properties/usage.js';
+import { usageWithScript } from '../usage/scripted-faults.js';
 import { mistakenLetters } from './outcomes/dead-letter-totals.js';
 import { diedOutcome } from './outcomes/died-seed.js';
 import { causeOf } from './outcomes/failure-cause.js';
@@ -73,7 +74,7 @@ export async function runSeed(spec: RunSpec, run: SeedRun): Promise<SeedOutcome>
     const grouped = isByCause ? await withCause(result, spec, run, options) : result;
     const outcome = outcomeOf(grouped, unrepeatable, notVerified);
     const whole = unrepeatable === undefined ? await withDigest(outcome, spec, run, options) : outcome;
-    const usage = run.reported.merge(result.usage ?? []);
+    const usage = run.reported.merge(usageWithScript(placed.scenario, result));
     return {
       ...whole,
       states: result.states ?? [],

@@ -6,6 +6,7 @@ export type NameKind =
   | 'message'
   | 'fault-point'
   | 'injected-fault'
+  | 'scripted-fault'
   // The rest concern processes. `hit` lists the connections and files that a fault hit, and the callbacks that ran.
   | 'connection'
   | 'file'

@@ -42,7 +42,7 @@ export interface Expectations {
   readonly hasOwnFaults: boolean;
   /** Each kind of fault, with the finding that its absence causes. */
   readonly faultKinds: readonly Pick<Noticed, 'name' | 'kind'>[];
-  /** The names of the scripted faults, or of those in the given plan. */
+  /** The names of the faults in the given plan, or of the scripted faults whose names stay the same from seed to seed. */
   readonly plannedFaults: readonly string[];
   readonly faultPoints: readonly string[];
   /** Observation types that trigger faults. */
@@ -74,7 +74,7 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
   const isBuiltIn = IS_BUILT_IN in scenario;
   const hasOwnFaults = plan !== undefined || !(isBuiltIn || IS_DEFAULT in (options ?? {}));
   const hasOwnScript = hasOwnFaults && options?.scripted !== undefined;
-  const { budget, isAimed } = readSample(scenario, setups, plan, hasOwnScript);
+  const { budget, isAimed, fixedNames } = readSample(scenario, setups, plan, hasOwnScript);
   const { ruledOut, planned, entries, excluded, serversStayUp } = budget;
   const paramsOf = (name: string): string[] =>
     planned.map(({ params }) => params[name]).filter((value) => typeof value === 'string');
@@ -99,7 +99,7 @@ export function expectationsOf(scenario: Scenario, setups: Iterable<SeededSetup>
     properties: [...propertiesOf(scenario, 'always'), ...propertiesOf(scenario, 'eventually')],
     lookouts: propertiesOf(scenario, 'sometimes'),
     faultKinds: faultKinds.map((name) => ({ name, kind: findingIfAbsent(name) })),
-    plannedFaults: hasOwnFaults ? planned.map(({ name }) => name) : [],
+    plannedFaults: hasOwnFaults ? fixedNames : [],
     faultPoints: distinct([...(options?.faultPoints ?? []), ...paramsOf('point')]),
     observations: distinct([
       ...(options?.reactTo ?? []),
@@ -126,20 +126,24 @@ function readSample(
   setups: Iterable<SeededSetup>,
   plan: FaultPlan | undefined,
   hasOwnScript: boolean,
-): { readonly budget: Budget; readonly isAimed: boolean } {
+): { readonly budget: Budget; readonly isAimed: boolean; readonly fixedNames: readonly string[] } {
+  /** The faults of the first seeds that have any. */
+  const scripts: (readonly PlannedFault[])[] = [];
   let budget: Budget | undefined;
   let isAimed = false;
   for (const seeded of setups) {
     const next = budgetOf(scenario, seeded, plan);
     budget = budget === undefined ? next : inBoth(budget, next);
     isAimed = hasOnlyProcesses(scenario, seeded.setup);
-    // A script may plan its faults only in some seeds. One seed's faults are enough, because their names may be random.
-    const readsScript = hasOwnScript && seeded.isHunted && budget.planned.length === 0;
-    if (readsScript) budget = { ...budget, planned: next.planned };
-    else if (budget.ruledOut.length === 0 && budget.serversStayUp === undefined) break;
+    // A script may plan its faults only in some seeds. A second such seed shows which names are generated.
+    const readsScript = hasOwnScript && seeded.isHunted && scripts.length < 2;
+    if (readsScript && next.planned.length > 0) scripts.push(next.planned);
+    if (!readsScript && budget.ruledOut.length === 0 && budget.serversStayUp === undefined) break;
   }
   budget ??= { ruledOut: [], planned: plan?.faults ?? [], entries: [], excluded: [], serversStayUp: undefined };
-  return { budget, isAimed };
+  const [planned = budget.planned, second = planned] = scripts;
+  const fixedNames = planned.map(({ name }) => name).filter((name) => second.some((other) => other.name === name));
+  return { budget: { ...budget, planned }, isAimed, fixedNames };
 }
 
 function findUnusedOptions(

@@ -5,6 +5,7 @@ import type { InjectedFaults } from './fault-totals.js';
 import { applyOptions, decideFinding, describeFindings } from './findings.js';
 import type { Extent, Finding, FindingKind, FindingOptions, Noticed } from './findings.js';
 import { findingsOfProperties } from './property-findings.js';
+import { unstartedFaults } from './scripted-faults.js';
 import { withSuggestion } from './spelling.js';
 
 /** What a hunt did not test. Apart from `sometimes` properties, this is only reported if no seed failed. */
@@ -79,7 +80,7 @@ function findingOfRuledOut({ fault, name, reason }: RuledOutFault): Noticed {
 }
 
 function findingsOfFaults(expected: Expectations, { usage, faults }: Evidence): readonly Noticed[] {
-  const { ruledOut, faultKinds, plannedFaults, hasOwnFaults } = expected;
+  const { ruledOut, faultKinds, hasOwnFaults } = expected;
   const idle = hasOwnFaults ? 'idle-fault' : 'advice';
   const undrawn = faultKinds.filter(({ name }) => !(name in faults) && !ruledOut.some(({ fault }) => fault === name));
   const unmatched = (kind: NameKind, names: readonly string[], problem: string): readonly Noticed[] => {
@@ -87,8 +88,6 @@ function findingsOfFaults(expected: Expectations, { usage, faults }: Evidence): 
     const unknown = names.filter((name) => !known.includes(name));
     return unknown.map((name) => ({ kind: idle, name, problem, subject: withSuggestion(name, known, names) }));
   };
-  const injected = usage.names('injected-fault');
-  const unstarted = plannedFaults.filter((name) => ![...injected, ...ruledOut.map((one) => one.name)].includes(name));
   return [
     ...undrawn.map(({ name, kind }) => ({
       kind,
@@ -96,7 +95,7 @@ function findingsOfFaults(expected: Expectations, { usage, faults }: Evidence): 
       problem: kind === 'undrawn-fault' ? 'faults that no seed drew (run more seeds)' : 'faults never injected',
       subject: name,
     })),
-    ...unstarted.map((name): Noticed => ({
+    ...unstartedFaults(expected, usage).map((name): Noticed => ({
       kind: idle,
       name,
       problem: 'planned faults that never started',

@@ -171,6 +171,24 @@ describe('a hunt', () => {
     expect(await failuresOf(sometimes, { seeds: 20 })).toEqual(['late', 'movd']);
   });
 
+  it('fails on a scripted fault that started in no seed, whichever seeds planned it', async () => {
+    const seen: number[] = [];
+    /** The script of the third seed differs from the others. */
+    const failuresWith = (usual: (id: number) => PlannedFault, third: (id: number) => PlannedFault) => {
+      const scripted: SwarmOptions['scripted'] = (_setup, random) => {
+        const id = random.uint32();
+        if (!seen.includes(id)) seen.push(id);
+        return [(id === seen[2] ? third : usual)(id)];
+      };
+      return failuresOf(bank({ faults: { faults: [], scripted } }, three));
+    };
+    const starts = (id: number): PlannedFault => crashOf('n1', `crash-${id}`);
+    const waits = (id: number): PlannedFault => ({ ...onTypo, name: `crash-${id}` });
+    expect(await failuresWith(starts, () => onTypo)).toEqual(['late']);
+    expect(await failuresWith(waits, starts)).toEqual([]);
+    expect(await failuresWith(waits, waits)).toEqual(['crash-*']);
+  });
+
   it('fails on a named kind of fault that a long hunt never drew', () => {
     const expected = expectationsOf(
       bank({ faults: { faults: ['crash'] } }, three),
