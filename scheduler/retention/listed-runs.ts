@@ -9,7 +9,7 @@ import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packRun } from '../store/packed-run.js';
 import { opaqueRunIn } from '../store/stored-run.js';
 import { SHRINKABLE_BYTES } from './finished-runs.js';
-import { isRememberedKey, isToBeRemembered, receiptOf, rememberedKey } from './remembered-key.js';
+import { isRememberedKey, isToBeRemembered, keyMsOf, receiptOf, rememberedKey } from './remembered-key.js';
 import type { Removal } from './selection.js';
 import type { RunRecord } from '../model/run/records.js';
 
@@ -81,7 +81,7 @@ function changesOf(
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
   const stubOf = (run: RunRecord): RunRecord =>
-    staysListed ? receiptOf(run, options) : rememberedKey(run, options.dedupeKeyMs);
+    staysListed ? receiptOf(run, options) : rememberedKey(run, keyMsOf(run, options));
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
   for (const run of runs) {
     const { executionId } = run;

@@ -32,6 +32,22 @@ export function isToBeRemembered(runId: string): boolean {
 }
 
 /**
+ * A submission with a forgotten key starts a run with the old idempotency keys. Services would then skip a charge that
+ * the first run has refunded, and the order would ship. So such a key is kept this many times longer.
+ */
+const REVERSED_KEY_FACTOR = 100;
+
+/** Whether a run may have reversed some of its effects: it has steps, and has not succeeded. */
+function mayBeReversed({ state, task, steps, isKeptLonger }: RunRecord): boolean {
+  return isKeptLonger ?? (state !== 'SUCCEEDED' && (task.durable === true || steps !== undefined));
+}
+
+/** How long after its end a run's dedupe key is remembered. */
+export function keyMsOf(run: RunRecord, { dedupeKeyMs }: SchedulerOptions): number {
+  return mayBeReversed(run) ? REVERSED_KEY_FACTOR * dedupeKeyMs : dedupeKeyMs;
+}
+
+/**
  * Builds the stub that replaces a deleted run, so that a repeated submission is still recognised. Nodes delete a stub
  * one day after its `finishedMs`, so that field is shifted to make the stub last `keepMs`.
  */
@@ -62,6 +78,7 @@ export function rememberedKey(run: RunRecord, keepMs: number): RunRecord {
     history: [],
     result: hadResult ? { notKept: 'the run has expired' } : null,
     finishedMs: finishedMs + keepMs - EXPIRY_OFFSET_MS,
+    ...(isToBeRemembered(executionId) && mayBeReversed(run) && { isKeptLonger: true }),
   };
 }
 
@@ -72,11 +89,11 @@ const REASON_START_LENGTH = 80;
 
 /** A caller may not have asked for the outcome yet, so a receipt keeps a small result or a short failure reason. */
 export function receiptOf(run: RunRecord, options: SchedulerOptions): RunRecord {
-  const { executionId, result, resultTypes, steps } = run;
+  const { result, resultTypes, steps } = run;
   const isKept = steps === undefined && bytesOfValue(storedValue(result, resultTypes)) <= RECEIPT_RESULT_BYTES;
   const kept = isKept ? typedResult(result, resultTypes) : { result: { notKept: 'the store needed the space' } };
   const reason = shortReasonOf(run);
-  const marker = rememberedKey(run, rememberedForMs(executionId, options));
+  const marker = rememberedKey(run, rememberedForMs(run, options));
   return Object.assign(marker, kept, reason === undefined ? {} : { reason });
 }
 
@@ -91,8 +108,8 @@ function shortReasonOf({ state, undo, history }: RunRecord): string | undefined 
 }
 
 /** How long after its end a removed run must still be recognised. */
-function rememberedForMs(runId: string, { dedupeKeyMs, retentionLeastMs }: SchedulerOptions): number {
-  return isToBeRemembered(runId) ? Math.max(dedupeKeyMs, retentionLeastMs) : retentionLeastMs;
+function rememberedForMs(run: RunRecord, options: SchedulerOptions): number {
+  return Math.max(isToBeRemembered(run.executionId) ? keyMsOf(run, options) : 0, options.retentionLeastMs);
 }
 
 /**
@@ -107,7 +124,7 @@ export function isRecentReceipt(
 ): boolean {
   if (!isRememberedKey(record)) return false;
   if (measuredMs >= nowMs - options.retentionLeastMs) return true;
-  const endedMs = forgottenMs(record) - rememberedForMs(record.executionId, options);
+  const endedMs = forgottenMs(record) - rememberedForMs(record, options);
   // A marker that was written under a longer `dedupeKeyMs` seems to have ended days from now.
   return endedMs >= nowMs - options.retentionLeastMs && endedMs < nowMs + EXPIRY_OFFSET_MS / 2;
 }
@@ -115,7 +132,7 @@ export function isRecentReceipt(
 /** When a finished run was created. A marker knows only when its run ended. */
 export function latestCreatedMs(record: RunRecord, options: SchedulerOptions): number {
   if (!isRememberedKey(record)) return record.createdMs;
-  return forgottenMs(record) - rememberedForMs(record.executionId, options);
+  return forgottenMs(record) - rememberedForMs(record, options);
 }
 
 export function isRememberedKey({ createdMs }: RunRecord): boolean {

@@ -10,7 +10,14 @@ import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.j
 import type { RunRecord } from '../model/run/records.js';
 import { opaqueRunIn } from '../store/stored-run.js';
 import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';
-import { forgottenMs, isRecentReceipt, isRememberedKey, isToBeRemembered, rememberedKey } from './remembered-key.js';
+import {
+  forgottenMs,
+  isRecentReceipt,
+  isRememberedKey,
+  isToBeRemembered,
+  keyMsOf,
+  rememberedKey,
+} from './remembered-key.js';
 import { assert } from '../../runtime/assert.js';
 import { scanFinished } from './reminder.js';
 import { endedRunOf, isNeededForUndo, retainedBytesOf } from '../store/ended-runs.js';
@@ -278,12 +285,13 @@ function leftOf(options: SchedulerOptions, { nowMs, runsFromMs }: Round, run: Ru
   if (keyEndMsOf(options, run) < nowMs) return undefined;
   if (isRememberedKey(run) || run.finishedMs >= runsFromMs) return run;
   if (!isToBeRemembered(run.executionId)) return undefined;
-  const key = rememberedKey(run, options.dedupeKeyMs);
+  const key = rememberedKey(run, keyMsOf(run, options));
   return forgottenMs(key) >= nowMs ? key : undefined;
 }
 
 /** When a record is deleted because its dedupe key has expired. */
-function keyEndMsOf({ keysEndRuns, dedupeKeyMs }: SchedulerOptions, run: RunRecord): number {
+function keyEndMsOf(options: SchedulerOptions, run: RunRecord): number {
   if (isRememberedKey(run)) return forgottenMs(run);
-  return keysEndRuns === true && isToBeRemembered(run.executionId) ? run.finishedMs + dedupeKeyMs : Infinity;
+  const endsWithKey = options.keysEndRuns === true && isToBeRemembered(run.executionId);
+  return endsWithKey ? run.finishedMs + keyMsOf(run, options) : Infinity;
 }

@@ -57,6 +57,23 @@ describe('the production scheduler on a virtual clock', () => {
     expect([await run.state(), (await task.submit(null, { key: 'once' })).isDuplicate]).toEqual(expected);
   });
 
+  test.each(['durable', 'workflow'])('the key of a refunded %s run outlasts dedupeKeyDays', async (kind) => {
+    const { scheduler } = await startedScheduler({ history: { hours: 1, dedupeKeyDays: 1 } });
+    const [charge, options] = [
+      () => Promise.reject(new Error('lost')),
+      { retry: { maxAttempts: 1 }, undo: () => null },
+    ];
+    const order =
+      kind === 'durable'
+        ? scheduler.durable('order', (_input: null, run) => run.step('charge', charge, options))
+        : scheduler.workflow<null>('order').step('charge', [], charge, options);
+    await order.submit(null, { key: 'once' });
+    await scheduler.advance('99d');
+    expect((await order.submit(null, { key: 'once' })).isDuplicate).toBe(true);
+    await scheduler.advance('2d');
+    expect((await order.submit(null, { key: 'once' })).isDuplicate).toBe(false);
+  });
+
   test('retries back off, and listeners see the virtual time', async () => {
     const { scheduler } = await startedScheduler();
     const events: unknown[] = [];

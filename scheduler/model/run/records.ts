@@ -176,6 +176,8 @@ export const runRecordType = t.object({
   room: t.optional(roomType),
   /** For a receipt, which has no history: why the run or its compensation failed. */
   reason: t.optional(t.string),
+  /** For a dedupe marker: its run may have reversed an effect. See `keyMsOf`. */
+  isKeptLonger: t.optional(t.bool),
 });
 export type RunRecord = Infer<typeof runRecordType>;
 
