@@ -73,7 +73,13 @@ const PRODUCT: Readonly<Record<string, string>> = {
 
 export const PRODUCT_NAMES: readonly string[] = Object.keys(PRODUCT);
 
+/** The scenarios of `orrery compare`. They draw no faults, so only their artifacts name them. */
+const COMPARED = /^compare-(raft|lease|etcd|gossip)$/;
+
 export function builtInReference(name: string): ScenarioReference | undefined {
+  const [, compared] = COMPARED.exec(name) ?? [];
+  if (compared !== undefined)
+    return { module: new URL('./trials/compare/scenarios.js', import.meta.url).href, export: compared, params: {} };
   if (Object.hasOwn(PRODUCT, name))
     return { module: new URL('./product/scenarios.js', import.meta.url).href, export: PRODUCT[name]!, params: {} };
   if (!Object.hasOwn(BUILT_IN, name)) return undefined;

@@ -1,8 +1,8 @@
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { Setup } from '../../sim/setup.js';
 import type { Gauge } from '../../sim/properties/property.js';
 import { isTerminal } from '../../scheduler/index.js';
 import { factOf } from './facts.js';
+import { LeaderTerms, overlapMs } from './leader-terms.js';
 import { acceptedTasksLost } from './progress.js';
 
 /**
@@ -14,13 +14,11 @@ import { acceptedTasksLost } from './progress.js';
  * - `attemptsRepeated`: started attempts other than the first attempt of a run.
  * - `effectsTwice`: runs whose effect was applied twice.
  * - `effectsRefused`: effects that the sink rejected.
- * - `recoverMs`: the time from each crash of a member to the next successful attempt.
- * - `leaderSwitchMs`: the time from losing a planner (crashed, halted or deposed) until the next one was active.
  * - `splitBrainMs`: the total time during which two planners considered themselves the leader.
  */
-export function schedulerFigures(setup: Setup): Gauge {
+export function schedulerFigures(_setup: Setup): Gauge {
   const lost = acceptedTasksLost();
-  const parts = [taskCounts(), effectCounts(), recoveryTimes(setup), plannerTimes()];
+  const parts = [taskCounts(), effectCounts(), splitBrainTime()];
   return {
     observe(record) {
       lost.observe(record);
@@ -34,13 +32,9 @@ export function schedulerFigures(setup: Setup): Gauge {
   };
 }
 
-function atMs(record: ObservedRecord): number {
-  return Math.floor(record.atUs / 1000);
-}
-
 function taskCounts(): Gauge {
   const accepted = new Set<string>();
-  const successes = new Map<string, Set<number>>();
+  const successes = new Map<string, Set<string>>();
   let attemptsRepeated = 0;
   return {
     observe(record) {
@@ -50,8 +44,9 @@ function taskCounts(): Gauge {
       if (started !== undefined && started.attempt > 1) attemptsRepeated++;
       const report = factOf(record, 'attempt-reported');
       if (report?.outcome !== 'succeeded' || !isTerminal(report.state)) return;
-      const tokens = successes.get(report.executionId) ?? new Set<number>();
-      successes.set(report.executionId, tokens.add(record.incarnation * 1_000_000_000 + report.token));
+      const tokens = successes.get(report.executionId) ?? new Set<string>();
+      // On gossip, two nodes can issue the same token.
+      successes.set(report.executionId, tokens.add(`${record.node} ${record.incarnation} ${report.token}`));
     },
     end: () => ({
       tasksAccepted: [accepted.size],
@@ -79,57 +74,10 @@ function effectCounts(): Gauge {
   };
 }
 
-function recoveryTimes(setup: Setup): Gauge {
-  const members = new Set(setup.nodes.filter(({ role }) => role === 'server').map(({ id }) => id));
-  let waiting: { readonly node: string; readonly atMs: number }[] = [];
-  const recoverMs: number[] = [];
+function splitBrainTime(): Gauge {
+  const planners = new LeaderTerms('planner');
   return {
-    observe(record) {
-      const isCrash = factOf(record, 'node-crashed', 'node-halted');
-      if (isCrash !== undefined && members.has(record.node)) waiting.push({ node: record.node, atMs: atMs(record) });
-      const report = factOf(record, 'attempt-reported');
-      if (report?.outcome !== 'succeeded') return;
-      for (const crash of waiting) recoverMs.push(atMs(record) - crash.atMs);
-      waiting = [];
-    },
-    end: () => ({ recoverMs }),
-  };
-}
-
-function plannerTimes(): Gauge {
-  const active = new Set<string>();
-  const paused = new Set<string>();
-  const leaderSwitchMs: number[] = [];
-  let goneMs: number | undefined;
-  let overlapSinceMs: number | undefined;
-  let splitBrainMs = 0;
-  const changed = (nowMs: number): void => {
-    if (active.size > 1) overlapSinceMs ??= nowMs;
-    else if (overlapSinceMs !== undefined) {
-      splitBrainMs += nowMs - overlapSinceMs;
-      overlapSinceMs = undefined;
-    }
-  };
-  return {
-    observe(record) {
-      const nowMs = atMs(record);
-      const hasEnded = factOf(record, 'planner-inactive', 'node-crashed', 'node-halted') !== undefined;
-      // A paused node does not count as an active planner. It counts again when it resumes, because it still considers
-      // itself the leader.
-      if (factOf(record, 'node-paused') !== undefined && active.delete(record.node)) paused.add(record.node);
-      else if (factOf(record, 'node-resumed') !== undefined && paused.delete(record.node)) active.add(record.node);
-      else if (factOf(record, 'planner-active') !== undefined) {
-        if (goneMs !== undefined) leaderSwitchMs.push(nowMs - goneMs);
-        goneMs = undefined;
-        active.add(record.node);
-      } else if (hasEnded && (paused.delete(record.node) || active.delete(record.node))) {
-        if (active.size === 0) goneMs = nowMs;
-      } else return;
-      changed(nowMs);
-    },
-    end({ simulatedMs }) {
-      if (overlapSinceMs !== undefined) splitBrainMs += simulatedMs - overlapSinceMs;
-      return { leaderSwitchMs, splitBrainMs: [splitBrainMs] };
-    },
+    observe: (record) => planners.observe(record),
+    end: ({ simulatedMs }) => ({ splitBrainMs: [overlapMs(planners.until(simulatedMs))] }),
   };
 }

@@ -311,8 +311,6 @@ test('computes the figures from the observations', () => {
     effectsApplied: [1],
     effectsTwice: [0],
     effectsRefused: [1],
-    recoverMs: [3_000],
-    leaderSwitchMs: [1_500],
     splitBrainMs: [400],
   });
 });

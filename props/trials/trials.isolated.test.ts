@@ -10,7 +10,6 @@ import { encodeRecord } from '../../runtime/node/journal/journal-format.js';
 import { drawEpisodes } from './chaos/plan.js';
 import { FAULT_KINDS } from './chaos/options.js';
 import { rowOf } from './compare/side-by-side.js';
-import { simulatedRun } from './compare/simulated-run.js';
 import { loadFigures } from './load/figures.js';
 import { Ledger } from './cluster/ledger.js';
 import { LiveChecker } from './cluster/live-checker.js';
@@ -188,13 +187,6 @@ describe('faults', () => {
 });
 
 describe('the comparison with real runs', () => {
-  it('partitions the simulated leader, whose work stalls until its lease expires', () => {
-    const { violations, figures } = simulatedRun('lease', 1);
-    expect([violations, figures?.['tasksLost']]).toEqual([[], [0]]);
-    expect(figures?.['takeOverMs']?.[0]).toBeGreaterThan(2000);
-    expect(figures?.['standstillMs']?.[0]).toBeGreaterThan(2000);
-  });
-
   it.each([
     [100, 'equal'],
     [50, 'x 2.0'],

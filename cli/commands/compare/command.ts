@@ -4,16 +4,17 @@ import { COMPARED_COORDINATORS } from '../../../props/trials/cluster/coordinator
 import type { CompareFlags } from './flags.js';
 import { parseSeedRange } from '../../../sim/hunt/seed-range.js';
 import { UsageError } from '../../../terminal/usage-error.js';
+import { SITUATION_NAMES } from '../../../web/report/compare/descriptions.js';
 
 const REAL_RUNS = 3;
 
 const EXAMPLES = `
 Examples:
-  orrery compare                                              the built-in tasks, seeds 1..60
+  orrery compare                                              the built-in tasks, seeds 1..20
   orrery compare --tasks examples/tasks.yaml --report r.html  your tasks, with an HTML report
-  orrery compare --seeds 1..1000 --json figures.json          more seeds, with the results as JSON
+  orrery compare --seeds 1..100 --json figures.json           more seeds, with the results as JSON
   orrery compare --coordinators raft etcd                     compare Raft with etcd (simulated by a lease store)
-  orrery compare --real                                       compare a real network partition with a simulated one
+  orrery compare --real --situations leader-dies              kill the leader of real processes, and of simulated ones
 
 Exit codes: 0 all properties held and the fingerprints match, 1 a property failed, 2 usage error,
 3 the fingerprints differ.`;
@@ -21,20 +22,23 @@ Exit codes: 0 all properties held and the fingerprints match, 1 a property faile
 export function register(program: Command): void {
   program
     .command('compare')
-    .description(
-      'Runs tasks on the simulated scheduler under each coordinator, injects random faults, and compares the results.',
-    )
+    .description('Runs the same tasks and faults on each coordinator in the simulator, and compares outages and harm.')
     .option('--tasks <file>', 'task definitions in YAML or JSON (default: built-in tasks)')
     .addOption(
       new Option('--coordinators <names...>', 'coordinators to compare')
         .choices(COMPARED_COORDINATORS)
         .default(['raft', 'lease', 'gossip'], 'raft lease gossip'),
     )
-    .option('-s, --seeds <A..B>', 'seeds to run under each coordinator', seedRange, '1..60')
+    .addOption(
+      new Option('--situations <names...>', 'situations to run (default: all, or leader-cut-off with --real)').choices(
+        SITUATION_NAMES,
+      ),
+    )
+    .option('-s, --seeds <A..B>', 'seeds to run in each situation', seedRange, '1..20')
     .option('-w, --workers <K>', 'number of worker threads (default: one per core)', wholeNumber(1, 256))
     .option(
       '--thread-seeds <N>',
-      'number of seeds to rerun with one thread per node, as a determinism check',
+      'number of seeds of the first situation to rerun with one thread per node, as a determinism check',
       wholeNumber(0, 100),
       2,
     )
@@ -44,7 +48,7 @@ export function register(program: Command): void {
       wholeNumber(1, 3_600_000),
     )
     .addOption(
-      new Option('--real', 'partition the leader both in the simulator and on real processes (Linux only)').conflicts([
+      new Option('--real', 'run the situations both in the simulator and on real processes (Linux only)').conflicts([
         'tasks',
         'workers',
         'threadSeeds',
@@ -54,12 +58,13 @@ export function register(program: Command): void {
       ]),
     )
     .addOption(
-      new Option('--runs <N>', `with --real: number of real runs per coordinator (default: ${REAL_RUNS})`).argParser(
-        wholeNumber(1, 1000),
-      ),
+      new Option(
+        '--runs <N>',
+        `with --real: number of real runs per coordinator and situation (default: ${REAL_RUNS})`,
+      ).argParser(wholeNumber(1, 1000)),
     )
-    .option('--report <file>', 'write a self-contained HTML report with plots and diagrams of the worst seeds')
-    .option('-o, --out <folder>', 'folder for the artifacts of failed seeds', 'orrery-out')
+    .option('--report <file>', 'write a self-contained HTML report with a timeline of each situation')
+    .option('-o, --out <folder>', 'folder for the artifacts of failed runs and of the longest outages', 'orrery-out')
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: CompareFlags) => {

@@ -5,16 +5,14 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import type { EndedCommand } from '../../command-line.fixture.js';
-import { sized } from '../../../test-support/long-run.fixture.js';
+import type { Comparison } from '../../../web/report/comparison.js';
 
 const MAIN = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url));
-/** These tasks simulate faster than the built-in ones. */
-const TASKS = fileURLToPath(new URL('../../../examples/tasks.yaml', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'orrery-compare-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 writeFileSync(join(folder, 'one.yaml'), 'tasks: [{ id: a, schedule: now, run: { shell: "true" } }]');
-const SHORT = '--tasks one.yaml --coordinators gossip --seeds 1..1 --thread-ms 100'.split(' ');
+const SHORT = '--tasks one.yaml --coordinators gossip --situations leader-dies --seeds 1..1 --thread-ms 100'.split(' ');
 
 const compare = (...args: readonly string[]) => compareWith({}, ...args);
 
@@ -49,68 +47,53 @@ function divergingLate(): NodeJS.ProcessEnv {
   return { NODE_OPTIONS: `--import=${pathToFileURL(file).href}` };
 }
 
-interface Document {
-  readonly worst: readonly Readonly<Record<string, unknown>>[];
-}
-
 describe('orrery compare', () => {
-  it('prints the table before it reruns a seed in threads, and then shows both fingerprints', async () => {
-    const args = '--tasks one.yaml --coordinators gossip --seeds 1..1 --thread-seeds 1 --json -'.split(' ');
-    const { stderr } = await compare(...args);
-    expect(stderr).toMatch(
-      /\tgossip\n[^]*rerunning 1 seed[^]*\nscheduler-gossip\t1\t(\w+)\t\1\ndeterminism check passed/,
-    );
+  it('prints its tables first, and says last how much it repeated on threads', async () => {
+    const { stdout, stderr } = await compare(...SHORT.slice(0, -2), '--json', '-');
+    expect(stderr).toMatch(/\tgossip\t[^]*rerunning 1 seed[^]*\ndeterminism check passed: 1 of 1 run .*, in full\n$/);
+    const [check] = (JSON.parse(stdout) as Comparison).placements;
+    expect(check?.threads).toBe(check?.inline);
   });
 
-  it('reruns only the start of a seed with --thread-ms, and says so', async () => {
-    const args = '--tasks one.yaml --coordinators lease gossip --seeds 1..1 --thread-ms 1500'.split(' ');
-    const { stdout } = await compare(...args);
-    expect(stdout.match(/^scheduler-\w+\t1 \(first 1\.5 s\)\t(\w+)\t\1$/gm)).toHaveLength(2);
+  it('repeats only the start of a run with --thread-ms, and needs no temporary folder', async () => {
+    const missing = join(folder, 'one.yaml', 'tmp');
+    const { stdout, stderr } = await compareWith({ TMPDIR: missing, TEMP: missing }, ...SHORT);
+    expect(stdout, stderr).toMatch(/\ndeterminism check passed: .*, for the first 0% of their time\n$/);
   });
 
-  it('fails if the traced seed has another fingerprint', async () => {
+  it('fails if the longest outage has another fingerprint when it is repeated', async () => {
     const { code, stdout, stderr } = await compareWith(divergingLate(), ...SHORT, '--json', '-');
-    expect(stderr).toContain('seed 1 is not deterministic: fingerprint run1, then run2');
+    expect(stderr).toMatch(/seed 1 is not deterministic: fingerprint run\d, then run\d/);
     expect(code).toBe(3);
     expect(stderr).not.toContain('determinism check passed');
     expect(stdout).toMatch(/"failedSeeds": \[\s*1\s*\]/);
   });
 
   it('notices a difference after --thread-ms without a report', async () => {
-    const { code, stdout } = await compareWith(divergingLate(), ...SHORT);
-    expect(code).not.toBe(0);
-    expect(stdout).toContain('when run twice');
+    expect((await compareWith(divergingLate(), ...SHORT)).code).toBe(3);
   });
 
-  it('needs no temporary folder', async () => {
-    const missing = join(folder, 'one.yaml', 'tmp');
-    const { stdout, stderr } = await compareWith({ TMPDIR: missing, TEMP: missing }, ...SHORT);
-    expect(stdout, stderr).toContain('determinism check passed');
-  });
-
-  it('reports the worst seed of each coordinator in its JSON output, with a replay command', async () => {
-    const args = ['--seeds', sized('1..1', '1..2'), '--thread-seeds', '0', '--workers', '1', '--out', 'found'];
-    const { stdout, stderr } = await compare(
-      ...args,
-      ...sized(['--tasks', TASKS], []),
-      '--json',
-      '-',
-      '--report',
-      'report.html',
-    );
-    expect(stderr).not.toContain('error');
-    const { worst } = JSON.parse(stdout) as Document;
-    expect(worst.map(({ coordinator }) => coordinator)).toEqual(['raft', 'lease', 'gossip']);
+  it('gives each coordinator the same faults, takes one sample per run, and saves the longest outage', async () => {
+    const args = '--tasks one.yaml --coordinators raft lease --situations leader-dies majority-lost --seeds 6..6';
+    const outputs = '--thread-seeds 0 --workers 1 --out found --json - --report report.html';
+    const { code, stdout, stderr } = await compare(...args.split(' '), ...outputs.split(' '));
+    expect(code, stderr).toBe(0);
+    const { situations, worst } = JSON.parse(stdout) as Comparison;
     const report = readFileSync(join(folder, 'report.html'), 'utf8');
-    for (const { coordinator, seed, why, atMs, endMs, nodes, replayCommand, ...rest } of worst) {
-      expect(rest).toEqual({});
-      expect([1, 2]).toContain(seed);
-      expect(why).toMatch(/\.$/);
-      expect(atMs).toBeLessThanOrEqual(endMs as number);
-      expect((nodes as readonly string[]).length).toBeGreaterThan(2);
-      expect(report).toContain(`${String(coordinator)}, seed ${String(seed)}, the whole run`);
-      const file = String(replayCommand).split(' ').at(-1)!;
-      expect(JSON.parse(readFileSync(join(folder, file), 'utf8'))).toMatchObject({ seed });
+    for (const { coordinator, why, replayCommand } of worst) {
+      const cells = situations.flatMap(({ coordinators }) =>
+        coordinators.filter((one) => one.coordinator === coordinator),
+      );
+      expect(cells.map(({ samples }) => samples.map(({ faults }) => faults.map(({ kind }) => kind)))).toEqual([
+        [['crash']],
+        [['crash', 'crash']],
+      ]);
+      const longest = `${(Math.max(...cells.flatMap(({ samples }) => samples.map((one) => one.outageMs))) / 1000).toFixed(1)} s`;
+      expect(why).toContain(longest);
+      expect(stderr).toContain(`\t${longest}`);
+      expect(report).toContain(`<b>${coordinator}</b>, seed 6: ${longest} without service`);
+      expect(replayCommand).toMatch(/replay found.compare-\w+-6\.json$/);
     }
+    expect(worst.map(({ coordinator }) => coordinator)).toEqual(['raft', 'lease']);
   });
 });

@@ -1,8 +1,10 @@
 import type { ComparedCoordinator } from '../../../props/trials/cluster/coordinators.js';
+import type { SituationName } from '../../../web/report/comparison.js';
 
 export interface CompareFlags {
   readonly tasks?: string;
   readonly coordinators: readonly ComparedCoordinator[];
+  readonly situations?: readonly SituationName[];
   readonly seeds: string;
   readonly workers?: number;
   readonly threadSeeds: number;

@@ -1,37 +1,41 @@
-import { checkedSeed, type CoordinatorFigures, type PlacementCheck } from '../../../web/report/comparison.js';
-import { SUMMARY_NOTES, SUMMARY_ROWS } from '../../../web/report/summary-rows.js';
 import { printTable, type Output } from '../../../terminal/output.js';
+import { SITUATIONS } from '../../../web/report/compare/descriptions.js';
+import * as summary from '../../../web/report/compare/summary.js';
+import type { Comparison } from '../../../web/report/comparison.js';
 
-export function printComparison(output: Output, figures: readonly CoordinatorFigures[]): void {
+export function printComparison(output: Output, comparison: summary.Results): void {
+  const { situations, figures } = comparison;
+  const { bold, dim } = output.colours;
   const heads = ['', ...figures.map(({ coordinator }) => coordinator)];
-  const rows = SUMMARY_ROWS.map(({ name, read }) => [name, ...figures.map((one: CoordinatorFigures) => read(one))]);
-  printTable(output, heads, rows);
-  for (const note of SUMMARY_NOTES) output.print(output.colours.dim(note));
+  const runs = summary.runsPerCell(comparison);
+  const outages = situations.map((result) => [
+    SITUATIONS[result.situation].label,
+    ...result.coordinators.map(summary.outageCell),
+    summary.rankingCell(result),
+  ]);
+  output.print(`${bold('Time without service')}: the median (and range) of ${runs}`);
+  printTable(output, [...heads, 'shortest first'], outages);
+  if (outages.flat().some((cell) => cell.endsWith('*'))) output.print(dim(summary.STAR_NOTE));
+  const storeNote = summary.storeNote(figures);
+  if (storeNote !== undefined) output.print(dim(storeNote));
+  const harm = situations.map(({ situation, coordinators }) => [
+    SITUATIONS[situation].label,
+    ...coordinators.map(({ samples }) => summary.harmCell(samples)),
+  ]);
+  output.print('');
+  output.print(`${bold('Tasks lost / run twice / applied twice')}: the totals of ${runs}`);
+  printTable(output, heads, [...harm, ...summary.totalRows(comparison)]);
+  output.print(dim(summary.FENCING_NOTE));
+  output.print('');
+  for (const { question, answer, evidence } of summary.answersOf(comparison))
+    output.print(`${bold(`${question}: ${answer}`)} (${evidence})`);
 }
 
-/** Prints whether the seeds had the same fingerprints with one thread per node. */
-export function printPlacementChecks(output: Output, placements: readonly PlacementCheck[]): void {
-  if (placements.length === 0) return;
-  const different = placements.filter(({ inline, threads }) => inline !== threads);
-  if (different.length === 0) {
-    const rows = placements.map((check) => [check.scenario, checkedSeed(check), check.inline, check.threads]);
-    printTable(
-      output,
-      ['scenario', 'seed', 'fingerprint (hash of all events) on one thread', 'with one thread per node'],
-      rows,
-    );
-    const seeds = placements.map(({ scenario, seed }) => `${scenario} ${seed}`).join(', ');
-    output.print(
-      output.colours.green(
-        `determinism check passed: same fingerprints inline and with one thread per node (${seeds})`,
-      ),
-    );
-  }
-  for (const { scenario, seed, inline, threads } of different) {
-    output.print(
-      output.colours.red(
-        `${scenario}, seed ${seed} is not deterministic: fingerprint ${inline} inline, ${threads} with one thread per node`,
-      ),
-    );
-  }
+/** Prints the last line, which says how much was checked on threads. */
+export function printDeterminism(output: Output, comparison: Comparison, isDeterministic: boolean): void {
+  const { green, red } = output.colours;
+  const coverage = summary.threadCoverage(comparison);
+  if (!isDeterministic) output.print(red(`determinism check failed: ${coverage}`));
+  else if (comparison.placements.length === 0) output.print(coverage);
+  else output.print(green(`determinism check passed: ${coverage}`));
 }

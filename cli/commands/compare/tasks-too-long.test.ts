@@ -6,7 +6,7 @@ import { DEFAULT_RETRY, DEFAULT_SIMULATE, type TaskDefinition } from '../../../s
 import { DEFAULT_TASKS } from '../../../props/scheduler/index.js';
 import { tasksTooLong } from './tasks-too-long.js';
 
-const FRAME = { healMs: 30_000, copies: 3, slots: 24 };
+const FRAME = { healMs: 30_000, slots: 8 };
 const EXAMPLES = 'examples/tasks.yaml';
 
 function task(changes: Partial<TaskDefinition>): TaskDefinition {
@@ -62,11 +62,9 @@ function failing(failFirst: number, durationMs = 100): Partial<TaskDefinition> {
   return { simulate: { ...DEFAULT_SIMULATE, minDurationMs: durationMs, maxDurationMs: durationMs, failFirst } };
 }
 
-it("tasks that exceed the cluster's slots cannot be compared", () => {
+it("tasks that exceed a member's slots cannot be compared", () => {
   const many = Array.from({ length: 40 }, (_, n) => task({ id: `t${n}`, ...works(10_000) }));
-  expect(tasksTooLong(many, FRAME)).toEqual([
-    expect.stringMatching(/^40 tasks, submitted 3 times each, need up to 20 min/),
-  ]);
+  expect(tasksTooLong(many, FRAME)).toEqual([expect.stringMatching(/^40 tasks need up to 6 min 40 s/)]);
   expect(tasksTooLong(many.slice(0, 20), FRAME)).toEqual([]);
 });
 

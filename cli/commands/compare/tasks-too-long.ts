@@ -16,9 +16,7 @@ const SHOWN_MAX = 10;
 export interface RunFrame {
   /** The time from the last submission to the end of the simulation. */
   readonly healMs: number;
-  /** How many times each non-cron task is submitted. */
-  readonly copies: number;
-  /** The number of attempts that can run concurrently in the whole cluster. */
+  /** The number of attempts that can run concurrently on one member, which is all that some situations leave. */
   readonly slots: number;
 }
 
@@ -62,12 +60,12 @@ function runTooLong(task: TaskDefinition, { healMs }: RunFrame): string | undefi
   );
 }
 
-function togetherTooLong(tasks: readonly TaskDefinition[], { healMs, copies, slots }: RunFrame): readonly string[] {
+function togetherTooLong(tasks: readonly TaskDefinition[], { healMs, slots }: RunFrame): readonly string[] {
   const submitted = tasks.filter(({ schedule }) => schedule.kind !== 'cron');
-  const workMs = submitted.reduce((sum, task) => sum + copies * timingsOf(task).workMs, 0);
+  const workMs = submitted.reduce((sum, task) => sum + timingsOf(task).workMs, 0);
   if (workMs <= slots * healMs) return [];
   return [
-    `${submitted.length} tasks, submitted ${copies} times each, need up to ${formatDuration(workMs)} of work, but the simulated cluster's ` +
+    `${submitted.length} tasks need up to ${formatDuration(workMs)} of work, but a simulated member's ` +
       `${slots === 1 ? '1 slot provides' : `${slots} slots provide`} ${formatDuration(slots * healMs)}. Compare fewer tasks, or shorten simulate.duration.`,
   ];
 }

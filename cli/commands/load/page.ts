@@ -1,10 +1,9 @@
 import { scaleLinear, scaleLog } from 'd3-scale';
 import { curveStepAfter, line } from 'd3-shape';
 import { barPlot } from '../../../web/report/bar-plot.js';
-import { durationLabel } from '../../../web/report/distribution-plot.js';
 import { htmlPage } from '../../../web/report/html-page.js';
 import { element, escapeText, textElement } from '../../../web/report/markup.js';
-import { formatCount, formatNumber } from '../../../terminal/output.js';
+import { formatCount, formatDuration, formatNumber } from '../../../terminal/output.js';
 import type { LoadFigures } from '../../../props/trials/load/figures.js';
 import { summaryRows } from './summary.js';
 
@@ -46,7 +45,7 @@ export function loadPage(all: readonly LoadFigures[], memberCount: number): stri
 
 function histogramPlot(title: string, figures: LoadFigures, until: 'accepted' | 'done'): string {
   const bars = figures[until].histogram.map(({ upToMs, count }) => ({
-    name: `≤ ${durationLabel(upToMs)}`,
+    name: `≤ ${formatDuration(upToMs)}`,
     cssClass: figures.mode,
     value: count,
     label: formatNumber(count),
@@ -61,7 +60,7 @@ function timelinePlot(title: string, { mode, slowestMsBySecond, leaderChanges }:
   const y = scaleLog([1, 10 ** decades], [bottom, top]).clamp(true);
   const rules = Array.from({ length: decades + 1 }, (_, decade) => 10 ** decade).flatMap((valueMs) => [
     element('line', { x1: left, x2: right, y1: y(valueMs), y2: y(valueMs), class: 'rule' }),
-    textElement(left - 6, y(valueMs) + 4, durationLabel(valueMs), { 'text-anchor': 'end' }),
+    textElement(left - 6, y(valueMs) + 4, formatDuration(valueMs), { 'text-anchor': 'end' }),
   ]);
   const axis = x
     .ticks(6)

@@ -1,93 +1,57 @@
-import { factOf, schedulerFigures } from '../../scheduler/index.js';
-import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { randomStream } from '../../../runtime/random.js';
-import type { Gauge, Setup } from '../../../sim/index.js';
-import { memberNames } from '../cluster/checked-cluster.js';
-import { trialTask } from '../cluster/tasks.js';
-import type { ComparedCoordinator } from '../cluster/coordinators.js';
+import type { TaskDefinition } from '../../../scheduler/index.js';
+import { cron, task } from '../../scheduler/workloads/tasks/default-tasks.js';
 
 /**
- * This experiment runs both in the simulator and on real processes. Tasks arrive at a steady rate. A partition then
- * cuts the leader off from all other nodes. The leader can still reach the clients and the mock external service.
- * Finally the network heals, and the load continues briefly.
+ * The experiment of `orrery compare`, for the simulator and for real processes. Once the cluster has formed, probes run
+ * at a steady rate. The faults start after a lead-in, and the probes continue briefly after the faults have ended.
  */
 export const EXPERIMENT = Object.freeze({
-  members: memberNames(3),
-  task: trialTask('work', 500),
-  perSecond: 5,
-  partitionMs: 12_000,
-  afterwardsMs: 2000,
+  members: Object.freeze(['n1', 'n2', 'n3']),
+  /** The extra node of the lease and etcd coordinators. */
+  store: 'store',
+  /** The slots of each member. With this many, a task does not wait for capacity, which would look like an outage. */
+  slots: 64,
+  leadInMs: Object.freeze({ min: 1200, max: 2200 }),
+  /** Long enough for every coordinator to replace its leader. */
+  faultMs: 8000,
+  afterwardsMs: 1000,
 });
 
-/**
- * How long the load runs before the partition. It varies by seed, so that the partition hits heartbeats and leases at
- * different phases.
- */
-export function leadInMs(seed: number): number {
-  return randomStream(`partition/${seed}`).between(2000, 3000);
+/** By this simulated time, every coordinator has a leader and has reached its cluster version. The load starts here. */
+export const FORMED_MS = 4000;
+/** The simulated time of the last submission. */
+export const LOAD_END_MS = FORMED_MS + EXPERIMENT.leadInMs.max + EXPERIMENT.faultMs + EXPERIMENT.afterwardsMs;
+/** How long a simulation waits for its tasks after the last submission. */
+export const HEAL_MS = 30_000;
+
+/** A task whose runs are due at a fixed rate, so that a gap between their starts shows an outage. */
+export interface Probe {
+  readonly definition: TaskDefinition;
+  readonly everyMs: number;
 }
 
-/**
- * Measured values, keyed by measurement name. Each experiment contributes one value per measurement, or none if the
- * measured event never happened.
- */
-export type Figures = Readonly<Record<string, readonly number[]>>;
-
-/**
- * Measures how a cluster reacts when its leader is partitioned. The leader is the node that runs the dispatcher. Gossip
- * has no dispatcher, so there it is the node that runs the planner. Two measurements are added to those of
- * `schedulerFigures`:
- * - `takeOverMs`: the time from the start of the partition until another member becomes the leader.
- * - `standstillMs`: the longest period during the partition in which no other member completed a task.
- */
-export class PartitionGauge {
-  /**
-   * The partitioned node, and when the partition started. The time is virtual in the simulator and comes from `nowMs`
-   * on real processes, like the timestamps of observations.
-   */
-  cut: { readonly node: string; readonly atMs: number } | undefined;
-  readonly #role: 'planner' | 'dispatcher';
-  readonly #leaders = new Set<string>();
-  readonly #successesMs: number[] = [];
-  readonly #takeOversMs: number[] = [];
-
-  constructor(coordinator: ComparedCoordinator) {
-    this.#role = coordinator === 'gossip' ? 'planner' : 'dispatcher';
-  }
-
-  get leader(): string | undefined {
-    return [...this.#leaders].at(-1);
-  }
-
-  /** Creates the `Gauge` that takes the measurements. Use it for only one run. */
-  readonly gauge = (setup: Setup): Gauge => {
-    const scheduler = schedulerFigures(setup);
-    return {
-      observe: (record) => {
-        scheduler.observe(record);
-        this.#observe(record);
-      },
-      end: (end) => {
-        const endsMs = [...this.#successesMs, EXPERIMENT.partitionMs].sort((a, b) => a - b);
-        const gapsMs = endsMs.map((atMs, index) => atMs - (endsMs[index - 1] ?? 0));
-        return {
-          ...scheduler.end(end),
-          takeOverMs: this.#takeOversMs.slice(0, 1),
-          standstillMs: [Math.max(...gapsMs)],
-        };
-      },
-    };
+function probeTask(id: string, workMs: number, schedule: TaskDefinition['schedule']): TaskDefinition {
+  const simulate = { minDurationMs: workMs, maxDurationMs: workMs };
+  return {
+    ...task(id, { schedule, simulate, leaseMs: 3000, maxAttempts: 100 }),
+    executor: { kind: 'function', name: 'work', input: { workMs } },
   };
+}
 
-  #observe(record: ObservedRecord): void {
-    const isElected = factOf(record, `${this.#role}-active`) !== undefined;
-    if (isElected) this.#leaders.add(record.node);
-    if (factOf(record, `${this.#role}-inactive`) !== undefined) this.#leaders.delete(record.node);
-    if (this.cut === undefined || record.node === this.cut.node) return;
-    const sinceMs = Math.round(record.atUs / 1000 - this.cut.atMs);
-    if (sinceMs < 0) return;
-    if (isElected) this.#takeOversMs.push(sinceMs);
-    const isSuccess = factOf(record, 'attempt-reported')?.outcome === 'succeeded';
-    if (isSuccess && sinceMs < EXPERIMENT.partitionMs) this.#successesMs.push(sinceMs);
-  }
+/** A cluster can run submitted tasks while its schedules stand still, so each has a probe. */
+export const PROBES: Readonly<Record<'submitted' | 'scheduled', Probe>> = Object.freeze({
+  submitted: { definition: probeTask('orrery-probe', 500, { kind: 'now' }), everyMs: 333 },
+  scheduled: { definition: probeTask('orrery-tick', 0, cron('* * * * * *', { overlap: 'allow' })), everyMs: 1000 },
+});
+
+/** The time from the first probe to the first fault. It varies, so that faults hit heartbeats at different phases. */
+export function leadInMs(seed: number): number {
+  const { min, max } = EXPERIMENT.leadInMs;
+  return randomStream(`${seed}/lead-in`).between(min, max);
+}
+
+/** The simulated time of a seed's first fault. */
+export function firstFaultMs(seed: number): number {
+  return FORMED_MS + leadInMs(seed);
 }

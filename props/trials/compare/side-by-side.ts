@@ -1,29 +1,32 @@
-import { percentile } from '../../../web/report/comparison.js';
+import { percentile, type Sample } from '../../../web/report/comparison.js';
 import { formatDuration, formatNumber } from '../../../terminal/output.js';
 import { required } from '../../required.js';
-import type { Figures } from './experiment.js';
 
 /** The simulated and real values of one measurement. Each experiment contributes at most one value. */
 export interface Pair {
-  readonly figure: string;
+  readonly figure: Figure;
   readonly simulated: readonly number[];
   readonly real: readonly number[];
 }
 
-const NAMES: Readonly<Record<string, string>> = Object.freeze({
-  tasksAccepted: 'tasks accepted',
-  tasksLost: 'tasks lost',
-  executedTwice: 'tasks executed twice',
-  effectsRefused: 'duplicate effects blocked by fencing',
-  standstillMs: 'longest gap without a completed task',
-  takeOverMs: 'time until a new leader',
-  splitBrainMs: 'time with two would-be leaders',
-});
+type Figure = Exclude<keyof Sample, 'seed' | 'faults' | 'timeline'>;
+
+const NAMES: ReadonlyMap<Figure, string> = new Map([
+  ['outageMs', 'time without service'],
+  ['standstillMs', 'the same for submitted tasks only'],
+  ['takeOverMs', 'time until a new leader'],
+  ['splitBrainMs', 'time with two leaders'],
+  ['tasksAccepted', 'tasks accepted'],
+  ['tasksLost', 'tasks lost'],
+  ['executedTwice', 'tasks run twice'],
+  ['effectsTwice', 'effects applied twice'],
+  ['effectsRefused', 'repeats fenced'],
+]);
 /** Medians that differ by more than this factor are also compared with the range of the simulated values. */
 const CLOSE_FACTOR = 2;
 
-export function pairsOf(simulated: readonly Figures[], real: readonly Figures[]): readonly Pair[] {
-  return Object.keys(NAMES).map((figure) => ({
+export function pairsOf(simulated: readonly Sample[], real: readonly Sample[]): readonly Pair[] {
+  return [...NAMES.keys()].map((figure) => ({
     figure,
     simulated: simulated.flatMap((run) => run[figure] ?? []),
     real: real.flatMap((run) => run[figure] ?? []),
@@ -38,7 +41,7 @@ export function rowOf(pair: Pair): readonly string[] {
     const at = (percent: number): string => format(required(percentile(values, percent), 'a percentile'));
     return at(0) === at(100) ? at(50) : `${at(50)} (${at(0)} to ${at(100)})`;
   };
-  return [required(NAMES[pair.figure], pair.figure), cell(pair.simulated), cell(pair.real), distanceOf(pair)];
+  return [required(NAMES.get(pair.figure), pair.figure), cell(pair.simulated), cell(pair.real), distanceOf(pair)];
 }
 
 /** Describes how far apart the two medians are, as in `x 1.3`. The factor is the larger divided by the smaller. */

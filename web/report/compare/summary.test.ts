@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+import type { Comparison, CoordinatorFigures, CoordinatorName, Sample, SituationResult } from '../comparison.js';
+import { comparisonPage } from './page.js';
+import { answersOf, durationCell, rankingCell } from './summary.js';
+
+const NOTHING = {
+  tasksAccepted: 10,
+  tasksRefused: 0,
+  tasksLost: 0,
+  executedTwice: 0,
+  effectsTwice: 0,
+  effectsRefused: 0,
+  splitBrainMs: 0,
+};
+
+function sample(outageMs: number, index: number): Sample {
+  const scheduled = { startsMs: [-500, outageMs], outage: { fromMs: 0, toMs: outageMs } };
+  const timeline = { endMs: 20_000, leaders: [], submitted: { startsMs: [] }, scheduled };
+  return { ...NOTHING, seed: index + 1, outageMs, standstillMs: 0, faults: [], timeline };
+}
+
+function leaderDies(raftMs: readonly number[], leaseMs: readonly number[]): SituationResult {
+  const coordinators = [
+    { coordinator: 'raft', samples: raftMs.map(sample) },
+    { coordinator: 'lease', samples: leaseMs.map(sample) },
+  ] as const;
+  return { situation: 'leader-dies', coordinators };
+}
+
+function figures(coordinator: CoordinatorName, fields: Partial<CoordinatorFigures> = {}): CoordinatorFigures {
+  const rest = { scenario: '', consistency: '', effectOnce: '', seeds: 3, failedSeeds: [], simulatedMs: 0, wallMs: 0 };
+  return { ...NOTHING, ...rest, coordinator, ...fields };
+}
+
+describe('the summary of a comparison', () => {
+  it.each([
+    [[1000, 1200, 1900], [2000, 2500, 3000], 'raft < lease'],
+    [[4000, 4200, 4900], [2000, 2500, 3000], 'lease < raft'],
+    [[1000, 1200, 2100], [2000, 2500, 3000], 'no clear difference'],
+    [[1000, 1100, 1200], [1300, 1400, 1500], 'no clear difference'],
+    [[1000, 1200], [5000, 6000], ''],
+  ])('ranks %j and %j as "%s"', (raftMs, leaseMs, ranking) => {
+    expect(rankingCell(leaderDies(raftMs, leaseMs))).toBe(ranking);
+  });
+
+  it('shows a median and a range, and no percentile', () => {
+    expect([[3000, 1000, 2000], [2000], [0, 0]].map(durationCell)).toEqual(['2.0 s (1.0-3.0)', '2.0 s', 'none']);
+  });
+
+  it('lets measured harm decide which is safest, and the design only if the harm is equal', () => {
+    const safest = (raft: Partial<CoordinatorFigures>) =>
+      answersOf({ figures: [figures('raft', raft), figures('lease')], situations: [] })[0]?.answer;
+    expect([{}, { tasksLost: 1 }, { executedTwice: 1 }, { failedSeeds: [1] }].map(safest)).toEqual([
+      'raft',
+      'lease',
+      'lease',
+      'lease',
+    ]);
+  });
+
+  it("draws the run at the end of the table's range, with a legend, and escapes the name of the file", () => {
+    const comparison: Comparison = {
+      tasksFile: '<script>',
+      firstSeed: 1,
+      lastSeed: 3,
+      situations: [leaderDies([1000, 5000, 1200], [2000, 2500, 3000])],
+      figures: [figures('raft'), figures('lease')],
+      worst: [],
+      placements: [],
+      nodeVersion: '',
+      zoneDataVersion: '',
+    };
+    const page = comparisonPage(comparison);
+    expect(page).toContain('1.2 s (1.0-5.0)');
+    // The axis runs from -2 s to 10 s.
+    expect(page).toMatch(/seed 2: 5\.0 s without service.*?<rect x="16\.67%" width="41\.67%"[^>]*"outage"/);
+    expect(page).toContain('longest time without service</li>');
+    expect(page).not.toContain('<script>');
+  });
+});

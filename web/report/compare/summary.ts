@@ -1,0 +1,182 @@
+// The words and figures of a comparison, for both the terminal and the HTML report.
+import {
+  percentile,
+  total,
+  type Comparison,
+  type CoordinatorFigures,
+  type CoordinatorSamples,
+  type Counts,
+  type PlacementCheck,
+  type SituationResult,
+} from '../comparison.js';
+import { COORDINATORS, SITUATIONS } from './descriptions.js';
+import { outageAt, RANKED_FROM_RUNS, rankingOf } from './ranking.js';
+
+/** The part of a comparison that is known before any run is repeated. */
+export type Results = Pick<Comparison, 'figures' | 'situations'>;
+
+const LIST = new Intl.ListFormat('en-GB');
+const HARM = Object.freeze(['tasksLost', 'executedTwice', 'effectsTwice'] as const);
+const NOT_APPLICABLE = '-';
+
+export function seconds(durationMs: number): string {
+  return `${(durationMs / 1000).toFixed(1)} s`;
+}
+
+function counted(count: number, noun: string): string {
+  return `${count.toLocaleString('en-GB')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Formats the median and the range, such as `1.7 s (1.6-1.8)`. */
+export function durationCell(valuesMs: readonly number[]): string {
+  if (valuesMs.length === 0) return NOT_APPLICABLE;
+  const at = (percent: number): string => ((percentile(valuesMs, percent) ?? 0) / 1000).toFixed(1);
+  if (valuesMs.every((valueMs) => valueMs === 0)) return 'none';
+  return at(0) === at(100) ? `${at(50)} s` : `${at(50)} s (${at(0)}-${at(100)})`;
+}
+
+/** Adds a star if submitted tasks kept starting in every run. */
+export function outageCell({ samples }: CoordinatorSamples): string {
+  const isSchedulesOnly =
+    samples.some(({ outageMs }) => outageMs > 0) && samples.every((one) => one.standstillMs === 0);
+  return `${durationCell(samples.map(({ outageMs }) => outageMs))}${isSchedulesOnly ? ' *' : ''}`;
+}
+
+export function rankingCell(result: SituationResult): string {
+  const groups = rankingOf(result);
+  if (groups.length === 1) return 'no clear difference';
+  return groups.map((group) => group.join(' = ')).join(' < ');
+}
+
+export function harmCell(samples: readonly Counts[]): string {
+  return samples.length === 0 ? NOT_APPLICABLE : HARM.map((field) => total(samples, field)).join(' / ');
+}
+
+export function hasHarm(samples: readonly Counts[]): boolean {
+  return HARM.some((field) => total(samples, field) > 0);
+}
+
+/** The rows below the situations in the table of harm. */
+export function totalRows({ figures, situations }: Results): readonly (readonly string[])[] {
+  // A coordinator with a store has one more situation, so its totals would suggest another workload.
+  const perRun = (field: keyof Counts) => (one: CoordinatorFigures) => {
+    const own = situations.flatMap(({ coordinators }) =>
+      coordinators.filter((each) => each.coordinator === one.coordinator),
+    );
+    return Math.round(one[field] / Math.max(1, own.flatMap(({ samples }) => samples).length));
+  };
+  const row = (label: string, read: (one: CoordinatorFigures) => number): readonly string[] => [
+    label,
+    ...figures.map((one) => read(one).toLocaleString('en-GB')),
+  ];
+  return [
+    row('accepted per run', perRun('tasksAccepted')),
+    ...(total(figures, 'tasksRefused') > 0 ? [row('refused per run', perRun('tasksRefused'))] : []),
+    row('repeats fenced', (one) => one.effectsRefused),
+    row('seeds failed', (one) => one.failedSeeds.length),
+  ];
+}
+
+/** The number of samples in a cell. It differs between cells only if a run did not finish. */
+export function runsPerCell({ situations }: Pick<Comparison, 'situations'>): string {
+  const sizes = situations.flatMap(({ coordinators }) => coordinators.map(({ samples }) => samples.length));
+  const most = Math.max(0, ...sizes);
+  const least = Math.min(most, ...sizes.filter((size) => size > 0));
+  return `${least === most ? '' : `${least} to `}${counted(most, 'run')}`;
+}
+
+export const STAR_NOTE = '* Only schedules stopped. Submitted tasks kept starting.';
+export const FENCING_NOTE =
+  'Every coordinator retries an interrupted task. "Repeats fenced" counts the second effects that the target of the tasks refused.';
+
+/** Says what stands for the store, if a coordinator has one. */
+export function storeNote(figures: readonly CoordinatorFigures[]): string | undefined {
+  const names = figures.map(({ coordinator }) => coordinator).filter((name) => name === 'lease' || name === 'etcd');
+  if (names.length === 0) return undefined;
+  return `The store of ${LIST.format(names)} is one extra simulated node, which fails only in "${SITUATIONS['store-dies'].label}". Raft and gossip have none.`;
+}
+
+export interface Answer {
+  readonly question: string;
+  /** The coordinators' names, or why there is no answer. */
+  readonly answer: string;
+  readonly evidence: string;
+  /** How each coordinator's design explains the evidence. */
+  readonly reasons: readonly string[];
+}
+
+/** Says which coordinator is safest and which recovers fastest. One coordinator alone gets no answers. */
+export function answersOf({ figures, situations }: Results): readonly Answer[] {
+  if (figures.length < 2) return [];
+  const leaderDies = situations.find(({ situation }) => situation === 'leader-dies');
+  return [safest(figures), ...(leaderDies === undefined ? [] : [fastest(leaderDies)])];
+}
+
+function safest(figures: readonly CoordinatorFigures[]): Answer {
+  const criteria: readonly ((one: CoordinatorFigures) => number)[] = [
+    (one) => one.failedSeeds.length,
+    (one) => one.tasksLost + one.effectsTwice,
+    (one) => one.executedTwice,
+    (one) => COORDINATORS[one.coordinator].risk,
+  ];
+  const best = criteria.reduce(
+    (left, read) => left.filter((one) => read(one) === Math.min(...left.map(read))),
+    figures,
+  );
+  const harmless = figures.filter((one) => !hasHarm([one]));
+  const evidence = [
+    ...(harmless.length > 0 ? [`${namesOf(harmless)} lost no task and ran none twice`] : []),
+    ...figures.filter((one) => hasHarm([one])).map(harmClause),
+  ];
+  return {
+    question: 'Safest',
+    answer: namesOf(best),
+    evidence: evidence.join('; '),
+    reasons: figures.map(({ coordinator }) => `${coordinator} ${COORDINATORS[coordinator].storage}`),
+  };
+}
+
+function harmClause({ coordinator, tasksLost, executedTwice, effectsTwice }: CoordinatorFigures): string {
+  const clauses = [
+    ...(tasksLost > 0 ? [`lost ${counted(tasksLost, 'task')}`] : []),
+    ...(executedTwice > 0 ? [`ran ${counted(executedTwice, 'task')} twice`] : []),
+    ...(effectsTwice > 0 ? [`applied ${counted(effectsTwice, 'effect')} twice`] : []),
+  ];
+  return `${coordinator} ${LIST.format(clauses)}`;
+}
+
+function fastest(result: SituationResult): Answer {
+  const [first, second] = rankingOf(result);
+  const sorted = result.coordinators.filter(({ samples }) => samples.length > 0);
+  sorted.sort((a, b) => outageAt(a, 50) - outageAt(b, 50));
+  const unranked = first === undefined ? `unknown with fewer than ${RANKED_FROM_RUNS} seeds` : 'no clear difference';
+  const times = sorted.map((one) => `${seconds(outageAt(one, 50))} on ${one.coordinator}`);
+  return {
+    question: 'Fastest to recover from a dead leader',
+    answer: first === undefined || second === undefined ? unranked : LIST.format(first),
+    evidence: `full service was back after ${LIST.format(times)}`,
+    reasons: sorted.map(({ coordinator }) => `${coordinator} ${COORDINATORS[coordinator].recovery}`),
+  };
+}
+
+function namesOf(figures: readonly CoordinatorFigures[]): string {
+  return LIST.format(figures.map(({ coordinator }) => coordinator));
+}
+
+/** Formats how much of its run a check covered, such as `first 10.0 s of 23.4 s`. */
+export function checkedPart({ cutAtMs = Infinity, simulatedMs }: PlacementCheck): string {
+  return cutAtMs < simulatedMs ? `first ${seconds(cutAtMs)} of ${seconds(simulatedMs)}` : `all ${seconds(simulatedMs)}`;
+}
+
+/** Says how much was repeated with one thread per node. */
+export function threadCoverage({ placements, situations }: Pick<Comparison, 'placements' | 'situations'>): string {
+  if (placements.length === 0) return 'no run was repeated with one thread per node';
+  const runs = situations.flatMap(({ coordinators }) => coordinators.flatMap(({ samples }) => samples)).length;
+  const sumMs = (read: (check: PlacementCheck) => number): number =>
+    placements.reduce((sum, one) => sum + read(one), 0);
+  const wholeMs = sumMs(({ simulatedMs }) => simulatedMs);
+  const checkedMs = sumMs(({ cutAtMs = Infinity, simulatedMs }) => Math.min(cutAtMs, simulatedMs));
+  const part =
+    checkedMs < wholeMs ? `for the first ${Math.floor((100 * checkedMs) / wholeMs)}% of their time` : 'in full';
+  return `${placements.length} of ${counted(runs, 'run')} repeated with one thread per node, ${part}`;
+}
