@@ -151,9 +151,11 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   }
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
-  // A plain dedupe key lasts as long again. A reusable one is free once the retry ends, but a signal's key then still
-  // leads to the run that got the signal, and from there to this retry.
-  const [keyMs, idMs] = hasReusableKey(task) ? [0, DURABLE_LIMITS.signalKeyMs] : [state.options.dedupeKeyMs, 0];
+  // A plain dedupe key lasts as long again. A reusable one does not, but its duplicates must find the retry while it
+  // lasts. A signal's key then still leads to the run that got the signal, and from there to this retry.
+  const [keyMs, idMs] = hasReusableKey(task)
+    ? [task.dedupeForMs ?? 0, DURABLE_LIMITS.signalKeyMs]
+    : [state.options.dedupeKeyMs, 0];
   const successors = [...ids].map((id) =>
     put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),
   );

@@ -159,7 +159,8 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     const hop = { executionId: next.executionId, triesLeft: LOOKUPS_MAX };
     return lookUp(context, state, { ...anyRun, ...hop, ...(duplicateOf !== undefined && { duplicateOf }) });
   }
-  if (duplicateOf !== undefined) return confirm(context, request, duplicateOf, true);
+  // A submission gets the latest retry, because the earlier runs have failed.
+  if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
   const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(done && { code: 'ended', reason }) });
 }

@@ -73,7 +73,10 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
     return createUnlessKeyIsHeld(context, state, submission, last.executionId);
   }
   const isHeld = last?.whileOpen === true ? openHolder !== undefined : last !== undefined && createdMs < last.untilMs;
-  const holderId = isHeld ? last?.executionId : plainHolder(state, submission.execution, plainOpen, plainDone);
+  const firstId = isHeld ? last?.executionId : plainHolder(state, submission.execution, plainOpen, plainDone);
+  // A duplicate gets the retry that continues the holder, unless that record belongs to an earlier holder of the key.
+  const isRetried = submission.signal === undefined && (plainRetry?.modRevision ?? 0) > (key?.modRevision ?? 0);
+  const holderId = firstId !== undefined && isRetried ? expiringKeyIn(plainRetry)?.executionId : firstId;
   if (isReusable) return takeOrJoin(context, state, continuation, { key, schedule, holderId });
   if (holderId !== undefined) return accept(context, state, submission, holderId, true);
   const noSchedule = scheduleAllowing(submission, schedule);

@@ -147,7 +147,8 @@ function finishSubmission(
   const hasRival =
     !isDone && rivalKeys(submission).some((key) => settled.results.some((one) => foundIn(one)?.key === key));
   if (hasRival) return accept(context, state, submission, submission.rivalId!, true);
-  const retryId = isDone || (open ?? done) ? undefined : retryAmong(run, settled.results);
+  // A duplicate gets the retry that continues its run. A signal finds its own way there, past the earlier signal keys.
+  const retryId = isDone || (open ?? (submission.signal && done)) ? undefined : retryAmong(run, settled.results);
   const hasRun = (open ?? done ?? retryId) !== undefined;
   const keysFull =
     isDone || hasRun ? undefined : settled.results.map(foundIn).find((one) => one?.key === KEYS.keysFull);
