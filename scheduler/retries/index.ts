@@ -60,6 +60,10 @@ export function hasSameInput(left: { executor: Executor }, right: { executor: Ex
   return plainEqual(inputIn(withExpandedInput(left).executor), inputIn(withExpandedInput(right).executor));
 }
 
+export function lacksInput({ executor }: TaskDefinition): boolean {
+  return [null, '', []].some((empty) => plainEqual(inputIn(executor), empty));
+}
+
 function inputIn(executor: Executor): Plain {
   if (executor.kind === 'function') return executor.input;
   if (executor.kind === 'http') return executor.body;

@@ -13,13 +13,23 @@ import {
   freshRetryId,
   freshSubmissionId,
   resumedCompensationId,
+  lacksInput,
   startsAfresh,
   whyNotRetriable,
 } from '../../scheduler/retries/index.js';
 import { isNamed, isObject, refusalOf, repeatedSteps, withUndoneSteps } from '../../scheduler/workflows/index.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
-import { orFailure, resultOf, runFinder, type AskScheduler, type SchedulerReply } from './replies.js';
+import {
+  orFailure,
+  resultOf,
+  resultOrThrow,
+  runFinder,
+  type AskScheduler,
+  type RequestFailure,
+  type SchedulerReply,
+} from './replies.js';
+import { previewOf, type RetryPreview } from './retry-preview.js';
 import { prepareJournal, type RetryRequest } from './step-retry.js';
 
 /*
@@ -34,37 +44,60 @@ type SendRetry = (request: RetryRequest) => Promise<SchedulerReply>;
  * @param send Passes the request to the API actor.
  */
 export async function retryOnce(ask: AskScheduler, send: SendRetry, request: RetryRequest): Promise<SchedulerReply> {
-  const reply = await orFailure(async () => {
-    const run = await runFinder(ask)(request.executionId);
-    if (run === null || isRememberedKey(run)) return send(request);
-    // The run can end before the API actor reads it, and its retry would then skip the checks below.
-    if (!isTerminal(run.state)) return refused(request, `it is still ${run.state}; wait for it to end, or cancel it`);
-    const reason = whyNotRetriable(run, request.fresh);
-    if (reason !== undefined) return refused(request, reason);
-    const isAfresh = startsAfresh(run, request);
-    // The stored input has its schema's defaults. So the caller's original input can look like a new one.
-    const isNewByInput = isAfresh && request.fresh !== true;
-    if (isNewByInput && lacksInput(request))
-      return refused(request, 'the definition has no input, but the run had one; add that input, or pass fresh');
-    if (isNewByInput && mayBeSameInput(run.task, correctedTask(run, request)))
-      return refused(
-        request,
-        'the input only adds or omits fields, so it may be the same work; omit it, or pass fresh',
-      );
-    const sendWithJournal: SendRetry = async (sent) => {
-      const first = await send(sent);
-      const needed = resultOf(first, 'journal-needed');
-      if (needed === undefined) return first;
-      const refusal = await prepareJournal(ask, sent, needed);
-      return typeof refusal === 'string' ? refused(sent, refusal) : send({ ...sent, hasJournal: true });
-    };
-    if (!isAfresh) return createOrFind(ask, sendWithJournal, request, run);
-    // The API actor refuses these, even if there is an earlier retry.
-    if (request.fromFailedStep === true || request.repeat !== undefined) return send(request);
-    return createOrFind(ask, send, { ...request, submissionId: freshSubmissionId(run) }, run);
-  });
+  const sendWithJournal: SendRetry = async (sent) => {
+    const first = await send(sent);
+    const needed = resultOf(first, 'journal-needed');
+    if (needed === undefined) return first;
+    const steps = await prepareJournal(ask, sent, needed);
+    return typeof steps === 'string' ? refused(sent, steps) : send({ ...sent, hasJournal: true });
+  };
+  const reply = await orFailure(() => sendIfAllowed(ask, sendWithJournal, request));
   const accepted = resultOf(reply, 'accepted');
   return accepted === undefined ? reply : { ok: true, result: { ...accepted, submissionId: request.submissionId } };
+}
+
+/** Takes the path of `retryOnce` up to the journal. Without its journal, the API actor creates no durable retry. */
+export function previewRetry(
+  ask: AskScheduler,
+  send: SendRetry,
+  executionId: string,
+  repeat?: readonly string[],
+): Promise<RetryPreview | RequestFailure> {
+  return orFailure(async () => {
+    const run = await runFinder(ask)(executionId);
+    if (run === null) return previewOf('there is no such run, or its history has been deleted');
+    if (run.task.durable !== true || run.task.executor.kind === 'workflow')
+      return previewOf('only a durable run has a preview');
+    if (resumedCompensationId(run) !== undefined)
+      return previewOf('a retry only resumes the compensation of this run, so it has no steps to preview');
+    const request = { type: 'retry-run', executionId, submissionId: 'preview', ...(repeat && { repeat }) } as const;
+    const reply = await sendIfAllowed(ask, send, request);
+    const result = resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
+    if (result.type === 'journal-needed') return previewOf(await prepareJournal(ask, request, result, true));
+    return previewOf(
+      'reason' in result ? result.reason : `it was already retried as ${resultOf(reply, 'accepted')?.executionId}`,
+    );
+  });
+}
+
+async function sendIfAllowed(ask: AskScheduler, send: SendRetry, request: RetryRequest): Promise<SchedulerReply> {
+  const run = await runFinder(ask)(request.executionId);
+  if (run === null || isRememberedKey(run)) return send(request);
+  // The run can end before the API actor reads it, and its retry would then skip the checks below.
+  if (!isTerminal(run.state)) return refused(request, `it is still ${run.state}; wait for it to end, or cancel it`);
+  const reason = whyNotRetriable(run, request.fresh);
+  if (reason !== undefined) return refused(request, reason);
+  if (!startsAfresh(run, request)) return createOrFind(ask, send, request, run);
+  const task = correctedTask(run, request);
+  // A definitions file seldom has the input that an application has submitted, so that is no request for new work.
+  if (request.fresh !== true && request.input === undefined && lacksInput(task))
+    return refused(request, 'the definition has no input, but the run had one; add that input, or pass fresh');
+  // The stored input has its schema's defaults. So the caller's original input can look like a new one.
+  if (request.fresh !== true && mayBeSameInput(run.task, task))
+    return refused(request, 'the input only adds or omits fields, so it may be the same work; omit it, or pass fresh');
+  // The API actor refuses these, even if there is an earlier retry.
+  if (request.fromFailedStep === true || request.repeat !== undefined) return send(request);
+  return createOrFind(ask, send, { ...request, submissionId: freshSubmissionId(run) }, run);
 }
 
 /** A run has at most one retry, because that retry may have undone or repeated its work. */
@@ -98,11 +131,6 @@ function isAnsweredBy(earlier: RunRecord, request: RetryRequest, run: RunRecord)
   if ((request.task ?? request.input) === undefined && (!asksForNewKeys || earlier.continued !== undefined))
     return true;
   return hasSameWork(earlier.task, correctedTask(run, request));
-}
-
-/** A definitions file seldom has the input that an application has submitted, so that is no request for new work. */
-function lacksInput({ task, input }: RetryRequest): boolean {
-  return input === undefined && task?.executor.kind === 'function' && task.executor.input === null;
 }
 
 function mayBeSameInput(left: TaskDefinition, right: TaskDefinition): boolean {

@@ -21,7 +21,7 @@ import { isTracing } from '../tracing/spans.js';
 import type { RetryPreview } from './retry-preview.js';
 import { list, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
-import { failure, orFailure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
+import { failure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { isWrite, rowOf } from './request-table.js';
 import type { retryOnce } from './retries.js';
 import type { RetryRequest } from './step-retry.js';
@@ -102,10 +102,8 @@ export class SchedulerClient {
 
   /** Says what the retry of a durable run would do, and changes nothing. */
   async previewRetry(runId: string, repeat?: readonly string[]): Promise<RetryPreview | RequestFailure> {
-    const { previewSteps } = await import('./step-retry.js');
-    const { previewOf } = await import('./retry-preview.js');
-    const [ask, send] = [this.ask.bind(this), this.#sendRetry.bind(this)];
-    return orFailure(async () => previewOf(await previewSteps(ask, send, runId, repeat)));
+    const { previewRetry } = await import('./retries.js');
+    return previewRetry(this.ask.bind(this), this.#sendRetry.bind(this), runId, repeat);
   }
 
   async #retry(request: RetryRequest): Promise<SchedulerReply> {

@@ -13,7 +13,12 @@ const failed = (task: string, definition = {}): RunRecord =>
 const UNDO_FAILED = { state: 'UNDO_FAILED', outcome: 'failed', detail: '' } as const;
 
 /** Retries the first run, and returns the reason for a refusal, or `accepted`. */
-async function retried(runs: readonly RunRecord[], records: readonly JournalRecord[], repeat?: string[]) {
+async function retried(
+  runs: readonly RunRecord[],
+  records: readonly JournalRecord[],
+  repeat?: string[],
+  task?: RunRecord['task'],
+) {
   const run = runs[0]!;
   const answer = (request: SchedulerRequest): SchedulerAnswer => {
     const found = runs.find(({ executionId }) => 'executionId' in request && executionId === request.executionId);
@@ -26,7 +31,7 @@ async function retried(runs: readonly RunRecord[], records: readonly JournalReco
   };
   const ask: AskScheduler = (request) => Promise.resolve({ ok: true, result: answer(request) });
   const request = { type: 'retry-run', executionId: run.executionId, submissionId: 's' } as const;
-  const reply = await retryOnce(ask, ask, { ...request, ...(repeat && { repeat }) });
+  const reply = await retryOnce(ask, ask, { ...request, ...(repeat && { repeat }), ...(task && { task }) });
   return reply.ok && ('reason' in reply.result ? reply.result.reason : reply.result.type);
 }
 
@@ -73,4 +78,14 @@ test('a compensated workflow step is not repeated if it is a durable function wh
   ];
   expect(await retried(runs, [])).toContain('step "pay"');
   expect(await retried(runs, [], ['pay'])).toBe('accepted');
+});
+
+test.each([
+  [{ kind: 'function', name: 'pay', input: { cents: 5 } }, { input: null }],
+  [{ kind: 'http', url: 'http://bank.test', method: 'POST', headers: {}, done: [], body: '5' }, { body: '' }],
+  [{ kind: 'script', source: 'pay', args: ['5'] }, { args: [] }],
+])('a definition without the input of %j does not start afresh', async (executor, empty) => {
+  const run = failed('pay', { durable: undefined, executor });
+  const task = { ...run.task, executor: { ...run.task.executor, ...empty } } as RunRecord['task'];
+  expect(await retried([run], [], undefined, task)).toContain('the definition has no input');
 });

@@ -13,7 +13,6 @@ import {
   CANCELLED_BY_REQUEST,
   hasStarted,
   isTerminal,
-  stepRetryId,
   storedValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
@@ -30,336 +29,251 @@ import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, isWork, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { signalKeysOf, type RetriedJournal } from '../journal/retried-signals.js';
-import { keptUuidsOf, sharersOf, type Reversed } from '../journal/shared-uuids.js';
-import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
-import { resultOrThrow, runFinder, type AnswerOf, type AskScheduler, type SchedulerReply } from './replies.js';
+import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
 import type { PreviewedStep } from './retry-preview.js';
 
-/* Writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
+/* Plans and writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
 
 /** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
 const PATH_SEPARATOR = ' > ';
+/** In `repeat`, this sets `CutOptions.keepsValues`. */
+const SAME_VALUES = 'same:values';
 
 export type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
 
 /** A refusal. A request that has failed throws to `orFailure` instead, because trying again may help. */
 class NotPrepared extends Error {}
 
-async function orRefusal<Result>(work: () => Promise<Result>): Promise<Result | string> {
-  try {
-    return await work();
-  } catch (error) {
-    if (error instanceof NotPrepared) return error.message;
-    throw error;
-  }
+function reasonOf(error: unknown): string {
+  if (error instanceof NotPrepared) return error.message;
+  throw error;
 }
 
-/** Stores the journal, or resolves with the reason to refuse the retry. Call this inside `orFailure`. */
+/**
+ * Plans the retry, and stores its journals unless this is a dry run. Resolves with its steps, or with the reason to
+ * refuse it. Everything is decided before anything is written. Call this inside `orFailure`.
+ */
 export function prepareJournal(
   ask: AskScheduler,
   request: RetryRequest,
   { run, retryId }: AnswerOf<'journal-needed'>,
-): Promise<string | void> {
-  const copy = new JournalCopy(ask, retryId, request.repeat);
-  return orRefusal(async () =>
-    retryId === resumedCompensationId(run) ? copy.forCompensation(run) : copy.write(await copy.plan(run), request),
-  );
-}
-
-/**
- * Lists what the retry of a durable run would do, or resolves with the reason to refuse it. Call this inside `orFailure`.
- * @param askWithoutJournal Sends `retry-run` as it is. For a durable run, that only validates the request.
- */
-export async function previewSteps(
-  ask: AskScheduler,
-  askWithoutJournal: (request: RetryRequest) => Promise<SchedulerReply>,
-  executionId: string,
-  repeat: readonly string[] | undefined,
+  isDryRun = false,
 ): Promise<readonly PreviewedStep[] | string> {
-  const run = await runFinder(ask)(executionId);
-  if (run === null) return 'there is no such run, or its history has been deleted';
-  if (run.task.durable !== true || run.task.executor.kind === 'workflow') return 'only a durable run has a preview';
-  if (resumedCompensationId(run) !== undefined)
-    return 'a retry only resumes the compensation of this run, so it has no steps to preview';
-  const result = answerOf(await askWithoutJournal({ type: 'retry-run', executionId, submissionId: 'preview' }));
-  if ('reason' in result) return result.reason;
-  const earlier = await findRetry(runFinder(ask), run);
-  if (result.type !== 'journal-needed' || earlier !== null)
-    return `it was already retried as ${earlier?.executionId ?? stepRetryId(run)}`;
-  const copy = new JournalCopy(ask, result.retryId, repeat);
-  return (await whySuperseded(ask, run)) ?? orRefusal(async () => (await copy.plan(result.run)).steps);
+  return new JournalCopy(ask, retryId, request).prepare(run, isDryRun).catch(reasonOf);
 }
 
-/** No request of this file creates the retry. So after a failure, the retry has certainly not happened. */
-function answerOf(reply: SchedulerReply): SchedulerAnswer {
-  return resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
-}
-
-function actionOf({ kind, undone }: Call, next: Earlier): PreviewedStep['action'] {
-  if (next.outcome !== undefined) return isFailure(next.outcome) ? 'keep-failure' : 'keep';
-  if (kind === 'sleep' || kind === 'signal') return 'wait';
-  return next.undone === undone ? 'repeat' : 'repeat-with-new-key';
-}
-
-type Journal = RetriedJournal & { readonly failed: RunRecord; readonly nextId: string };
+type Journal = RetriedJournal & {
+  readonly failed: RunRecord;
+  readonly nextId: string;
+  readonly messages: readonly InboxMessage[];
+};
 
 /** The retry of a run, and of the durable children that continue with it. */
 interface Plan {
   /** A parent precedes its children. */
-  readonly journals: readonly Journal[];
+  readonly journals: readonly [Journal, ...Journal[]];
   readonly steps: readonly PreviewedStep[];
-  /** The paths of the calls that forbid the retry. */
-  readonly obstacles: readonly string[];
+  /** The calls and unread signals that forbid the retry. */
+  readonly obstacles: readonly { readonly name: string; readonly cause: 'effect' | 'signal' | 'draw' }[];
   /** The paths of the steps and children that may have had an effect, and keep their results or keys. */
   readonly kept: readonly string[];
-  /** The paths of the compensated steps and children that `repeat` does not name. */
-  readonly compensated: readonly string[];
-  /** The paths of the compensated and of the kept work that may have used the same uuid. */
-  readonly sharers: readonly { readonly compensated: readonly string[]; readonly kept: readonly string[] }[];
+  readonly hasUndone: boolean;
+  /** False if the run never began its work, or has undone all of it. */
+  readonly hasEffectLeft: boolean;
 }
 
-/** A step of the retry. `inner` is set if its child is a durable run that continues. */
-type Prepared = { readonly step: Earlier; readonly inner?: Plan };
+/** A child that did not succeed. It has the `link` that it runs again with, or a `refusal` if it cannot. */
+interface Child {
+  readonly link?: NonNullable<Earlier['child']>;
+  readonly refusal?: string;
+  /** Set if it is durable. It then continues from its own cut. */
+  readonly plan?: Plan | undefined;
+  readonly hasEffectLeft: boolean;
+}
 
 class JournalCopy {
+  readonly #repeat: ReadonlySet<string>;
+  /** The names that `repeat` may have. */
+  readonly #known = new Set([SAME_VALUES]);
+
   constructor(
     private readonly ask: AskScheduler,
     private readonly retryId: string,
-    private readonly repeat: readonly string[] = [],
-  ) {}
-
-  async forCompensation(run: RunRecord): Promise<void> {
-    const source = (run.undo === undefined && run.resumes) || run;
-    const records = await this.#read(source);
-    if (records.length === 0) throw lost(source.executionId);
-    await this.#requireCompensated(readFailedRun(records, false).calls);
-    const resumed = { type: 'undo-resumed', runId: this.retryId } as const;
-    await this.#write({ failed: run, nextId: this.retryId, old: records, records: [...records, resumed] });
-    if (!(await this.#wasCancelled(run))) return;
-    // The journal may only know of a failure, and the new run must not end as one.
-    const body = { kind: 'cancel', reason: `${run.executionId} was cancelled` } as const;
-    await this.#copy(this.retryId, { messages: [{ id: CANCEL_MESSAGE, sequence: 0, atMs: run.finishedMs, body }] });
+    private readonly request: RetryRequest,
+  ) {
+    this.#repeat = new Set(request.repeat);
   }
 
-  /** A run that has lost too many workers fails even if it was asked to cancel itself. */
-  async #wasCancelled({ executionId, state, undo }: RunRecord): Promise<boolean> {
-    if (undo?.outcome !== 'lost') return state === 'CANCELLED';
-    for await (const { body } of this.#inbox(executionId)) if (body.kind === 'cancel') return true;
-    return false;
-  }
-
-  /** Decides everything before anything is written, so a refusal leaves nothing behind and a preview is exact. */
-  async plan(run: RunRecord): Promise<Plan> {
-    const plan = await this.#plan(run, this.retryId, []);
-    const paths = new Set(plan.steps.map(({ path }) => path.join(PATH_SEPARATOR)));
-    const unknown = this.repeat.filter((name) => !paths.has(name));
+  async prepare(run: RunRecord, isDryRun: boolean): Promise<readonly PreviewedStep[]> {
+    if (this.retryId === resumedCompensationId(run)) {
+      await this.#write(await this.#resumed(run));
+      return [];
+    }
+    const { journals, steps, obstacles, kept } = await this.#plan(run, this.retryId, []);
+    const unknown = [...this.#repeat.difference(this.#known)];
     if (unknown.length > 0)
       throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
-    if (plan.obstacles.length > 0) throw new NotPrepared(describeObstacles(plan));
-    if (plan.sharers.length > 0) throw new NotPrepared(describeSharers(plan));
-    await this.#requireSameRetry(plan);
-    return plan;
+    if (obstacles.length > 0) throw new NotPrepared(describeObstacles(obstacles));
+    await this.#requireSameRetry(journals[0]);
+    if (isDryRun) return steps;
+    const repeat = [...this.#repeat].filter((name) => name !== SAME_VALUES);
+    const unconfirmed = whyUnconfirmed({ ...this.request, repeat }, kept);
+    if (unconfirmed !== undefined) throw new NotPrepared(unconfirmed);
+    // The first append is never overwritten, so it decides which request may write the rest.
+    await this.#copy(this.retryId, { records: inAppends(journals[0].records)[0] ?? [] });
+    await this.#requireSameRetry(journals[0]);
+    await mapInBatches(journals, (journal) => this.#write(journal));
+    return steps;
   }
 
-  /** The first append of the retry's journal is never overwritten. It decides which request may write the rest. */
-  async write(plan: Plan, request: RetryRequest): Promise<void> {
-    const unconfirmed = whyUnconfirmed(request, plan.kept);
-    if (unconfirmed !== undefined) throw new NotPrepared(unconfirmed);
-    await this.#copy(this.retryId, { records: inAppends(plan.journals[0]!.records)[0]! });
-    await this.#requireSameRetry(plan);
-    await mapInBatches(plan.journals, (journal) => this.#write(journal));
+  /** The journal of the run that resumes a failed compensation. */
+  async #resumed(run: RunRecord): Promise<Journal> {
+    const { executionId, state, undo, resumes, finishedMs } = run;
+    const source = (undo === undefined && resumes) || run;
+    const old = await this.#read(source);
+    if (old.length === 0) throw lost(source.executionId);
+    await mapInBatches(readFailedRun(old, false).calls, async ({ child, outcome }) => {
+      if (child && outcome?.error) await this.#compensated(await this.#find(child.runId));
+    });
+    const inbox = await this.#inbox(run);
+    const messages = inbox.filter(({ body }) => body.kind === 'signal');
+    // The journal may only know of a failure, and the new run must not end as one if this run was cancelled.
+    const body = { kind: 'cancel', reason: `${executionId} was cancelled` } as const;
+    if (state === 'CANCELLED' || undo?.outcome === 'cancelled' || inbox.some(({ id }) => id === CANCEL_MESSAGE))
+      messages.push({ id: CANCEL_MESSAGE, sequence: 0, atMs: finishedMs, body });
+    const records = [...old, { type: 'undo-resumed', runId: this.retryId } as const];
+    return { failed: run, nextId: this.retryId, old, records, messages };
   }
 
   /** Another request may be writing its journals, or may have failed to create its run. They must not be mixed. */
-  async #requireSameRetry({ journals }: Plan): Promise<void> {
+  async #requireSameRetry(journal: Journal): Promise<void> {
     const { records } = await this.#send({ type: 'read-journal', executionId: this.retryId }, 'journal');
-    const [stored, own] = [records as readonly JournalRecord[], journals[0]!.records].map((journal) =>
-      journal.find((record) => record.type === 'retried'),
-    );
-    if (stored === undefined || plainEqual(stored, own!)) return;
+    const stored = (records as readonly JournalRecord[]).find((record) => record.type === 'retried');
+    if (stored === undefined || journal.records.some((own) => own.type === 'retried' && plainEqual(stored, own)))
+      return;
     throw new NotPrepared(
       `an earlier request has prepared a retry that repeats ${listOf(stored.repeat ?? []) || 'no named step'}; ask for that retry, or wait an hour`,
     );
   }
 
   async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
-    const { old, failed } = await this.#readFailed(run);
-    const nameOf = ({ id }: { readonly id: string }): string => [...parents, id].join(PATH_SEPARATOR);
-    const repeat = new Set(this.repeat);
-    const cut = cutOf(failed, new Set(failed.calls.flatMap((call) => (repeat.has(nameOf(call)) ? call.id : []))));
-    await this.#requireCompensated(failed.calls.filter((call) => call.isUndone && !repeat.has(nameOf(call))));
-    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record]] : [])));
-    const prepared = await mapInBatches(cut.steps, (step) =>
-      this.#withChild(step, before.get(step.id), nextId, parents),
-    );
-    const records = retriedJournal(
-      old,
-      scopeOf(run),
-      { ...cut, steps: prepared.map(({ step }) => step) },
-      parents.length === 0 ? [...repeat].toSorted() : [],
-    );
-    const { executor } = run.task;
-    if (parents.length > 0 && executor.kind === 'function' && old.length > 0) {
-      const input = storedValue(executor.input, executor.inputTypes);
-      if (inputChanges(records, input).length === 0) records.push(inputRecord(input));
-    }
-    const staleSignals = await this.#staleSignals(
-      run,
-      failed.calls.filter((call) => isWork(call) && (call.isUndone ?? repeat.has(nameOf(call)))),
-    );
-    const stale = [...new Set(staleSignals.values())];
-    const remains = await mapInBatches(cut.obstacles, (call) => this.#hasEffectLeft(call));
-    const children = prepared.flatMap(({ inner }) => inner ?? []);
-    const byId = new Map(prepared.map((one) => [one.step.id, one]));
-    const steps = failed.calls.flatMap((call): PreviewedStep[] => {
-      const { step, inner } = byId.get(call.id) ?? {};
-      if (step === undefined || !wasMade(call)) return [];
-      const action = inner ? 'continue' : actionOf(call, step);
-      return [{ path: [...parents, call.id], kind: call.kind, action }, ...(inner?.steps ?? [])];
+    const old = await this.#read(run);
+    const failed = failedRunOf(run, old, this.#repeat.size > 0);
+    const nameOf = (id: string): string => [...parents, id].join(PATH_SEPARATOR);
+    const isNamed = ({ id }: Call): boolean => this.#repeat.has(nameOf(id));
+    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
+    const children = new Map<string, Child>();
+    await mapInBatches(failed.calls, async (call) => {
+      const { id, child, outcome } = call;
+      if (child === undefined || isNamed(call) || (outcome && !outcome.error)) return;
+      children.set(id, await this.#child({ ...call, child }, before.get(id), nextId, [...parents, id]));
     });
-    const obstacles = [...cut.obstacles.filter((_call, index) => remains[index]), ...stale.map((id) => ({ id }))]
-      .map(nameOf)
-      .filter((name) => !repeat.has(name));
-    const compensatedIn = (call: Call): readonly string[] =>
-      call.isUndone && !repeat.has(nameOf(call)) ? [nameOf(call)] : (byId.get(call.id)?.inner?.compensated ?? []);
-    const uuids = keptUuidsOf(old, failed.renumbered, cut);
-    const shared = sharersOf(uuids, uuids.length === 0 ? [] : await this.#reversed(failed.calls, compensatedIn), cut);
-    const sharers = shared.compensated.length === 0 ? [] : [{ ...shared, kept: shared.kept.map(nameOf) }];
+    const undone = failed.calls.filter((call) => isWork(call) && (call.isUndone ?? isNamed(call)));
+    const partlyUndone = new Set(
+      children.keys().filter((id) => children.get(id)?.plan?.hasUndone && !failed.onlyReplays),
+    );
+    const named = new Set(failed.calls.filter(isNamed).map(({ id }) => id));
+    const cut = cutOf(failed, { named, partlyUndone, keepsValues: this.#repeat.has(SAME_VALUES) });
+    const continuing = new Map<string, Plan>();
+    const earlier = cut.steps.map((step): Earlier => {
+      const { link, plan, refusal } = (step.child && !step.outcome && children.get(step.id)) || {};
+      if (refusal !== undefined) throw new NotPrepared(refusal);
+      if (plan !== undefined) continuing.set(step.id, plan);
+      return link === undefined ? step : { ...step, child: link };
+    });
+    const repeat = parents.length === 0 ? [...this.#repeat].toSorted() : [];
+    const records = retriedJournal(old, scopeOf(run), { ...cut, steps: earlier }, repeat);
+    if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
+    const { messages, stale } = unreadSignals(run, await this.#inbox(run), undone);
+    const staleNames = [...new Set(stale.values())];
+    for (const id of [...failed.calls.filter(wasMade).map((call) => call.id), ...staleNames])
+      this.#known.add(nameOf(id));
+    const hasEffectLeft = (call: Call): boolean => children.get(call.id)?.hasEffectLeft ?? mayHaveEffect(call);
+    const inner = [...continuing.values()];
     return {
-      compensated: failed.calls.flatMap(compensatedIn),
-      sharers: [...sharers, ...children.flatMap((child) => child.sharers)],
-      journals: [{ failed: run, nextId, old, records, staleSignals }, ...children.flatMap(({ journals }) => journals)],
-      steps: [
-        ...steps,
-        ...stale.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
+      journals: [
+        { failed: run, nextId, old, records, messages, staleIds: [...stale.keys()] },
+        ...inner.flatMap((plan) => plan.journals),
       ],
-      obstacles: [...new Set(obstacles), ...children.flatMap((child) => child.obstacles)],
-      kept: prepared.flatMap(
-        ({ step, inner }) => inner?.kept ?? (isWork(step) && !step.hadNoEffect ? nameOf(step) : []),
+      steps: [
+        ...failed.calls.flatMap((call, index): PreviewedStep[] => {
+          const plan = continuing.get(call.id);
+          const action = plan ? 'continue' : actionOf(call, earlier[index]);
+          return wasMade(call)
+            ? [{ path: [...parents, call.id], kind: call.kind, action }, ...(plan?.steps ?? [])]
+            : [];
+        }),
+        ...staleNames.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
+      ],
+      obstacles: [
+        ...cut.obstacles
+          .filter(hasEffectLeft)
+          .map(
+            ({ id, kind, followsDraw }) =>
+              ({ name: nameOf(id), cause: followsDraw ? 'draw' : kind === 'signal' ? kind : 'effect' }) as const,
+          ),
+        ...staleNames.map((id) => ({ name: nameOf(id), cause: 'signal' }) as const),
+        ...inner.flatMap((plan) => plan.obstacles),
+      ].filter(({ name }) => !this.#repeat.has(name)),
+      kept: earlier.flatMap(
+        (step) => continuing.get(step.id)?.kept ?? (isWork(step) && !step.hadNoEffect ? nameOf(step.id) : []),
       ),
+      hasUndone: undone.length > 0 || partlyUndone.size > 0,
+      hasEffectLeft:
+        failed.mayLackSteps || failed.calls.some((call) => !call.isUndone && !isNamed(call) && hasEffectLeft(call)),
     };
   }
 
-  #reversed(calls: readonly Call[], compensatedIn: (call: Call) => readonly string[]): Promise<readonly Reversed[]> {
-    const reversed = calls.filter((call) => compensatedIn(call).length > 0);
-    return mapInBatches(reversed, async (call) => {
-      const executor = call.child && (await this.#find(call.child.runId))?.task.executor;
-      return { call, paths: compensatedIn(call), input: JSON.stringify(executor ?? null) };
-    });
-  }
-
-  /**
-   * Names the unread signals that may be about one of the `undone` calls, by message id. Only a signal that came
-   * with the submission is certainly older, because the worker and the member have different clocks.
-   */
-  async #staleSignals(run: RunRecord, undone: readonly Call[]): Promise<ReadonlyMap<string, string>> {
-    const names = new Map<string, string>();
-    if (undone.length === 0) return names;
-    const sinceMs = firstOf([
-      run.createdMs,
-      ...undone.map(({ startedMs, outcome }) => startedMs ?? outcome?.startedMs),
-    ]);
-    for await (const { id, atMs, body } of this.#inbox(run.executionId))
-      if (body.kind === 'signal' && atMs > sinceMs) names.set(id, `unread:${body.name}`);
-    return names;
-  }
-
-  async #readFailed(run: RunRecord): Promise<{ old: JournalRecord[]; failed: FailedRun }> {
-    const { executionId, journalBytes = 0, retryOf, continued, state, history } = run;
-    const old = await this.#read(run);
-    if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
-      throw lost(executionId);
-    const last = history.at(-1);
-    // A failed attempt ends its run as CANCELLED if a cancellation has come in the meantime.
-    const hasFailed = last?.outcome === 'failed' && (state === 'FAILED' || last.endedMs === run.finishedMs);
-    const hasThrown = hasFailed && !hasUnreadSignal(run);
-    const failed = readFailedRun(old, hasThrown);
-    if (mayBeHalfUndone(run, old, failed.calls, hasThrown))
-      throw new NotPrepared(
-        `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
-      );
-    // The function has returned, and will do so again without starting a step.
-    const onlyReplays = hasUnreadSignal(run) && this.repeat.length === 0;
-    if (!onlyReplays) return { old, failed };
-    // It has done without the steps that were compensated, so their failures are kept.
-    const calls = failed.calls.map(({ isUndone: _isUndone, ...call }) => call);
-    return { old, failed: { ...failed, calls, caughtTurn: Infinity } };
-  }
-
-  /** A child that did not succeed has left no effect if it never began its work, or has undone all of it. */
-  async #hasEffectLeft({ child, outcome, hadNoEffect }: Call): Promise<boolean> {
-    if (child === undefined || (outcome !== undefined && outcome.error === undefined)) return true;
-    const first = await this.#find(child.runId);
-    if (first === null || first.continued !== undefined) return true;
-    const run = await this.#afterCompensation(first);
-    if (run.task.durable !== true) return !hadNoEffect && hasUsedKey(run);
-    const { old, failed } = await this.#readFailed(run);
-    // In a journal that 0.5.0 stored, an interrupted step has no record.
-    const isInterrupted = hasStarted(run) && run.history.at(-1)?.outcome !== 'failed';
-    if (isInterrupted && !old.some((record) => record.type === 'stopped' && record.cause !== 'finished')) return true;
-    for (const call of failed.calls)
-      if (call.isUndone !== true && mayHaveEffect(call) && (await this.#hasEffectLeft(call))) return true;
-    return false;
-  }
-
-  /** A child that runs again keeps its idempotency key. A durable child also continues from its own cut. */
-  async #withChild(
-    step: Earlier,
-    before: Earlier | undefined,
+  /** @param previous The child that the same call had in an earlier run. */
+  async #child(
+    call: Call & Required<Pick<Call, 'child'>>,
+    previous: Call['child'],
     parentId: string,
-    parents: readonly string[],
-  ): Promise<Prepared> {
-    if (step.child === undefined || step.outcome !== undefined) return { step };
-    const { runId, taskId } = step.child;
+    path: readonly string[],
+  ): Promise<Child> {
+    const { runId, taskId } = call.child;
     const first = await this.#find(runId);
-    if (first === null) throw lost(runId);
-    const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
-    const again = { ...step, child: { runId, taskId, ...keys } };
-    const child = await this.#afterCompensation(first);
-    const path = [...parents, step.id];
+    // A call's `undo` does not replace the compensations of its child, which could still undo the work of a retry.
+    const run = await this.#compensated(first);
+    const refused = (refusal: string): Child => ({ refusal, hasEffectLeft: true });
+    if (first === null || run === null) return refused(lost(runId).message);
     if (first.continued !== undefined)
-      throw new NotPrepared(
+      return refused(
         `its child ${runId} has continued as new; to start that child again with new keys, name ${listOf([path.join(PATH_SEPARATOR)])} in repeat`,
       );
-    if (child.task.durable === true)
-      return { step: again, inner: await this.#plan(child, childRunId(stableScope(parentId), step.id, taskId), path) };
+    const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
+    const link = { runId, taskId, ...keys };
+    if (run.task.durable === true) {
+      const plan = await this.#plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
+      return typeof plan === 'string' ? refused(plan) : { link, plan, hasEffectLeft: plan.hasEffectLeft };
+    }
     // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
-    const previous = before?.child;
-    return previous === undefined || previous.runId === runId
-      ? { step: again }
-      : this.#withChild({ ...step, child: previous }, undefined, parentId, parents);
-  }
-
-  /** A call's `undo` does not replace the compensations of its child, which could still undo the work of a retry. */
-  async #requireCompensated(calls: readonly Call[]): Promise<void> {
-    const runIds = calls.flatMap(({ child, outcome }) => (child && outcome?.error ? child.runId : []));
-    await mapInBatches(runIds, async (runId) => {
-      const child = await this.#find(runId);
-      if (child !== null) await this.#afterCompensation(child);
-    });
+    const isFirst = previous === undefined || previous.runId === runId;
+    const source = isFirst ? { link } : await this.#child({ ...call, child: previous }, undefined, parentId, path);
+    return { ...source, hasEffectLeft: !call.hadNoEffect && hasUsedKey(run) };
   }
 
   /** Follows the retries of a child's failed compensation. */
-  async #afterCompensation(child: RunRecord): Promise<RunRecord> {
+  async #compensated(child: RunRecord | null): Promise<RunRecord | null> {
+    if (child === null) return null;
     const { executionId, state } = child;
     if (!isTerminal(state))
       throw new NotPrepared(`its child ${executionId} is still ${state}; wait for it, or cancel it`);
     const nextId = resumedCompensationId(child);
     if (nextId === undefined) return child;
-    const next = await this.#find(nextId);
-    if (next !== null) return this.#afterCompensation(next);
+    const next = await this.#compensated(await this.#find(nextId));
+    if (next !== null) return next;
     throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  async *#inbox(executionId: string): AsyncGenerator<InboxMessage> {
-    for (let after: number | undefined = 0; after !== undefined;) {
-      const { messages, hasMore }: AnswerOf<'inbox'> = await this.#send(
-        { type: 'read-inbox', executionId, after },
-        'inbox',
-      );
-      yield* messages;
-      after = hasMore ? messages.at(-1)?.sequence : undefined;
+  async #inbox({ executionId }: RunRecord): Promise<InboxMessage[]> {
+    const all: InboxMessage[] = [];
+    for (;;) {
+      const after = all.at(-1)?.sequence ?? 0;
+      const { messages, hasMore } = await this.#send({ type: 'read-inbox', executionId, after }, 'inbox');
+      all.push(...messages);
+      if (!hasMore || messages.length === 0) return all;
     }
   }
 
@@ -388,19 +302,14 @@ class JournalCopy {
 
   /** Writes the journal, the unread signals and the signal keys of one run. */
   async #write(journal: Journal): Promise<void> {
-    const { failed, nextId, records, staleSignals } = journal;
+    const { failed, nextId, records, messages } = journal;
     let at = 0;
     for (const part of inAppends(records)) {
       await this.#copy(nextId, { at, records: part });
       at += part.length;
     }
-    const unreadIds: string[] = [];
-    for await (const message of this.#inbox(failed.executionId)) {
-      if (message.body.kind !== 'signal' || staleSignals?.has(message.id) === true) continue;
-      // If the run has failed for an unread signal, its retry may succeed without reading it.
-      await this.#copy(nextId, { messages: [hasUnreadSignal(failed) ? notRequired(message) : message] });
-      unreadIds.push(message.id);
-    }
+    for (const message of messages) await this.#copy(nextId, { messages: [message] });
+    const unreadIds = messages.map(({ id }) => id);
     for (const keys of signalKeysOf(failed, journal, unreadIds)) await this.#copy(nextId, keys);
   }
 
@@ -409,11 +318,77 @@ class JournalCopy {
     await this.#send({ type: 'copy-journal', ...empty, ...part }, 'journal-copied');
   }
 
+  /** No request of this file creates the retry. So after a failure, the retry has certainly not happened. */
   async #send<Type extends SchedulerAnswer['type']>(request: SchedulerRequest, type: Type): Promise<AnswerOf<Type>> {
-    const answer = answerOf(await this.ask(request));
+    const reply = await this.ask(request);
+    const answer = resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
     if (answer.type === type) return answer as AnswerOf<Type>;
     throw new NotPrepared('reason' in answer ? answer.reason : `unexpected response: ${answer.type}`);
   }
+}
+
+/**
+ * `onlyReplays` means that the function has returned, and will do so again without starting a step.
+ * `mayLackSteps` means that it was interrupted. In a journal that 0.5.0 stored, an interrupted step has no record.
+ */
+function failedRunOf(
+  run: RunRecord,
+  old: readonly JournalRecord[],
+  repeatsSteps: boolean,
+): FailedRun & { readonly onlyReplays: boolean; readonly mayLackSteps: boolean } {
+  const { executionId, journalBytes = 0, retryOf, continued, state, history } = run;
+  if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
+    throw lost(executionId);
+  const last = history.at(-1);
+  // A failed attempt ends its run as CANCELLED if a cancellation has come in the meantime.
+  const hasFailed = last?.outcome === 'failed' && (state === 'FAILED' || last.endedMs === run.finishedMs);
+  const hasThrown = hasFailed && !hasUnreadSignal(run);
+  const failed = readFailedRun(old, hasThrown);
+  if (mayBeHalfUndone(run, old, failed.calls, hasThrown))
+    throw new NotPrepared(
+      `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
+    );
+  const hasStopped = old.some((record) => record.type === 'stopped' && record.cause !== 'finished');
+  const mayLackSteps = hasStarted(run) && last?.outcome !== 'failed' && !hasStopped;
+  const onlyReplays = hasUnreadSignal(run) && !repeatsSteps;
+  if (!onlyReplays) return { ...failed, onlyReplays, mayLackSteps };
+  // It has done without the steps that were compensated, so their failures are kept.
+  const calls = failed.calls.map(({ isUndone: _isUndone, ...call }) => call);
+  return { ...failed, calls, caughtTurn: Infinity, onlyReplays, mayLackSteps };
+}
+
+/**
+ * Splits the unread signals into those that the retry gets, and those that may be about one of the `undone` calls. Only
+ * a signal that came with the submission is certainly older, because the worker and the member have different clocks.
+ * `stale` maps the message ids of the others to their names in `repeat`.
+ */
+function unreadSignals(
+  run: RunRecord,
+  inbox: readonly InboxMessage[],
+  undone: readonly Call[],
+): { messages: InboxMessage[]; stale: Map<string, string> } {
+  const startedMs = firstOf(undone.map((call) => call.startedMs ?? call.outcome?.startedMs));
+  const sinceMs = undone.length === 0 ? Infinity : Math.min(run.createdMs, startedMs);
+  const [messages, stale] = [[] as InboxMessage[], new Map<string, string>()];
+  for (const message of inbox) {
+    if (message.body.kind !== 'signal') continue;
+    if (message.atMs > sinceMs) stale.set(message.id, `unread:${message.body.name}`);
+    // If the run has failed for an unread signal, its retry may succeed without reading it.
+    else messages.push(hasUnreadSignal(run) ? notRequired(message) : message);
+  }
+  return { messages, stale };
+}
+
+function inputRecordsOf({ task: { executor } }: RunRecord, records: readonly JournalRecord[]): JournalRecord[] {
+  if (executor.kind !== 'function') return [];
+  const input = storedValue(executor.input, executor.inputTypes);
+  return inputChanges(records, input).length === 0 ? [inputRecord(input)] : [];
+}
+
+function actionOf({ kind, undone }: Call, next: Earlier | undefined): PreviewedStep['action'] {
+  if (next?.outcome !== undefined) return isFailure(next.outcome) ? 'keep-failure' : 'keep';
+  if (kind === 'sleep' || kind === 'signal') return 'wait';
+  return next?.undone === undone ? 'repeat' : 'repeat-with-new-key';
 }
 
 /** Whether a forced cancellation may have ended the run after it had begun to compensate. */
@@ -442,27 +417,17 @@ function mayBeHalfUndone(
   return stop.owesUndo === true || records.some(mayOwe);
 }
 
-function describeObstacles({ obstacles, steps }: Plan): string {
-  const waits = new Set(steps.flatMap(({ kind, path }) => (kind === 'signal' ? path.join(PATH_SEPARATOR) : [])));
-  const { effects, signals } = Object.groupBy(obstacles, (name) => (waits.has(name) ? 'signals' : 'effects'));
-  const late = 'came after the failure or after a compensated step';
-  return [
-    effects && `${listOf(effects)} ${late}, and may have had an effect that was not undone; ${NAME_IN_REPEAT}`,
-    signals &&
-      `${listOf(signals)} ${late}, and a signal from that time may be about work that was undone. ` +
-        'Name each such signal in repeat, and send it again to the new run if it still applies. It can have the same key',
-  ]
-    .filter((part) => part !== undefined)
-    .join('. ');
-}
+const LATE = 'came after the failure or after a compensated step';
+const OBSTACLES = {
+  effect: `${LATE}, and may have had an effect that was not undone; ${NAME_IN_REPEAT}`,
+  signal: `${LATE}, and a signal from that time may be about work that was undone. Name each such signal in repeat, and send it again to the new run if it still applies. It can have the same key`,
+  draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. Otherwise name these in repeat, which runs them again with a new value and new keys`,
+} as const;
 
-function describeSharers({ sharers }: Plan): string {
-  const kept = listOf(sharers.flatMap((one) => one.kept));
-  const compensated = listOf(sharers.flatMap((one) => one.compensated));
-  return (
-    `the retry would keep a value of run.uuid() for ${kept}, but the compensated ${compensated} may have used it too. ` +
-    'If a service takes that uuid as a key, name the kept work in repeat to get a new uuid, or pass fresh. Otherwise name the compensated work in repeat'
-  );
+function describeObstacles(obstacles: Plan['obstacles']): string {
+  return [...Map.groupBy(obstacles, ({ cause }) => cause)]
+    .map(([cause, some]) => `${listOf(some.map(({ name }) => name))} ${OBSTACLES[cause]}`)
+    .join('. ');
 }
 
 function lost(runId: string): NotPrepared {

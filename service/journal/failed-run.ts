@@ -1,6 +1,15 @@
 import { jsonLength, PERMANENT_FAILURE } from '../../scheduler/model/index.js';
 import { isFailure, isLongJournal, type Earlier, type Ended, type JournalRecord } from './records.js';
 
+/** The key of a value from `run.uuid()` or `run.random()`. Its first number is 1 more than the turn that drew it. */
+const DRAWN_KEY = /^(uuid|random) (\d+)\.(\d+)$/;
+
+/** Returns undefined for the key of any other value. `count` numbers the method's calls in the turn, from 1. */
+export function drawnKeyOf(key: string): { method: string; turn: number; count: number } | undefined {
+  const [, method, number, count] = DRAWN_KEY.exec(key) ?? [];
+  return method === undefined ? undefined : { method, turn: Number(number) - 1, count: Number(count) };
+}
+
 /** A step, child or wait of a failed run, or of the runs that it has retried. */
 export type Call = Omit<Earlier, 'type' | 'hadNoEffect'> & {
   /** Whether nothing can have happened under its current idempotency key. */
@@ -8,6 +17,8 @@ export type Call = Omit<Earlier, 'type' | 'hadNoEffect'> & {
   readonly isUndone?: true;
   /** The time of its first record. Absent if only an earlier run has made the call. */
   readonly startedMs?: number;
+  /** The turn in which the function made the call, if the journal says. */
+  readonly calledIn?: number | undefined;
 };
 
 export interface FailedRun {
@@ -15,6 +26,8 @@ export interface FailedRun {
   readonly calls: readonly Call[];
   /** Maps a turn of the journal to that number. */
   readonly renumbered: ReadonlyMap<number, number>;
+  /** The turns in which the function drew a uuid or a random number. */
+  readonly drawTurns: readonly number[];
   /** The ids of the failures that the function has thrown or not dealt with. */
   readonly failed: ReadonlySet<string>;
   /** The first turn in which the function saw one of them. Infinity if there is none. */
@@ -43,11 +56,18 @@ export function readFailedRun(records: readonly JournalRecord[], hasThrown: bool
   const caught = calls.filter((call) => call.outcome !== undefined && isFailure(call.outcome) && !hasEndedRun(call));
   const firstSeen = (failures: readonly Call[]): number =>
     firstOf(failures.map(({ turn = Infinity }) => renumbered.get(readIn.get(turn) ?? turn)));
+  const numbered = calls.map((call) =>
+    call.turn === undefined ? call : { ...call, turn: renumbered.get(call.turn) ?? call.turn },
+  );
+  const turnOf = new Map(numbered.map(({ id, turn }) => [id, turn])).set('', 0);
   return {
-    calls: calls.map((call) =>
-      call.turn === undefined ? call : { ...call, turn: renumbered.get(call.turn) ?? call.turn },
+    calls: numbered.map((call) =>
+      call.after === undefined ? call : { ...call, calledIn: turnOf.get(call.after) ?? Infinity },
     ),
     renumbered,
+    drawTurns: records.flatMap((one) =>
+      one.type === 'value' ? (renumbered.get(drawnKeyOf(one.key)?.turn ?? -1) ?? []) : [],
+    ),
     failed: new Set(failed.map(({ id }) => id)),
     failureTurn: firstSeen(failed),
     caughtTurn: firstOf([firstSeen(caught), renumbered.get(stop?.rejectedIn ?? Infinity)]),

@@ -9,8 +9,8 @@ type SignalKeys = Pick<Extract<SchedulerRequest, { type: 'copy-journal' }>, 'sig
 export interface RetriedJournal {
   readonly old: readonly JournalRecord[];
   readonly records: readonly JournalRecord[];
-  /** The names of the unread signals that the retry does not get, by message id. */
-  readonly staleSignals?: ReadonlyMap<string, string>;
+  /** The ids of the unread signals that the retry does not get. */
+  readonly staleIds?: readonly string[];
 }
 
 /**
@@ -19,7 +19,7 @@ export interface RetriedJournal {
  */
 export function signalKeysOf(
   failed: RunRecord,
-  { old, records, staleSignals }: RetriedJournal,
+  { old, records, staleIds = [] }: RetriedJournal,
   unreadIds: readonly string[],
 ): SignalKeys[] {
   const kept = new Set(takenSignals(records));
@@ -29,7 +29,7 @@ export function signalKeysOf(
   const scopes = [scopeOf(failed), ...old.flatMap((record) => (record.type === 'retried' ? record.scope : []))];
   if (!kept.has(undefined) && scopes.every((scope) => scope.endsWith('.0'))) return requests;
   // After `continueAsNew`, and in a journal of 0.5.0, only the store knows the earlier signals.
-  const except = hashesIn([...takenSignals(old).filter((id) => !kept.has(id)), ...(staleSignals?.keys() ?? [])]);
+  const except = hashesIn([...takenSignals(old).filter((id) => !kept.has(id)), ...staleIds]);
   return [...requests, { signalKeysOf: { runId: runIdOfScope(scopeOf(failed)), except } }];
 }
 

@@ -290,7 +290,10 @@ async function runWithRetries(input: Program, crash: CrashPoint, retries: number
   try {
     return { world, trial: await runTrial(world.define, { input }, { retries, crashes: [crash] }) };
   } catch (error) {
-    if (retries === 0 || !(error instanceof TaskRejected && error.message.includes('came after the failure')))
+    if (
+      retries === 0 ||
+      !(error instanceof TaskRejected && /came after (the failure|a call of run)/.test(error.message))
+    )
       throw error;
     return runWithRetries(input, crash, retries - 1);
   }

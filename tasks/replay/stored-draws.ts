@@ -1,5 +1,5 @@
 import type { JournalRecord } from '../../service/journal/records.js';
-import { drawnKeyOf } from '../../service/journal/retried-journal.js';
+import { drawnKeyOf } from '../../service/journal/failed-run.js';
 
 /**
  * Counts the values of `run.uuid()` and `run.random()` that the journal has for each turn. Values go by their order

@@ -41,7 +41,7 @@ test.each([
 
 test('a stored journal without origins keeps the keys of the steps that started before its failure', async () => {
   const records = [ended('charge', 1, 2), ended('ship', 3, 6, DOWN), ended('mail', 3, 7), STOPPED];
-  const cut = cutOf(readFailedRun(records, true), new Set());
+  const cut = cutOf(readFailedRun(records, true));
   expect(cut.obstacles).toEqual([]);
   expect(await keysOf(retriedJournal(records, 'a.1.0', cut, []), ['charge'], ['ship', 'mail'])).toEqual(['a.1.0+ship']);
 });
@@ -53,5 +53,5 @@ test.each([
   ['threw PermanentFailure later', { error: { name: 'PermanentFailure', message: '' }, attempts: 2 }, ['refund']],
 ])('in a stored journal, a later step that %s is judged by what it may have done', (_how, outcome, expected) => {
   const records = [ended('ship', 3, 6, DOWN), ended('refund', 6, 7, outcome), STOPPED];
-  expect(cutOf(readFailedRun(records, true), new Set()).obstacles.map(({ id }) => id)).toEqual(expected);
+  expect(cutOf(readFailedRun(records, true)).obstacles.map(({ id }) => id)).toEqual(expected);
 });

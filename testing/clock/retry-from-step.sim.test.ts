@@ -23,10 +23,13 @@ test('a retry keeps results, values and keys, and repeats compensated steps unde
   );
   down.add('ship');
   const first = await order.submit({});
-  const second = await retry(first, 'ship');
+  await expect(retry(first, 'ship')).rejects.toThrow('"label" came after a call of run.uuid()');
+  const options = { repeat: ['same:values'] };
+  const second = await first.retry(options);
   await scheduler.advance(0);
   expect(calls).toEqual(['reserve 2', 'ship 2', 'undo reserve 2']);
-  expect(await (await retry(second)).result()).toEqual(['quote 1', 'charge 1', 'reserve 3', 'ship 3']);
+  await expect(retry(second)).rejects.toThrow('run.uuid()');
+  expect(await (await second.retry(options)).result()).toEqual(['quote 1', 'charge 1', 'reserve 3', 'ship 3']);
   expect([calls, seen.size, elapsedMs(scheduler.now)]).toEqual([['reserve 3', 'ship 3'], 1, DAY_MS]);
   expect((await first.retry(FROM_STEP)).id).toBe(second.id);
 });

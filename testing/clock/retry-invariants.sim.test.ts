@@ -18,7 +18,16 @@ import { TestScheduler } from './test-scheduler.js';
 const LEAVES = ['step', 'undoable', 'with-uuid', 'task', 'undoable-task', 'review', 'sleep'] as const;
 const LOOPS = ['for', 'all', 'collect', 'pool', 'allSettled'] as const;
 const PAIRS = ['sequence', 'race', 'later', 'fallback', 'rethrow', 'replace', 'finally'] as const;
-const WRAPPERS = ['child', 'undoable-child', 'refund', 'deferred', 'undoable-deferred', 'deadline'] as const;
+const WRAPPERS = [
+  'child',
+  'undoable-child',
+  'refund',
+  'deferred',
+  'undoable-deferred',
+  'deadline',
+  'uuid',
+  'random',
+] as const;
 
 type Leaf = { type: (typeof LEAVES)[number]; hasItemInName: boolean };
 /** With `claim`, the items come from a step with a compensation, which returns other items in each retry. */
@@ -26,12 +35,18 @@ type Loop = { type: (typeof LOOPS)[number]; count: number; claim: boolean; body:
 type Pair = { type: (typeof PAIRS)[number]; first: Program; second: Program };
 /**
  * `refund` does a step before its body, and reverses it with another step if the body fails. `deferred` starts a step
- * before its body, and awaits it afterwards. `deadline` throws its own error if the body is slow.
+ * before its body, and awaits it afterwards. `deadline` throws its own error if the body is slow. `uuid` and `random`
+ * draw a value, from which all work in the body derives its keys instead of using `idempotencyKey`.
  */
 type Wrapper = { type: (typeof WRAPPERS)[number]; hasItemInName: boolean; body: Program };
 type Program = Leaf | Loop | Pair | Wrapper;
 /** `needs` lists the effects that the work follows, and so relies on. */
-type Place = { readonly statement: string; readonly item: string; readonly needs: readonly Effect[] };
+type Place = {
+  readonly statement: string;
+  readonly item: string;
+  readonly needs: readonly Effect[];
+  readonly drawn?: string;
+};
 type Effect = { readonly piece: string; readonly key: string };
 type Context = Pick<StepContext, 'idempotencyKey' | 'signal'>;
 
@@ -61,13 +76,13 @@ const STRAIGHT = { loops: ['for', 'all'], pairs: ['sequence'] } as const;
 const WITHOUT_UNDO: Grammar = {
   ...STRAIGHT,
   leaves: ['step', 'with-uuid', 'sleep'],
-  wrappers: ['deferred'],
+  wrappers: ['deferred', 'uuid', 'random'],
   claims: [false],
 };
 const ALL_UNDONE: Grammar = {
   ...STRAIGHT,
   leaves: ['undoable', 'undoable', 'sleep'],
-  wrappers: ['undoable-deferred'],
+  wrappers: ['undoable-deferred', 'uuid', 'random'],
   claims: [false, true],
 };
 /** Services fail less in each round, and not at all in the last ones. */
@@ -148,9 +163,16 @@ class Services {
 
 /** Returns the effects that later work relies on. */
 async function evaluate(program: Program, place: Place, run: DurableContext, services: Services): Promise<Effect[]> {
-  const { statement, item, needs } = place;
+  const { statement, item, needs, drawn } = place;
   const part = (inner: Program, suffix: string, more: readonly Effect[] = [], index = '') =>
-    evaluate(inner, { statement: statement + suffix, item: item + index, needs: [...needs, ...more] }, run, services);
+    evaluate(
+      inner,
+      { ...place, statement: statement + suffix, item: item + index, needs: [...needs, ...more] },
+      run,
+      services,
+    );
+  if (program.type === 'uuid' || program.type === 'random')
+    return evaluate(program.body, { ...place, drawn: String(run[program.type]()) }, run, services);
   if ('count' in program) {
     const list = (first: number) => Array.from({ length: program.count }, (_, index) => first + index).join();
     const items = program.claim ? await run.step('claim', () => list(services.round), { undo: () => 0 }) : list(0);
@@ -160,13 +182,13 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
     const piece = `${statement} ${item}`;
     const undo = (_result: unknown, context: Context) => services.compensate(piece, context);
     const options = program.type === 'deferred' ? {} : { undo };
-    const step = run.step(piece, (context) => services.perform(piece, needs, context), options);
+    const step = run.step(piece, (context) => services.perform(piece, needs, keyed(context, piece, drawn)), options);
     return [...(await part(program.body, 'd')), await step];
   }
   if ('first' in program) return pair(program, part(program.first, 'a'), (more) => part(program.second, 'b', more));
   const piece = `${statement} ${item}`;
   const name = program.hasItemInName ? piece : 'work';
-  const perform = (context: Context) => services.perform(piece, needs, context);
+  const perform = (context: Context) => services.perform(piece, needs, keyed(context, piece, drawn));
   const undo = (_result: unknown, context: Context) => services.compensate(piece, context);
   const own = (effect: unknown): Effect[] => {
     services.bind(piece, 'key', (effect as Effect).key);
@@ -189,7 +211,9 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
       return own(await run.step(name, perform, program.type === 'step' ? {} : { undo }));
     case 'task':
     case 'undoable-task':
-      return own(await run.call(name, defineTask('work'), { piece, needs }, program.type === 'task' ? {} : { undo }));
+      return own(
+        await run.call(name, defineTask('work'), { piece, needs, drawn }, program.type === 'task' ? {} : { undo }),
+      );
     case 'deadline': {
       const missed = run.sleep(`deadline ${piece}`, { ms: 2 * 4 ** services.round });
       return Promise.race([part(program.body, 't'), missed.then(() => reject(new Error('too late')))]);
@@ -213,6 +237,10 @@ async function evaluate(program: Program, place: Place, run: DurableContext, ser
       return (await run.call(name, defineTask('main'), input, options)) as Effect[];
     }
   }
+}
+
+function keyed({ idempotencyKey, signal }: Context, piece: string, drawn: string | undefined): Context {
+  return { idempotencyKey: drawn === undefined ? idempotencyKey : `${drawn} ${piece}`, signal };
 }
 
 function reject(error: unknown): Promise<never> {
@@ -254,8 +282,8 @@ async function loop(
 async function retried(program: Program, services: Services): Promise<string> {
   const scheduler = new TestScheduler({ log: () => undefined });
   const options = { retry: { maxAttempts: 2, initialMs: 1 } };
-  const work = ({ piece, needs }: Pick<Effect, 'piece'> & Pick<Place, 'needs'>, context: Context) =>
-    services.perform(piece, needs, context);
+  const work = ({ piece, needs, drawn }: Pick<Effect, 'piece'> & Pick<Place, 'needs' | 'drawn'>, context: Context) =>
+    services.perform(piece, needs, keyed(context, piece, drawn));
   scheduler.handle('work', work, options);
   const main = scheduler.durable(
     'main',
@@ -273,7 +301,7 @@ async function retried(program: Program, services: Services): Promise<string> {
       if (++services.round === ROUNDS) return end.message;
       const next = await run.retry({ fromFailedStep: true }).catch((refusal: Error) => refusal);
       if (next instanceof Error)
-        return (expect(next.message).toMatch(/came after the failure|may have used it too/), next.message);
+        return (expect(next.message).toMatch(/came after the failure|run\.uuid\(\)/), next.message);
       run = next;
     }
   } finally {
@@ -302,6 +330,22 @@ test('retries of any program keep the three invariants', { timeout: 3_600_000 },
   });
   await fc.assert(property, { numRuns: sized(40, 2_000) });
 });
+
+test(
+  'retries of programs that use a drawn value as a key keep the three invariants',
+  { timeout: 3_600_000 },
+  async () => {
+    const property = fc.property(
+      fc.constantFrom('uuid', 'random'),
+      programs(2, EVERYTHING),
+      seeds,
+      async (type, body, seed) => {
+        await check({ type, hasItemInName: false, body }, seed);
+      },
+    );
+    await fc.assert(property, { numRuns: sized(20, 1_000) });
+  },
+);
 
 // Fewer than one in a thousand of the programs above loses the response of a refund during concurrent work.
 test('retries after a refund whose response was lost keep the three invariants', { timeout: 3_600_000 }, async () => {

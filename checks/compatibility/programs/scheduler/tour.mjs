@@ -303,7 +303,8 @@ function largeValuesAndRetries(scheduler) {
       await until('two events', () => failures.length >= 2 && failures.filter(([step]) => step !== 'child')),
     );
     isMended = true;
-    const retried = await failed.retry({ fromFailedStep: true });
+    // The uuid precedes both the kept charge and the compensated seat.
+    const retried = await failed.retry({ fromFailedStep: true, repeat: ['same:values'] });
     await trip.signal('k', 'review', 'good');
     say(
       'from the failed step',

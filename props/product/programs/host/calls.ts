@@ -105,11 +105,12 @@ export class Calls {
   /**
    * Returns the id of the new run. A retry can be refused because the failed run left signals unread, and the error
    * then names them as `unread:…`. No generated wait needs those signals, so a second try lists them in `repeat`.
+   * It does the same with `same:values`, because no generated step takes a random value as its key.
    */
   async retry(runId: string, fromFailedStep: boolean): Promise<string> {
     const run = this.client.run(runId);
     const next = await run.retry({ fromFailedStep }).catch((error: unknown) => {
-      const repeat = String(error).match(/(?<=")unread:[^"]+/g);
+      const repeat = String(error).match(/(?<=")(unread:[^"]+|same:values)/g);
       if (repeat === null) throw error;
       return run.retry({ fromFailedStep, repeat, keepOthers: true });
     });

@@ -43,9 +43,10 @@ for (const [who, failedId] of [
   ['open', 'order~open'],
 ]) {
   // The coupon and the delivery came after the seat, which was compensated. So a new retry must name them.
+  // It must also confirm the uuid, which precedes both the kept charge and the seat.
   const retry = (options) => scheduler.run(failedId).retry({ fromFailedStep: true, ...options });
   if (who !== 'open') sameNow('a retry that is not safe', 'TaskRejected', await retry().catch(({ name }) => name));
-  const retried = await retry(who !== 'open' && { repeat: ['coupon', 'deliver'], keepOthers: true });
+  const retried = await retry(who !== 'open' && { repeat: ['coupon', 'deliver', 'same:values'], keepOthers: true });
   if (who === 'open') sameNow('a retry that is asked for again', saved.ids.open, retried.id);
   await tasks.order.signal(who, 'review', 'good');
   await ends(who, [digest(LARGE[3]), 'expired', 'shipped', 'good'], retried);

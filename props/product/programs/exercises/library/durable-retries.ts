@@ -35,8 +35,9 @@ export const stepRetries = durableCases({
     },
     rounds: [
       { broken: ['c'], calls: 'a b c -b' },
-      { broken: ['c'], calls: 'b2 c2 -b2' },
-      { broken: ['b'], calls: 'b3' },
+      REFUSED,
+      { broken: ['c'], calls: 'b2 c2 -b2', options: { repeat: ['same:values'] } },
+      { broken: ['b'], calls: 'b3', options: { repeat: ['same:values'] } },
       { calls: 'b3 c3' },
       REFUSED,
     ],
