@@ -16,7 +16,7 @@ import type { Clock } from './clock.js';
 import type { Connection } from './connection.js';
 import { sendSignal, type SignalOptions } from './durable/signals.js';
 import { ResultNotKept, TaskFailed } from './errors.js';
-import { parserOf, settledInput, storedInput } from './input.js';
+import { validInput } from './input.js';
 import { retryRun, unwrapReply, type Accepted, type RetryRunOptions } from './requests.js';
 import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 import { requireKnown } from './task-options.js';
@@ -151,15 +151,12 @@ export class Runs {
     return this.of(executionId, isDuplicate);
   }
 
-  /** Removes the fields that the task's schema strips. An invalid input is left as it is, and fails the new run. */
+  /** Validates the input as `submit` does, and removes the fields that the task's schema strips. */
   async #inputOfRetry(id: string, input: unknown): Promise<StoredValue> {
-    const stored = storedInput(input, 'input', { notesUndefined: true });
     const executor = this.schemas.size === 0 ? undefined : (await this.#find(id))?.task.executor;
     const schema = executor?.kind === 'function' ? this.schemas.get(executor.name) : undefined;
-    if (schema === undefined) return stored;
-    const settled = await settledInput(parserOf(schema), stored, 'drop');
     // The worker adds the defaults. One that is drawn here would make a repeated call look like another retry.
-    return settled.issues === undefined ? settled.stripped : stored;
+    return validInput(id, schema, input, { defaults: 'for-each-run', mustBeStable: false });
   }
 
   async #result(id: string): Promise<unknown> {

@@ -148,3 +148,13 @@ test('a retry is refused if its definition may have renamed a step that may have
   const accepted = [keysAfter(uncertain, ['pay'], ['charge']), keysAfter(FAILED, ['pay']), keysAfter(uncertain, [])];
   expect(accepted.map((keys) => typeof keys)).toEqual(['object', 'object', 'object']);
 });
+
+test('a retry is refused if its definition gives another input to a step that may have had its effect', () => {
+  const paying = (input: number | null) =>
+    runOf([{ ...step('charge'), executor: { kind: 'function', name: 'pay', input } }]);
+  const keysAfter = (end: StepEnd, repeat?: readonly string[]) =>
+    keysOfRetry({ ...paying(5), steps: [{ ...notStarted('charge'), ...end }] }, paying(null).task, repeat);
+  const uncertain = { ...FAILED, isUncertain: true };
+  expect(keysAfter(uncertain)).toContain('step "charge" may have had an effect');
+  expect([keysAfter(uncertain, ['charge']), keysAfter(FAILED)]).toEqual([{}, {}]);
+});

@@ -137,7 +137,8 @@ export function keysOfRetry(
     return `repeat: ${unknown} is not a step that has run, or its fan-out no longer lists its elements`;
   const needsNewKey = (step: RepeatedStep): boolean => step.isAfterCut || step.isNewWork || isNamed(step, repeat);
   const unsafe = steps.filter(
-    (step) => step.mayHaveEffect && (step.isAfterCut || hasOwnKey(step.definition)) && !isNamed(step, repeat),
+    (step) =>
+      step.mayHaveEffect && (step.isAfterCut || step.isNewWork || hasOwnKey(step.definition)) && !isNamed(step, repeat),
   );
   if (unsafe.length > 0) return refusalOf(unsafe, 'may have had an effect that was not undone, and would be repeated');
   const sharing = steps.filter(({ definition }) => !hasOwnKey(definition));
