@@ -69,7 +69,9 @@ export function afterDurableEnd(
     default: {
       const after = end.kind === 'failed' ? failed(reason) : cancelled(run, atMs, reason);
       if (end.undo === undefined) return after;
-      return { ...after, undo: { state: end.undo, outcome: end.kind, detail: shortened(reason) } };
+      // Even a cancelled run fails if its compensation does, because somebody must reverse its effects.
+      const state = end.undo === 'UNDO_FAILED' ? 'FAILED' : after.state;
+      return { ...after, state, undo: { state: end.undo, outcome: end.kind, detail: shortened(reason) } };
     }
   }
 }

@@ -93,7 +93,7 @@ test('a step that outlasts the grace period is compensated, but the compensation
   const { outcome } = await trialOf((run, effect) => sagaOf(run, effect)('stuck', () => delay(DAY_MS)), {
     cancelAtMs: 1,
   });
-  expect(outcome).toMatchObject({ state: 'CANCELLED', undo: 'UNDO_FAILED', effects: ['undo stuck: undefined'] });
+  expect(outcome).toMatchObject({ state: 'FAILED', undo: 'UNDO_FAILED', effects: ['undo stuck: undefined'] });
 });
 
 test('a function that returns aborts the losers of a race', async () => {

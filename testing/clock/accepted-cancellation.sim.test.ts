@@ -19,7 +19,7 @@ async function cancelDuringRefund(...failing: string[]) {
   const run = await order.submit(null);
   await scheduler.advance(1_000);
   expect(await run.cancel()).toBe(true);
-  await expectEnd(run, 'CANCELLED');
+  await expectEnd(run, failing.includes('refund') ? 'FAILED' : 'CANCELLED');
   down.clear();
   return { ...setup, run };
 }
@@ -60,6 +60,6 @@ test('a cancelled run whose compensation fails logs a warning', async () => {
   const run = await order.submit(null);
   await scheduler.advance('1s');
   await run.cancel();
-  await expectEnd(run, 'CANCELLED');
+  await expectEnd(run, 'FAILED');
   expect(warnings).toEqual(['attempt-failed']);
 });

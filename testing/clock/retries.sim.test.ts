@@ -106,6 +106,15 @@ describe('the retry of a plain run', () => {
     for (const cents of [6, 7]) await expect(retry(cents)).rejects.toThrow('already retried');
   });
 
+  it('rejects an invalid input, whose unknown fields the schema cannot strip', async () => {
+    const { scheduler, callsOf } = await open();
+    const task = scheduler.handle('charge', () => undefined, { schema: z.object({ cents: z.number() }) });
+    const first = await task.submit({ cents: 5 });
+    await callsOf(first);
+    await expect(first.retry({ input: { cents: '6', card: '4242' }, fresh: true })).rejects.toThrow('input.cents');
+    expect(await first.retriedBy()).toBeUndefined();
+  });
+
   it('rejects options that do not apply', async () => {
     const { first } = await failedCharge();
     await expect(first.retry({ repeat: ['charge'] })).rejects.toThrow('has steps to repeat');
@@ -278,3 +287,61 @@ it('refuses a backfill that would repeat a tick of an earlier one, unless it is 
   await backfill(2, 3, { fresh: true });
   expect(days).toEqual([1, 2, 3, 2]);
 });
+
+it.each([{}, { dedupeForMs: 86_400_000 }])(
+  'with %j, a duplicate submission returns the latest retry',
+  async (options) => {
+    const { scheduler, call, callsOf, errors } = await open();
+    errors.set('ship', new PermanentFailure('down'));
+    const order = scheduler.durable(
+      'order',
+      (_: null, run) => run.waitFor('paid').then(() => run.step('ship', (context) => call('ship', context))),
+      options,
+    );
+    const paid = () => order.submitWithSignal(null, { name: 'paid', payload: true, key: 'event' }, { key: 'k' });
+    const first = await paid();
+    await callsOf(first);
+    const second = await first.retry();
+    await callsOf(second);
+    errors.clear();
+    const last = await second.retry();
+    await callsOf(last);
+    await scheduler.advance('1h');
+    for (const duplicate of [await order.submit(null, { key: 'k' }), await paid()])
+      expect([duplicate.id, duplicate.isDuplicate, await duplicate.result()]).toEqual([last.id, true, 'ship']);
+  },
+);
+
+it.each(['durable', 'failing durable', 'workflow'])(
+  'a cancelled %s run fails if its compensation fails',
+  async (kind) => {
+    const { scheduler, call, callsOf, errors, step } = await open();
+    errors.set('refund', new Error('down'));
+    const undoOptions = { retry: { maxAttempts: 2, initialMs: 60_000 } };
+    const order =
+      kind === 'workflow'
+        ? scheduler
+            .workflow('order')
+            .step('charge', [], step('charge'), {
+              undo: (_input, _results, context) => call('refund', context),
+              undoOptions,
+            })
+            .step('ship', ['charge'], () => Promise.reject(new Error('later')), { retry: { initialMs: 60_000 } })
+        : scheduler.durable('order', async (_: null, run) => {
+            await run.step('charge', () => 1, { undo: (_result, context) => call('refund', context), undoOptions });
+            await (kind === 'durable' ? run.waitFor('review') : Promise.reject(new Error('no stock')));
+          });
+    const events: string[] = [];
+    scheduler.on('failed', ({ runId }) => events.push(runId));
+    const first = await order.submit(null);
+    await scheduler.advance('1s');
+    await first.cancel();
+    await callsOf(first);
+    const failed = await Array.fromAsync(scheduler.runs({ task: 'order', state: 'FAILED' }));
+    expect(failed.map(({ id }) => id)).toContain(first.id);
+    expect(events.some((id) => id.startsWith(first.id))).toBe(true);
+    errors.clear();
+    const resumed = await first.retry();
+    expect([await callsOf(resumed), await resumed.state()]).toEqual([['refund 1'], 'CANCELLED']);
+  },
+);

@@ -5,9 +5,9 @@ import type { Properties } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
 import { ofEachOperation, ofEachResponse, wasRefused, type Evidence, type Operation } from './operation-log.js';
 import { keysLastTheirTime, keysLastWhileOpen } from './reusable-keys.js';
-import { clockErrorMs, stateBefore, type LoggedRun } from '../run-log.js';
+import { clockErrorMs, stateBefore, type LoggedRun, type Work } from '../run-log.js';
 import { TRACEPARENT } from '../workloads/client-workload.js';
-import { whyNotKept, submittedRunId, type RunRecord } from '../../../scheduler/model/index.js';
+import { isUndoId, whyNotKept, submittedRunId, type RunRecord } from '../../../scheduler/model/index.js';
 import { firstViolation } from '../../watching.js';
 
 /** A result with more characters than this may be too large to be stored together with the task's definition. */
@@ -61,17 +61,35 @@ const tracesReachTheWork = ofEachResponse('submit', (operation, { runs }) => {
   );
 });
 
+/** The states that a run may end in after a cancellation. A failed compensation makes it fail. */
+function statesAfterCancellation(runId: string, { runs, setup }: Evidence): readonly string[] {
+  const parts = runs.all().filter(({ executionId }) => executionId.startsWith(`${runId}+`));
+  const undos = parts.filter(({ executionId }) => isUndoId(executionId));
+  if (undos.some(({ states }) => states.at(-1)?.state !== 'SUCCEEDED')) return ['FAILED'];
+  // A compensation also counts as failed if its step outlasts the grace period, and the worker lives to report that.
+  const graceMs = optionsOf(setup).abortGraceMs ?? 0;
+  const isStubborn = ({ abortedMs = Infinity, endedMs }: Work): boolean => endedMs - abortedMs > graceMs / 2;
+  return undos.length > 0 && parts.some(({ works }) => works.some(isStubborn))
+    ? ['CANCELLED', 'FAILED']
+    : ['CANCELLED'];
+}
+
 /**
- * A run ends as CANCELLED if a cancellation succeeded. It does not end as CANCELLED if every cancellation definitely
- * failed.
+ * A run ends as CANCELLED if a cancellation succeeded, unless a compensation then fails. It does not end as CANCELLED
+ * if every cancellation definitely failed.
  */
-const cancellationsAreReported = ofEachOperation((operation, { runs, operations }) => {
+const cancellationsAreReported = ofEachOperation((operation, evidence) => {
+  const { runs, operations } = evidence;
   const { request, answers, askedMs } = operation;
   if (request.type !== 'cancel') return undefined;
   const [answer] = answers;
   const run = runs.get(request.executionId);
   const last = run?.states.at(-1);
-  if (answer?.type === 'cancelled' && last !== undefined && last.state !== 'CANCELLED')
+  if (
+    answer?.type === 'cancelled' &&
+    last &&
+    !statesAfterCancellation(request.executionId, evidence).includes(last.state)
+  )
     return `succeeded, but the run is ${last.state}`;
   const isOver = answer?.type === 'not-cancelled' && answer.isOpen !== true && stateBefore(run, askedMs) !== undefined;
   if (isOver && !isTerminal(last!.state)) return `reported that the run had ended, but it is ${last!.state}`;

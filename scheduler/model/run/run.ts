@@ -188,7 +188,7 @@ function mayHaveHadEffect({ state, isUncertain }: StepRun): boolean {
 
 /**
  * Ends a run once its compensations have finished. The run keeps the outcome that caused them. `problem` is set if a
- * compensation failed.
+ * compensation failed. Even a cancelled run then fails, because somebody must reverse its effects.
  */
 export function undone(run: RunRecord, atMs: number, problem: string | undefined): RunRecord {
   const { undo, ...rest } = run;
@@ -198,7 +198,7 @@ export function undone(run: RunRecord, atMs: number, problem: string | undefined
   const state = problem === undefined ? 'UNDONE' : 'UNDO_FAILED';
   const detail = `${undo.detail}; ${problem ?? 'the completed steps were compensated'}`;
   const after: RunRecord = { ...run, undo: { ...undo, state } };
-  return ended(after, runState, undo.outcome, atMs, detail);
+  return ended(after, problem === undefined ? runState : 'FAILED', undo.outcome, atMs, detail);
 }
 
 function assertMayFollow(run: RunRecord, state: RunState): void {

@@ -58,7 +58,11 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
       else: otherwise,
     });
     const mayBeSignalled = after.state === 'SUCCEEDED' && after.task.durable === true && after.task.dedupeKey !== '';
-    const mayBeCancelled = after.state === 'FAILED' && after.task.durable === true && !isTooLarge(state.store, attempt);
+    const mayBeCancelled =
+      after.state === 'FAILED' &&
+      after.undo?.outcome !== 'cancelled' &&
+      after.task.durable === true &&
+      !isTooLarge(state.store, attempt);
     let report = always;
     if (mayBeSignalled) report = unlessSignalIsRequired(after.executionId, always);
     else if (mayBeCancelled) report = unlessCancelled(after.executionId, always);
@@ -75,15 +79,25 @@ function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undef
   return (done && runIn(done)) ?? (waiting && { value: waiting.value.execution, revision: waiting.revision });
 }
 
+/**
+ * The attempt has still failed. But the cancellation was accepted, so no retry of failed runs may continue the run.
+ * After a failed compensation, such a retry only resumes the compensation, and then ends as cancelled.
+ */
+function withCancellation(failed: RunRecord): RunRecord {
+  const { undo } = failed;
+  return undo?.state === 'UNDO_FAILED'
+    ? { ...failed, undo: { ...undo, outcome: 'cancelled' } }
+    : { ...failed, state: 'CANCELLED' };
+}
+
 export function reportSettled(context: RunnerContext, state: RunnerState, id: AttemptId, outcome: Outcome): void {
   const refused = outcome.kind === 'lost' ? findAttempt(state, id, 'reporting') : undefined;
   if (outcome.kind === 'lost' && refused?.after) {
     const { execution, after } = refused;
     if (after.state === 'SUCCEEDED' && hasRequiredSignal(id.executionId, outcome.results))
       refused.after = withUnreadSignal(execution, after, context.random('retry-jitter'));
-    // The attempt has still failed. But the cancellation was accepted, so no retry of failed runs may pick the run up.
     else if (after.state === 'FAILED' && hasCancellation(id.executionId, outcome.results))
-      refused.after = { ...after, state: 'CANCELLED' };
+      refused.after = withCancellation(after);
     if (refused.after !== after) return machine.report(context, state, refused);
   }
   const attempt = machine.reportSettled(context, state, id, outcome);

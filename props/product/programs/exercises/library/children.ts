@@ -87,7 +87,7 @@ async function cancelledFamily(scheduler: Scheduler): Promise<void> {
   await booked.opened;
   ledger.broken = ['-a'];
   await run.cancel();
-  expect('the end of a cancelled parent', await endOf(run), 'CANCELLED');
+  expect('the end of a cancelled parent whose compensation fails', await endOf(run), 'FAILED');
   ledger.expectCalls('a -b -child? -a');
   ledger.broken = [];
   expect('the end of its resumed compensation', await endOf(await run.retry()), 'CANCELLED');
