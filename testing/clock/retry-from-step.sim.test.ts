@@ -410,12 +410,13 @@ test('a retry says that a failure is only the recorded one', async () => {
 });
 
 test('an open retry holds the key of the first run, and is cancelled through its id', async () => {
-  const { scheduler, calls, down, step, retry } = await open({ history: {} });
+  const { scheduler, calls, down, step, retry } = await open({ history: { dedupeKeyDays: 1 } });
   const plan = scheduler.durable('plan', (_input: null, run) => step(run, 'charge').then(() => run.waitFor('end')));
   down.add('charge');
   const first = await plan.submit(null, { key: 'k' });
   const last = await retry(await retry(first, 'charge'));
-  await scheduler.advance('35d');
+  // The key of a failed durable run lasts 100 times `dedupeKeyDays`.
+  await scheduler.advance('105d');
   for (const options of [{}, { delayMs: 5 }, { orderKey: 'o' }])
     expect(await plan.submit(null, { key: 'k', ...options })).toMatchObject({ id: last.id, isDuplicate: true });
   expect(await first.cancel()).toBe(true);
