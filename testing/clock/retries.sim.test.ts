@@ -288,7 +288,7 @@ it('refuses a backfill that would repeat a tick of an earlier one, unless it is 
   expect(days).toEqual([1, 2, 3, 2]);
 });
 
-it.each([{}, { dedupeForMs: 86_400_000 }])(
+it.each([{}, { dedupeForMs: 50 * 86_400_000 }])(
   'with %j, a duplicate submission returns the latest retry',
   async (options) => {
     const { scheduler, call, callsOf, errors } = await open();
@@ -309,6 +309,8 @@ it.each([{}, { dedupeForMs: 86_400_000 }])(
     await scheduler.advance('1h');
     for (const duplicate of [await order.submit(null, { key: 'k' }), await paid()])
       expect([duplicate.id, duplicate.isDuplicate, await duplicate.result()]).toEqual([last.id, true, 'ship']);
+    await scheduler.advance('40d');
+    expect((await order.submit(null, { key: 'k' })).id).toBe(last.id);
   },
 );
 

@@ -10,6 +10,7 @@ import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond, type Submitter } from '../../requests/responses.js';
+import { keyMsOf } from '../../retention/remembered-key.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import {
   doneKey,
@@ -155,7 +156,7 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   // lasts. A signal's key then still leads to the run that got the signal, and from there to this retry.
   const [keyMs, idMs] = hasReusableKey(task)
     ? [task.dedupeForMs ?? 0, DURABLE_LIMITS.signalKeyMs]
-    : [state.options.dedupeKeyMs, 0];
+    : [keyMsOf(run, state.options), 0];
   const successors = [...ids].map((id) =>
     put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),
   );
