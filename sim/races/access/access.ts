@@ -98,6 +98,19 @@ export interface Access {
   readonly isRandom?: true;
   /** Set if it gave a Redis key a lifetime, which counts from `started`. */
   readonly expiry?: { readonly key: string; readonly afterMs: number };
+  /** What it changed in its session. */
+  readonly sessionChanges?: readonly SessionChange[];
+  /** The first function that it calls directly and that may change data. */
+  readonly writingFunction?: string;
+}
+
+/** A change of a session that outlasts its statement. Without a `name`, `reset` affects all settings. */
+export interface SessionChange {
+  readonly kind: 'set' | 'reset' | 'lock' | 'unlock';
+  /** The start of the statement that changes the setting, such as `SET role`, or `SELECT` for the database in Redis. */
+  readonly name?: string;
+  /** The setting's value, or the key of an advisory lock. Without a key, `unlock` affects all locks. */
+  readonly value?: string;
 }
 
 /** When the server read the access. If it never did, when the client sent it. */

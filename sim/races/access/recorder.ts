@@ -264,7 +264,7 @@ function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly Obse
 }
 
 function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: Wrappers): Mutable<Omit<Access, 'id'>> {
-  const { touches, expiry, isRandom } = footprint;
+  const { touches, expiry, isRandom, sessionChanges = [], writingFunction } = footprint;
   const { connection, exchange, offset, sent, started, wait, reply } = call;
   const { node, database, session, name } = connection;
   const { text } = exchange.request;
@@ -287,5 +287,7 @@ function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: 
     }),
     ...(expiry && { expiry }),
     ...(isRandom && { isRandom }),
+    ...(sessionChanges.length > 0 && errorCode === undefined && { sessionChanges }),
+    ...(writingFunction !== undefined && { writingFunction }),
   };
 }

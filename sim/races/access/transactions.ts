@@ -8,7 +8,10 @@ import type { Access, Touch, Transaction } from './access.js';
 import type { Call } from './call.js';
 
 /** What one statement does by itself. */
-export interface Footprint extends Pick<Access, 'touches' | 'expiry' | 'isRandom'> {
+export interface Footprint extends Pick<
+  Access,
+  'touches' | 'expiry' | 'isRandom' | 'sessionChanges' | 'writingFunction'
+> {
   /** The queue from which it tries to take a job. */
   readonly queue?: string;
   readonly control?: 'begin' | 'commit' | 'rollback' | 'watch' | 'unwatch';

@@ -18,18 +18,31 @@ export interface Row {
   readonly count: number;
   /** When it was last written, on the wall clock, if that is known. */
   readonly writtenMs?: number;
+  /** For a Redis key: the time from the start of the trial to `writtenMs`. */
+  readonly elapsedMs?: number;
+  /** For an idempotent request: what it shares with its repeats. A repeat counts only if its headers differ. */
+  readonly identity?: string;
   /** The remaining lifetime of its Redis key. Unset if the key does not expire. */
   readonly ttlMs?: number;
 }
 
 /** The name of the column that holds the lifetime of a Redis key or field, in seconds. */
 export const LIFETIME = '(lifetime)';
+/** The name of the column that holds the index of an item that was added to a list or stream, or removed from it. */
+export const POSITION = '(position)';
+/** The name of a header's column starts like this, as in `(header authorization)`. */
+export const HEADER = '(header ';
 /** Finds dates, times of day and UUIDs within a string. Their digits are not numbers. */
 export const MOMENTS_AND_UUIDS =
   /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|(?:\d{4}-\d\d-\d\d[T ])?\b\d\d?:\d\d\b(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d(?::?\d\d)?)?|\d{4}-\d\d-\d\d(?:T[\d:.]+(?:Z|[+-][\d:]+)?)?/gi;
 
 export function uncompared(name: string): Row {
   return { kind: 'uncompared', name, value: {}, count: 1 };
+}
+
+export function withoutColumns(row: Row, isDropped: (column: string) => boolean): Row {
+  const columns = Object.entries(row.value as object);
+  return { ...row, value: Object.fromEntries(columns.filter(([column]) => !isDropped(column))) };
 }
 
 /** A request that the change log sends on one of its own sessions. `parse` returns undefined until the reply is complete. */
@@ -52,7 +65,9 @@ export interface ChangeLog {
    * @param skippedIds How many values each sequence skips, so that new ids differ from one start to the next.
    */
   start(skippedIds: number): Calls;
-  /** Returns how the data differs from that at `start`, and the messages that were sent since the last `read`. */
+  /**
+   * Returns how the data differs from that at `start`, and the messages that were sent since the last `read`.
+   */
   read(): Calls<readonly Row[]>;
   /** Restores the data as of `start`, or throws if it cannot. Call `read` first. */
   undo(): Calls;

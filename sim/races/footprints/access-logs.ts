@@ -25,7 +25,7 @@ export class AccessLogs {
       const { catalog, wallAheadUs } = required(databases.get(database), 'the database of a statement');
       if ('words' in command) {
         const serverClockMs = ((call.started ?? call.sent).atUs + wallAheadUs) / 1000;
-        return this.redis.of(command.words, call.exchange.reply, serverClockMs);
+        return this.redis.of(command.words, call, serverClockMs);
       }
       if (catalog === undefined) unreadSchemas.add(database);
       return this.sql.of(command, call, catalog as Catalog | undefined);

@@ -2,6 +2,7 @@
 // that is not understood may write anything.
 import { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
+import type { Call } from '../access/call.js';
 import { distinct, type Footprint } from '../access/transactions.js';
 import type { Exchange } from '../access/wire/exchange.js';
 import { bullQueueOf, isBullScript } from '../bull-queues.js';
@@ -9,12 +10,38 @@ import { LuaScript, type ScriptCall, type Values } from './lua-script.js';
 import { commandFootprint, type Argument } from './redis-commands.js';
 import { anything } from './sql-changes.js';
 
+/** The numbered database that a connection uses. */
+const DATABASE = { kind: 'setting', name: 'SELECT' } as const;
+
 export class RedisFootprints {
   /** By SHA-1, as `EVALSHA` names them. A script that cannot be parsed is undefined. */
   private readonly scripts = new Map<string, LuaScript | undefined>();
+  /** The connections that have sent a command. A driver chooses its database before that. */
+  private readonly used = new WeakSet<Call['connection']>();
+  /** Whether the application has switched a connection's database. From then on, each command on a key reads that setting. */
+  private hasSwitched = false;
 
   /** Returns the footprint of one command. Call this in the order of sending, because `EVALSHA` needs an earlier script. */
-  of([first = '', ...args]: readonly string[], reply: Exchange['reply'], serverClockMs: number): Footprint {
+  of(words: readonly string[], { connection, exchange }: Call, serverClockMs: number): Footprint {
+    const [name = '', value = ''] = words;
+    const isSelect = name.toLowerCase() === 'select';
+    const isSwitch = isSelect && this.used.has(connection);
+    this.used.add(connection);
+    this.hasSwitched ||= isSwitch;
+    if (isSelect) {
+      const change = { kind: Number(value) === 0 ? 'reset' : 'set', name: DATABASE.name, value } as const;
+      return { touches: isSwitch ? [{ ...DATABASE, mode: 'write' }] : [], sessionChanges: [change] };
+    }
+    const footprint = this.ofCommand(words, exchange.reply, serverClockMs);
+    const readsSetting = this.hasSwitched && footprint.touches.some(({ kind }) => kind === 'key');
+    return readsSetting ? { ...footprint, touches: [...footprint.touches, { ...DATABASE, mode: 'read' }] } : footprint;
+  }
+
+  private ofCommand(
+    [first = '', ...args]: readonly string[],
+    reply: Exchange['reply'],
+    serverClockMs: number,
+  ): Footprint {
     const name = first.toLowerCase();
     if (reply?.errorCode === 'NOSCRIPT') return { touches: [] };
     if (name.startsWith('eval')) {

@@ -8,6 +8,7 @@
 // the possible values of an expression, where undefined means any value. `Bindings` has them by column or variable.
 import type * as Sql from 'libpg-query';
 import type { Touch } from '../access/access.js';
+import { changesData } from '../access/conflicts.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
@@ -50,6 +51,8 @@ export class SqlAnalysis implements Analysis {
   mayClash: boolean;
   /** The names of the functions that it calls. */
   readonly calls = new Set<string>();
+  /** The first function that it calls directly and that may change data. */
+  writingFunction: string | undefined;
   /** The first table that is read with `SKIP LOCKED`, which is how workers take jobs from a queue. */
   queue: string | undefined;
   /** The keys that `once` has seen. */
@@ -396,7 +399,13 @@ export class SqlAnalysis implements Analysis {
     this.calls.add(name);
     this.visit([args, rest], scope);
     const given = new Map(args.map((arg, index) => [`$${index + 1}`, scope.valuesOf(arg)]));
+    const {
+      writingFunction,
+      touches: { length },
+    } = this;
     for (const routine of this.schema.routinesNamed(name, schema)) this.run(routine, given);
+    // This replaces the name of any function that this one calls.
+    if (this.touches.slice(length).some(changesData)) this.writingFunction = writingFunction ?? name;
     this.add(...builtInTouches(name, args, scope));
   }
 }

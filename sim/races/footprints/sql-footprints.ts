@@ -12,6 +12,7 @@ import { AMBIENT_SETTINGS, setting } from './sql-built-ins.js';
 import { anything } from './sql-changes.js';
 import { parseSql, walk } from './sql-parser.js';
 import { fromWire, Scope } from './sql-scope.js';
+import { sessionChangesOf } from './sql-session.js';
 
 const CONTROLS = new Map<string | undefined, Footprint['control']>([
   ['TRANS_STMT_BEGIN', 'begin'],
@@ -36,7 +37,8 @@ export class SqlFootprints {
   of(command: SqlCommand, call: Call, catalog = EMPTY_CATALOG): Footprint {
     const statements = parseSql(command.sql);
     if (statements === undefined) return { touches: [anything('write')] };
-    const analysis = this.analyse(statements, command, call, catalog);
+    const scope = new Scope(new Map(command.parameters.map((value, index) => [`$${index + 1}`, fromWire(value)])));
+    const analysis = this.analyse(statements, command, call, catalog, scope);
     const last = statements.at(-1);
     const control = last && 'TransactionStmt' in last ? CONTROLS.get(last.TransactionStmt.kind) : undefined;
     // Unless a statement has chosen a level, it comes from the server's settings or the options of the login.
@@ -48,6 +50,8 @@ export class SqlFootprints {
       ...(control && { control }),
       ...(analysis.queue !== undefined && { queue: analysis.queue }),
       ...(RANDOM_FUNCTIONS.some((name) => analysis.calls.has(name)) && { isRandom: true }),
+      ...(analysis.writingFunction !== undefined && { writingFunction: analysis.writingFunction }),
+      sessionChanges: sessionChangesOf(statements, analysis.calls, scope, command),
       lacksLock: lacksAdvisoryLock([...analysis.calls], command),
       hasSnapshot: SNAPSHOT_ISOLATION.test(isolation),
       isCheckedAtCommit: analysis.isCheckedAtCommit || /serializable/i.test(isolation),
@@ -55,20 +59,25 @@ export class SqlFootprints {
   }
 
   /** A statement for another database than the catalog's, or one that is nested too deeply, may write anything. */
-  private analyse(statements: readonly Node[], command: SqlCommand, call: Call, catalog: Catalog): SqlAnalysis {
+  private analyse(
+    statements: readonly Node[],
+    command: SqlCommand,
+    call: Call,
+    catalog: Catalog,
+    scope: Scope,
+  ): SqlAnalysis {
     const schema = this.schemas.get(catalog) ?? new Schema(catalog);
     this.schemas.set(catalog, schema);
     const analysis = new SqlAnalysis(schema, resultOf(statements, command, call));
-    const { login, parameters } = command;
+    const { login } = command;
     // The catalog describes only one database of the server.
     const isSchemaKnown = (login.get('database') ?? login.get('user')) === catalog.database;
     if (!isSchemaKnown && !statements.every(isAboutSession)) {
       analysis.add(anything('write'));
       return analysis;
     }
-    const variables = new Map(parameters.map((value, index) => [`$${index + 1}`, fromWire(value)]));
     try {
-      analysis.visit(statements, new Scope(variables));
+      analysis.visit(statements, scope);
     } catch (error) {
       // The tree is too deep for the stack.
       if (!(error instanceof RangeError)) throw error;

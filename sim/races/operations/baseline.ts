@@ -15,10 +15,14 @@ import { allRows } from './outcome/collector.js';
 import { Comparison } from './outcome/comparison.js';
 import { entriesFor } from './outcome/differences.js';
 import { Effects } from './outcome/effects.js';
+import { lifetimeMsOf } from './outcome/lifetimes.js';
 import { Noise } from './outcome/noise.js';
+import { SessionState } from './session-state.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
 import { isSerial, statusesOf, type Trial, type TrialRun } from './trials/trial.js';
+
+const LIFETIME_SAMPLES = 3;
 
 /** The runs of one serial order. `drifting` and `unstable` name data as the `accept` option does. */
 export interface Repetition {
@@ -44,6 +48,7 @@ export class Baseline {
   readonly keyUsers = new Set<string>();
   /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
+  private readonly sessionState: SessionState;
   private readonly aloneByOperation = new Map<string, Repetition>();
   /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
@@ -61,13 +66,14 @@ export class Baseline {
     this.comparison = new Comparison(new Noise(), this.accepted);
     this.effects = new Effects(this.comparison);
     this.idle = new IdleWork(lab, this.comparison, this.accepted);
+    this.sessionState = new SessionState(this.idle.polls);
   }
 
   /** Runs a trial, and learns from it. Every trial of the search goes through this method. */
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     if (kind !== 'fresh' || !isSerial(trial)) return this.runAndLearn(trial, kind);
-    const { operations, isAcross = false, isVaried = false, isOnTime, isBrief } = trial;
-    const key = JSON.stringify([operations, isAcross, isVaried, isOnTime, isBrief]);
+    const { operations, isAcross = false, isVaried = false, isOnTime, isBrief, timing } = trial;
+    const key = JSON.stringify([operations, isAcross, isVaried, isOnTime, isBrief, timing]);
     const run = this.freshRuns.get(key) ?? (await this.runAndLearn(trial, kind));
     this.freshRuns.set(key, run);
     return run;
@@ -101,6 +107,11 @@ export class Baseline {
     if (!repetition.needsFreshBoots) await this.learnReplicaIds(first);
     await this.idle.noteSharedWrites(name, repetition.runs, (recorded) => this.run(recorded, 'recorded'));
     return repetition;
+  }
+
+  /** Whether an operation has written anything after it returned. */
+  hasBackgroundWork(name: string): boolean {
+    return this.lab.settleMs(name) > this.lab.settleMs();
   }
 
   /** The runs of an operation by itself. `watchAlone` must have been called for it. */
@@ -154,6 +165,21 @@ export class Baseline {
     return serial.flatMap((run) => this.jobsLast.get(run) ?? []);
   }
 
+  /**
+   * The names of the session state that a trial has left on open connections, although no serial order does. The trial is
+   * repeated first, because it may have ended before its background work did. The next trial gets a new boot.
+   * @param isKnown Whether a name has been reported already, and needs no repeat.
+   */
+  async leakedSessionState(run: TrialRun, isKnown: (name: string) => boolean): Promise<readonly string[]> {
+    const names = this.sessionState.unusualIn(run);
+    if (names.length === 0) return [];
+    this.lab.retire();
+    if (names.every(isKnown)) return [];
+    const again = await this.run({ ...run.trial, isBrief: false, waitsFully: true }, 'used');
+    this.lab.retire();
+    return this.sessionState.unusualIn(again);
+  }
+
   /** Each trial shows some noise, successes and uncompared writes. An ordinary serial one also shows its operations' own writes and lag. */
   private async runAndLearn(trial: Trial, kind: BootKind): Promise<TrialRun> {
     this.reportProgress();
@@ -163,6 +189,7 @@ export class Baseline {
     for (const entry of run.uncompared)
       if (!this.uncompared.has(entry)) this.uncompared.set(entry, [...new Set(trial.operations)].join(' + '));
     if (isSerial(trial) && trial.timing === undefined) {
+      this.sessionState.learn(run);
       this.idle.noteOwnWrites(run);
       if (lastUsesKey(run)) this.keyUsers.add(lastOf(trial.operations));
       this.noteLag(run);
@@ -198,6 +225,10 @@ export class Baseline {
     const isRandom = first.accesses.some((access) => access.isRandom && isWrite(access));
     const [previous, latest] = [allRows(itemAt(runs, runs.length - 2)), allRows(lastOf(runs))];
     this.comparison.noise.learn(previous, latest, { isSameBoot: true, isRandom });
+    // Two random lifetimes are often nearly equal, so take more samples.
+    const hasLifetime = first.rows.some((row) => lifetimeMsOf(row) !== undefined);
+    for (let sample = 0; hasLifetime && sample < LIFETIME_SAMPLES; sample++)
+      this.comparison.noise.learnJitter(latest, (await this.run({ ...first.trial, waitsFully: false }, 'used')).rows);
     return runs;
   }
 

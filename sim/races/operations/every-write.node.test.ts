@@ -24,6 +24,7 @@ async function report(code: string, servers: object, replicas = 1): Promise<stri
       const turn = async (sql) => (await pool.query(sql)).rows[0].n;
       ${code}
       load('http').createServer((_, response) => handle().then(() => response.end())).listen(80);`,
+    'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
     'api.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { setTimeout } from 'node:timers/promises';
       simulateServers('api', { setup: () => setTimeout(3000), operations: { send: () => fetch('http://api') } });`,
   });
@@ -103,4 +104,75 @@ test.skipIf(!hasDatabases)('the id that a replica drew at its start is noise', a
       await pool.query("SELECT pg_notify('turns', $1)", [JSON.stringify({ origin, n: ${NEXT_TURN} })]);
     }`;
   expect(await report(code, { db: postgres({ init: TURNS }) }, 2)).toMatch(/^0 failures/);
+});
+
+describe.skipIf(!hasDatabases)('headers, order, lifetimes and session state', () => {
+  const servers = () => ({
+    db: postgres({ init: TURNS }),
+    cache: redis({ settings: { appendonly: 'no' } }),
+    bank: { module: './bank.cjs', role: 'sink' },
+  });
+  /** Each call also has the headers that differ by chance. */
+  const CLIENTS = `const { createHmac, randomInt, randomUUID } = load('crypto');
+    const [redis, other] = [connectRedis({ host: 'cache' }), connectRedis({ host: 'cache', db: 2 })];
+    pool.on('connect', (session) => session.query("SET timezone = 'UTC'"));
+    const now = () => Math.floor(Date.now() / 1000);
+    const sign = (text) => createHmac('sha256', 'key').update(String(text)).digest('hex');
+    const jwt = (sub) => ['{"alg":"HS256"}', JSON.stringify({ sub, iat: now() }), sign(now())].map((part) => Buffer.from(part).toString('base64url')).join('.');
+    let calls = 0;
+    const call = (path, headers, method = 'POST') => fetch('http://bank/' + path, { method, headers: { ...headers,
+      date: new Date().toUTCString(), 'x-signature': sign(now()), 'x-nonce': ++calls, 'x-call': randomUUID(),
+      ...(Math.random() < 0.5 && { traceparent: randomUUID() }) } }).then((response) => response.text());`;
+
+  test('show a race', async () => {
+    const code = `${CLIENTS}
+      async function handle() {
+        const [seen, n] = [await turn('TABLE turns'), ${NEXT_TURN}];
+        const isWrong = seen + 1 !== n;
+        await redis.multi().rpush('list', n).xadd('stream', '*', 'n', n).exec();
+        await redis.get('brief');
+        await redis.set('brief', 1, 'EX', isWrong ? 50 : 60);
+        await redis.set('lasting', 1, 'EX', isWrong ? 3630 : 3600);
+        await Promise.all([
+          call('key', { 'idempotency-key': 'turn-' + (isWrong ? 'x' : n) }),
+          call('account', { 'x-account': isWrong ? 'ann' : 'bob' }, 'PUT'),
+          call('secret', { authorization: 'Key ' + (isWrong ? 'hunter' : 'sesame') + ', Signature=' + sign(now()) }),
+          call('jwt', { authorization: 'Bearer ' + jwt(isWrong ? 'ann' : 'bob') }),
+        ]);
+        const session = await pool.connect();
+        await session.query("SET ROLE postgres; SELECT pg_advisory_lock_shared(7), set_config('app.tenant', 'ann', false)");
+        await other.select(1);
+        if (!isWrong) await session.query('RESET ROLE; RESET app.tenant; SELECT pg_advisory_unlock_shared(7)');
+        if (!isWrong) await other.select(2);
+        session.release();
+      }`;
+    const racy = await report(code, servers());
+    const entries = [...racy.matchAll(/'send \+ send: (.*?)'/g)].map(([, entry]) => entry);
+    const expected = `POST bank/key.(header idempotency-key), PUT bank/account, POST bank/secret.(header authorization),
+      POST bank/jwt.(header authorization), list.(position), stream.(position), brief.(lifetime), lasting.(lifetime),
+      SET role, SET app.tenant, advisory lock, SELECT`.split(/,\s+/);
+    expect([...new Set(entries)].sort(), racy).toEqual(expected.sort());
+    expect(racy).not.toMatch(/hunter|sesame|eyJ/);
+  });
+
+  test('raise no alarm in a correct service', async () => {
+    const code = `${CLIENTS}
+      async function handle() {
+        await turn('TABLE turns');
+        const session = await pool.connect();
+        await session.query("SET search_path = public; SELECT set_config('app.request', '" + randomUUID() + "', false)");
+        await session.query('SELECT pg_advisory_lock($1)', [7]);
+        const n = ${NEXT_TURN};
+        await redis.multi().rpush('list', n).xadd('stream', '*', 'n', n).exec();
+        await session.query('SELECT pg_advisory_unlock($1)', [7]);
+        session.release();
+        if ((await redis.incr('window')) === 1) await redis.expire('window', 60);
+        await redis.set('jittered', 1, 'EX', 60 + randomInt(10));
+        await redis.set('aligned', 1, 'EXAT', now() - (now() % 3600) + 3600);
+        await redis.mget('jittered', 'aligned');
+        await call('jwt', { authorization: 'Bearer ' + jwt('bob'), 'idempotency-key': 'turn-' + n });
+        await call('account', { 'x-account': 'bob' }, 'PUT');
+      }`;
+    expect(await report(code, servers(), 2)).toMatch(/^0 failures and 0 warnings(?![^]*\db)/);
+  });
 });

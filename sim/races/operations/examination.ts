@@ -27,6 +27,8 @@ interface ExaminationHost {
   warn(texts: readonly string[]): void;
   /** Called with the data that differs between two runs of the same serial order. */
   onUnstable(entries: readonly string[]): void;
+  /** Called with session state that a trial has left on an open connection, such as `SET role`. */
+  onLeak(name: string): void;
   onTrial(run: TrialRun): void;
 }
 
@@ -37,6 +39,7 @@ export class Examination {
   private readonly suspects: Suspect[] = [];
   /** The serial runs with which each trial is compared. */
   private readonly allowed = new Set<TrialRun>();
+  private readonly leaks = new Set<string>();
 
   constructor(
     private readonly check: Check,
@@ -66,6 +69,7 @@ export class Examination {
     for (const trial of check.trials(serial, isAcross)) {
       const run = await baseline.run(trial, kind);
       host.onTrial(run);
+      await this.checkSessions(run);
       this.add(assertionSuspects(check, run));
       const suspect = suspectOf(check, run, [...this.allowed]);
       if (suspect === undefined) host.warn(serverErrorWarnings(check, run, serial));
@@ -107,6 +111,13 @@ export class Examination {
     const allowed = [...this.allowed];
     const suspect = suspectOf(check, run, allowed);
     if (this.isNew(suspect)) this.add([await withLaterReads(suspect, check, allowed, baseline, kind)]);
+  }
+
+  private async checkSessions(run: TrialRun): Promise<void> {
+    for (const name of await this.baseline.leakedSessionState(run, (known) => this.leaks.has(known))) {
+      this.leaks.add(name);
+      this.host.onLeak(name);
+    }
   }
 
   private allow(runs: readonly TrialRun[]): void {

@@ -17,6 +17,12 @@ export function unstableGap(name: string, entries: readonly string[]): Gap {
   return { name, text: `${name} cannot be checked, because ${reason}. Make that data repeatable.`, entries };
 }
 
+/** @param state The name of the session state, such as `SET role`. */
+export function leakGap(name: string, state: string): Gap {
+  const text = `${name} left session state on an open connection, which no serial order does: ${state}.`;
+  return { name, text: `${text} The next request on that connection inherits it.`, entries: [`${name}: ${state}`] };
+}
+
 /** The gap of an operation that always fails, or that reaches no database or other server. Undefined for any other operation. */
 export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
   const [run] = baseline.aloneOf(name).runs;

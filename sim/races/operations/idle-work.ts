@@ -8,6 +8,7 @@
 // Otherwise it goes into `hiddenWrites`, which fails the test.
 import type { Access } from '../access/access.js';
 import { changesData } from '../access/conflicts.js';
+import type { Row } from '../changes/change-log.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
@@ -131,7 +132,9 @@ export class IdleWork {
     const shortRun = firstOf(runs);
     comparison.noise.learn(shortRun.rows, itemAt(runs, 1).rows, { isSameBoot: true });
     const oftenChanged = new Set(shortRun.rows.map(({ name }) => name));
-    const changedTables = runs.slice(1).flatMap(({ rows }) => [...byName(comparison.differences(rows, []))]);
+    // These runs are long, so their margin for lifetimes would hide a renewal that a short trial shows.
+    const exact = (rows: readonly Row[]): readonly Row[] => rows.map((row) => ({ ...row, elapsedMs: 0 }));
+    const changedTables = runs.slice(1).flatMap(({ rows }) => [...byName(comparison.differences(exact(rows), []))]);
     for (const [table, changes] of changedTables) {
       if (!needsExemption(table, changes, startMs)) continue;
       for (const change of changesOf(changes)) {

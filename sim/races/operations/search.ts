@@ -16,11 +16,18 @@ import { Baseline } from './baseline.js';
 import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
 import { Examination } from './examination.js';
-import { uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
+import { leakGap, uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
 import { allRows } from './outcome/collector.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
 import type { Coverage, SearchResult } from './report/report.js';
-import { addsTo, assertionSuspects, errorSuspect, suspectOf, withLaterReads, type Suspect } from './suspects.js';
+import {
+  addsTo,
+  assertionSuspects,
+  errorSuspect,
+  suspectOf,
+  withLaterReads,
+  type Suspect,
+} from './suspects.js';
 import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
 import { hasFailed, type TrialRun } from './trials/trial.js';
 
@@ -173,6 +180,7 @@ export class OperationSearch implements SearchResult {
       allowedRuns: (isAcross) => this.allowedRuns(check, isAcross),
       warn: (texts) => this.warn(check.name, texts),
       onUnstable: (entries) => this.reportUnstable(check.name, entries),
+      onLeak: (state) => this.reportLeak(leakGap(check.name, state)),
       onTrial: ({ trial, interrupted }) => {
         coverage.trials++;
         coverage.usedFreshBoots ||= this.failedRestores > failedRestores;
@@ -207,8 +215,11 @@ export class OperationSearch implements SearchResult {
     const allowed = await this.allowedRuns(check, run.trial.isAcross ?? false);
     const suspect = suspectOf(check, run, allowed);
     if (suspect === undefined) return undefined;
-    if (known.reader !== undefined) return { ...suspect, reader: known.reader };
-    return withLaterReads(suspect, check, allowed, this.baseline, 'fresh');
+    const { baseline } = this;
+    const { reader } = known;
+    const wrong =
+      reader === undefined ? await withLaterReads(suspect, check, allowed, baseline, 'fresh') : { ...suspect, reader };
+    return wrong;
   }
 
   /**
@@ -289,6 +300,11 @@ export class OperationSearch implements SearchResult {
 
   private reportUnstable(name: string, entries: readonly string[]): void {
     if (!this.applyAccept(name)) this.addGap(unstableGap(name, entries));
+  }
+
+  private reportLeak(gap: Gap): void {
+    const isAccepted = gap.entries.every((entry) => this.baseline.accepted.applyToPart(entry));
+    if (!this.applyAccept(gap.name) && !isAccepted) this.addGap(gap);
   }
 
   /** Adds the gaps and warnings that are known only after all checks, and fills `tested`. */

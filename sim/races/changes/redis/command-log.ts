@@ -14,8 +14,6 @@ type Info = readonly [name: string, arity: number, flags: readonly string[], fir
 export interface Commands {
   /** The arguments of all commands that write. They include the written keys. */
   readonly written: ReadonlySet<string>;
-  /** The arguments of the commands that may reorder a list, as `LSET` and `LINSERT` do. */
-  readonly edited: ReadonlySet<string>;
   /** The arguments of all commands. */
   readonly named: ReadonlySet<string>;
   readonly hasWrittenAllKeys: boolean;
@@ -28,8 +26,6 @@ const WRITES_ALL_KEYS = /^(flushall|flushdb|swapdb)$/;
 /** These count as administration, but change no data and no setting. */
 const HARMLESS =
   /^(client|slowlog|latency|monitor|role|(bg|last)?save|bgrewriteaof|pfselftest)\b|\|(get|list|log|users|getuser|dryrun)$/;
-/** These commands do not reorder a list. They treat it as a queue or a log. */
-const USES_ENDS_OF_LIST = /push|pop|move|^l(trim|rem)$|expire|^persist$/;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b' };
 
 export class CommandLog {
@@ -75,7 +71,6 @@ export class CommandLog {
       new Set(names.flatMap((name) => this.args.get(name)?.flat() ?? []));
     const commands = {
       written: argsOf(writers),
-      edited: argsOf(writers.filter((name) => !USES_ENDS_OF_LIST.test(name))),
       named: argsOf([...this.args.keys()]),
       hasWrittenAllKeys: called.some((name) => WRITES_ALL_KEYS.test(name)),
       published: this.published,

@@ -5,7 +5,7 @@
 // such as `(lifetime)` or `(expiring field)`. Old values count -1 and new values +1, so the unchanged ones cancel out.
 import { LIFETIME, uncompared, type Row } from '../change-log.js';
 import type { Entry } from './entries.js';
-import { decoded, membersOf, orderMembers } from './members.js';
+import { decoded, isOrdered, membersOf, withPositions } from './members.js';
 
 /** What is known about one key. Times are on the wall clock. */
 export interface KeyChange {
@@ -18,15 +18,10 @@ export interface KeyChange {
   readonly writtenMs: number;
   /** When `after` was read. */
   readonly readMs: number;
-  /** Whether a command may have reordered the key's list. */
-  readonly wasEdited: boolean;
+  /** When the trial started. */
+  readonly startMs: number;
 }
 
-/**
- * Lifetimes are compared from this length on. A shorter one depends too much on timing, so only the fact that the key expires
- * is compared. `operations/outcome/noise.ts` rounds lifetimes to 5 minutes, and 7.5 minutes is the first that rounds up to 10.
- */
-const COMPARED_LIFETIME_MS_MIN = 450_000;
 /**
  * Deadlines that differ by at most this much are equal. The simulator learns of a write a moment late, because the write waits
  * for the disk.
@@ -35,7 +30,8 @@ const CLOCK_ERROR_MS = 50;
 
 /** The rows that the trial added to the key or removed from it. A changed key of an unknown type gives an `uncompared` row. */
 export function keyRows(change: KeyChange): readonly Row[] {
-  const { before, after, writtenMs, readMs, wasEdited } = change;
+  const { before, after, writtenMs, readMs, startMs } = change;
+  const elapsedMs = writtenMs - startMs;
   const rows = new Map<string, Row>();
   const add = (entry: Entry, values: readonly object[], sign: -1 | 1): void => {
     const { ttlMs } = entry;
@@ -44,22 +40,22 @@ export function keyRows(change: KeyChange): readonly Row[] {
       const value = { ...columns, ...(ttlMs >= 0 && { '(expires)': true }) };
       const id = JSON.stringify([name, value]);
       const count = (rows.get(id)?.count ?? 0) + sign;
-      rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }) });
+      rows.set(id, { kind: 'key', name, value, count, writtenMs, ...(ttlMs >= 0 && { ttlMs }), elapsedMs });
     }
   };
   const uncomparedRows: Row[] = [];
   for (const database of new Set([...before, ...after].map((entry) => entry.database))) {
     const [old, current] = [before, after].map((entries) => entries.find((entry) => entry.database === database));
     const [oldLifetimes, newLifetimes] = changedLifetimes(old, current, change);
-    for (const [entry, lifetimes, sign] of [[old, oldLifetimes, -1] as const, [current, newLifetimes, 1] as const]) {
+    const [oldMembers, newMembers] = membersOfBoth(old, current, readMs);
+    const states = [[old, oldMembers, oldLifetimes, -1] as const, [current, newMembers, newLifetimes, 1] as const];
+    for (const [entry, contents, lifetimes, sign] of states) {
       if (entry === undefined) continue;
-      const contents = membersOf(entry.type, entry.contents, readMs);
       if (contents === undefined && old?.dump !== current?.dump)
         uncomparedRows.push(uncompared(withoutIds(nameOf(entry))));
       const expiring = entry.expiringFields.map(([field]) => ({ '(expiring field)': decoded(field) }));
       add(entry, [...(contents ?? []), ...expiring, ...lifetimes], sign);
     }
-    if (current?.type === 'list') add(current, orderMembers(itemsOf(old), itemsOf(current), wasEdited), 1);
   }
   return [...[...rows.values()].filter(({ count }) => count !== 0), ...uncomparedRows];
 }
@@ -81,7 +77,7 @@ function changedLifetimes(
   };
   const markers = (lifetimesMs: typeof oldMs, passedMs: number): readonly object[] =>
     [...lifetimesMs]
-      .filter(([field, ttlMs]) => !hasSameDeadline(field) && ttlMs + passedMs >= COMPARED_LIFETIME_MS_MIN)
+      .filter(([field]) => !hasSameDeadline(field))
       .map(([field, ttlMs]) => ({
         ...(field !== undefined && { field: decoded(field) }),
         [LIFETIME]: Math.round((ttlMs + passedMs) / 1000),
@@ -97,8 +93,15 @@ function lifetimesOf(entry: Entry | undefined): ReadonlyMap<string | undefined, 
   );
 }
 
-function itemsOf(entry: Entry | undefined): readonly string[] {
-  return entry?.type === 'list' ? (entry.contents as string[]) : [];
+function membersOfBoth(
+  old: Entry | undefined,
+  current: Entry | undefined,
+  readMs: number,
+): readonly (readonly object[] | undefined)[] {
+  const entries = [old, current];
+  const [before, after] = entries.map((entry) => (entry ? membersOf(entry.type, entry.contents, readMs) : []));
+  const hasOrder = entries.every((entry) => entry === undefined || isOrdered(entry.type, entry.contents));
+  return before && after && hasOrder ? withPositions(before, after) : [before, after];
 }
 
 function nameOf({ key, database }: Entry): string {

@@ -2,10 +2,11 @@
 // string or a hash is one member. A list, a set, a sorted set or a stream has one for each item.
 //
 // Some members are *markers*, which stand for a fact about the key and not for an item. A marker has a column whose name is in
-// parentheses, such as `(order)` or `(group)`. Keys and values arrive as Latin-1 strings, because they may be binary.
+// parentheses, such as `(last entry)` or `(group)`. Keys and values arrive as Latin-1 strings, because they may be binary.
 import { Buffer, isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { itemAt } from '../../../../runtime/collections/lists.js';
+import { POSITION } from '../change-log.js';
 
 type StreamEntry = readonly [id: string, fields: readonly string[]];
 type Pending = readonly [id: string, consumer: string, idleMs: number, deliveries: number];
@@ -25,6 +26,7 @@ type Stream = readonly [
 
 /** A stream's generated ids start with the current time. An id that is older than this was chosen by the application. */
 const RUN_MS_MAX = 86_400_000;
+const LAST_ENTRY = '(last entry)';
 const HYPERLOGLOG = { headerBytes: 16, registers: 16_384, denseBits: 6 };
 
 /** Returns undefined for a type that is not known, such as that of a module. */
@@ -36,27 +38,32 @@ export function membersOf(type: string, contents: unknown, nowMs: number): reado
   return type === 'stream' ? streamMembers(contents as Stream, nowMs) : undefined;
 }
 
+/** Whether the order of a key's members counts. The consumers of a stream's group may handle its entries in any order. */
+export function isOrdered(type: string, contents: unknown): boolean {
+  return type === 'list' || (type === 'stream' && (contents as Stream)[2].length === 0);
+}
+
 /**
- * Returns at most one marker for the order of a changed list. The order of items that were pushed to the same end does not count, just as the order
- * of a table's rows does not. The whole order counts if the list was edited in place, or if its earlier items have changed
- * places.
- *
- * Otherwise only the end at which items were added or removed counts. From `[a]` to `[b, a]`, the marker is
- * `{ '(added at the head)': 1 }`. From `[a]` to `[a, b]`, there is none.
+ * Adds its index to each member that was added or removed. A member that has kept its order stays as it is, and so cancels out. From
+ * `[a]` to `[b, a]`, only `b` gets an index.
  */
-export function orderMembers(
-  before: readonly string[],
-  after: readonly string[],
-  wasEdited: boolean,
-): readonly object[] {
-  if (after.length < 2 || JSON.stringify(before) === JSON.stringify(after)) return [];
-  // An item can be followed from one list to the other only if it occurs exactly once in each.
-  const kept = uniqueIn(before).intersection(uniqueIn(after));
-  const keptOf = (list: readonly string[]): string => JSON.stringify(list.filter((item) => kept.has(item)));
-  if (wasEdited || keptOf(before) !== keptOf(after)) return [{ '(order)': after.map(decoded) }];
-  const aheadIn = (list: readonly string[]): number => list.findIndex((item) => kept.has(item));
-  const addedAhead = aheadIn(after) - aheadIn(before);
-  return addedAhead === 0 ? [] : [{ '(added at the head)': addedAhead }];
+export function withPositions(before: readonly object[], after: readonly object[]): [object[], object[]] {
+  const oldTexts = before.map((member) => JSON.stringify(member));
+  const lastIndexes = new Map(oldTexts.map((text, index) => [text, index]));
+  const kept = new Set<number>();
+  let next = 0;
+  const current = after.map((member, index) => {
+    const text = JSON.stringify(member);
+    if (LAST_ENTRY in member) return member;
+    if ((lastIndexes.get(text) ?? -1) < next) return { ...member, [POSITION]: index };
+    next = oldTexts.indexOf(text, next) + 1;
+    kept.add(next - 1);
+    return member;
+  });
+  const old = before.map((member, index) =>
+    kept.has(index) || LAST_ENTRY in member ? member : { ...member, [POSITION]: index },
+  );
+  return [old, current];
 }
 
 /** Turns a Latin-1 string from Redis into readable text: UTF-8 if it is valid, and otherwise hex. */
@@ -69,11 +76,6 @@ export function decoded(text: string): string {
 export function pairsOf(contents: unknown): readonly (readonly [string, string])[] {
   const words = (contents as string[]).map(decoded);
   return words.flatMap((word, index) => (index % 2 === 0 ? [[word, itemAt(words, index + 1)] as const] : []));
-}
-
-function uniqueIn(list: readonly string[]): ReadonlySet<string> {
-  const groups = Map.groupBy(list, (item) => item);
-  return new Set(list.filter((item) => groups.get(item)?.length === 1));
 }
 
 /** A HyperLogLog also stores its last count, and has two encodings. Only its registers are data. */
@@ -130,7 +132,7 @@ function streamMembers([entries, lastId, groups, idempotence]: Stream, nowMs: nu
   });
   return [
     ...byId.values(),
-    { '(last entry)': idColumn(lastId), ...(idempotence.length > 0 && { idempotence }) },
+    { [LAST_ENTRY]: idColumn(lastId), ...(idempotence.length > 0 && { idempotence }) },
     ...ofGroups,
   ];
 }

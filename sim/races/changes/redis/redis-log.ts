@@ -83,7 +83,7 @@ export class RedisLog implements ChangeLog {
       const hasExpired = ({ ttlMs }: Entry): boolean =>
         after.length === 0 && ttlMs >= 0 && savedMs + ttlMs <= writtenMs;
       const before = (this.saved.get(key) ?? []).filter((entry) => !hasExpired(entry));
-      return keyRows({ before, after, savedMs, writtenMs, readMs, wasEdited: commands.edited.has(key) });
+      return keyRows({ before, after, savedMs, writtenMs, readMs, startMs: this.restoredMs });
     });
     // The bookkeeping of Bull and BullMQ is not the application's data.
     const compared = withoutQueueState([...rows, ...commands.published], {

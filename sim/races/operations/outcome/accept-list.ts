@@ -1,4 +1,4 @@
-import type { Row } from '../../changes/change-log.js';
+import { POSITION, withoutColumns, type Row } from '../../changes/change-log.js';
 
 /**
  * The entries of the `accept` option, which name findings and data to ignore: `pay + refund: orders`, `users.seen_at` or `rate:*`. It
@@ -52,10 +52,10 @@ export class AcceptList {
   applyToRow(row: Row): Row | undefined {
     if (this.patterns.size === 0 || row.kind === 'result') return row;
     if (this.applyToName(row.name)) return undefined;
-    const columns = Object.entries(row.value as object);
     const isAccepted = (column: string): boolean =>
       this.useEntries([`${row.name}.${column}`], (entry) => entry.includes('.'));
-    return { ...row, value: Object.fromEntries(columns.filter(([column]) => !isAccepted(column))) };
+    // The order of a list means nothing without its values.
+    return withoutColumns(row, (column) => isAccepted(column) || (column === POSITION && isAccepted('value')));
   }
 
   /** Marks the entries that match one of the names as used, and returns whether there are any. */

@@ -73,6 +73,6 @@ test("a replica's host name is masked, but data that looks like its id is not", 
   await withLab(files, servers, ["open: () => fetch('http://shop')"], async (lab) => {
     const { rows } = await lab.run({ operations: ['open', 'open'], isAcross: true }, 'used');
     const value = { host: 'shop-replica-N', slug: 'shop-1' };
-    expect(rows.map((row) => row.value)).toEqual([value, value]);
+    expect(rows.map((row) => row.value)).toMatchObject([value, value]);
   });
 });

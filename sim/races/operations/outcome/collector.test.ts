@@ -1,14 +1,17 @@
 import { expect, test } from 'vitest';
+import { AcceptList } from './accept-list.js';
 import { Collector } from './collector.js';
+import { Comparison } from './comparison.js';
+import { Noise } from './noise.js';
 
-/** The sorted rows of requests such as `PUT /a 1`. */
-function rowsOf(requests: string): string[] {
+/** The digest of requests such as `PUT /a 1`. */
+function digestOf(requests: string): string {
   const collector = new Collector({ nodes: [], epochMs: 0 });
   for (const [method, url, body = ''] of requests.split(', ').map((request) => request.split(' '))) {
-    const observation = { type: 'sink-request', method, url, body, isForm: false, idempotencyKey: '' };
+    const observation = { type: 'sink-request', method, url, body, isForm: false, idempotencyKey: '', headers: {} };
     collector.observe({ node: 'crm', observation, atUs: 0 });
   }
-  return collector.outcome.rows.map((row) => JSON.stringify(row)).sort();
+  return new Comparison(new Noise(), new AcceptList([])).digest(collector.outcome.rows);
 }
 
 test.each([
@@ -19,5 +22,5 @@ test.each([
   ['PUT /a 1, PUT /b 2', 'PUT /b 2, PUT /a 1', true],
   ['POST /a 1, POST /a 2', 'POST /a 2, POST /a 1', true],
 ])('%s has the outcome of %s: %s', (first, second, isSame) => {
-  expect(rowsOf(first).join() === rowsOf(second).join()).toBe(isSame);
+  expect(digestOf(first) === digestOf(second)).toBe(isSame);
 });

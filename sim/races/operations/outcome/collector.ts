@@ -1,6 +1,6 @@
 import { append } from '../../../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
-import { uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
+import { HEADER, uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
 import type { Setup } from '../../../setup.js';
 import type { Result, SinkBytes, SinkRequest } from '../programs/protocol.js';
@@ -21,11 +21,11 @@ export class Collector {
   results: Result[] = [];
   /** The reports of the databases' change logs. `Boot` removes each one when it has read it. */
   readonly reports: (ChangeReport & { readonly node: string })[] = [];
-  private rows: Row[] = [];
-  /** The row of each idempotent request that a sink has received in this trial, so that a repeat is not counted. */
-  private readonly requests = new Map<string, Row>();
-  /** For each URL: the rows of its PUT and DELETE requests, in order. The last one decides what the sink stores there. */
-  private readonly versions = new Map<string, Row[]>();
+  rows: Row[] = [];
+  /** The query and body of each idempotent request that a sink has received in this trial, by its identity. */
+  private readonly requests = new Map<string, object>();
+  /** For each URL: the identities of its PUT and DELETE requests, in order. The last one decides what the sink stores there. */
+  private readonly versions = new Map<string, string[]>();
 
   constructor(private readonly setup: Setup) {}
 
@@ -34,10 +34,10 @@ export class Collector {
     const { uncompared = [], compared = [] } = Object.groupBy(this.rows, ({ kind }) =>
       kind === 'uncompared' ? kind : 'compared',
     );
-    const replaced = new Set([...this.versions.values()].flatMap((rows) => rows.filter((row) => row !== rows.at(-1))));
+    const replaced = new Set([...this.versions.values()].flatMap((all) => all.filter((one) => one !== all.at(-1))));
     return {
       rows: compared.map((row) =>
-        replaced.has(row) ? { ...row, value: { ...(row.value as object), '(replaced)': true } } : row,
+        replaced.has(row.identity ?? '') ? { ...row, value: { ...(row.value as object), '(replaced)': true } } : row,
       ),
       results: this.results.toSorted((a, b) => a.slot - b.slot),
       // What the servers do without any operation, such as a migration, is not checked.
@@ -68,22 +68,31 @@ export class Collector {
     return this.setup.nodes.find(({ id }) => id === node)?.hostName ?? node;
   }
 
-  /** Adds a row for a request to a sink. Its columns are the fields of the query and the body. */
-  private addRequest(node: string, { method, url, body, isForm, idempotencyKey }: SinkRequest, atUs: number): void {
+  /** Adds a row for a request to a sink. Its columns are the fields of the query and the body, and the headers. */
+  private addRequest(node: string, request: SinkRequest, atUs: number): void {
+    const { method, url, body, isForm, idempotencyKey, headers } = request;
     const [path, query] = url.split(/\?(.*)/s);
     const name = `${method} ${this.hostNameOf(node)}${path}`;
-    const value = { ...formOf(query), ...(isForm ? formOf : fieldsOf)(withoutReplicas(body)) };
     const writtenMs = required(this.setup.epochMs, 'the epoch of a boot') + atUs / 1000;
-    // A real service performs a request once if it has an idempotency key, or if it is the same PUT or DELETE.
+    // A real service performs a request once for each account if it has an idempotency key, or if it is the same PUT or DELETE.
     const replaces = method === 'PUT' || method === 'DELETE';
+    const isIdempotent = replaces || idempotencyKey !== '';
     const identity = name + (idempotencyKey || url + body);
-    const earlier = this.requests.get(identity);
-    if (earlier !== undefined && idempotencyKey !== '') return;
-    const row: Row = earlier ?? { kind: 'request', name, value, count: 1, writtenMs };
-    if (earlier === undefined) this.rows.push(row);
-    if (replaces || idempotencyKey !== '') this.requests.set(identity, row);
-    if (replaces) append(this.versions, this.hostNameOf(node) + url, row);
+    const earlier = isIdempotent ? this.requests.get(identity) : undefined;
+    const fields = earlier ?? { ...formOf(query), ...(isForm ? formOf : fieldsOf)(withoutReplicas(body)) };
+    const value = { ...fields, ...columnsOf(headers) };
+    this.rows.push({ kind: 'request', name, value, count: 1, writtenMs, ...(isIdempotent && { identity }) });
+    if (isIdempotent) this.requests.set(identity, fields);
+    if (replaces && (earlier === undefined || idempotencyKey === ''))
+      append(this.versions, this.hostNameOf(node) + url, identity);
   }
+}
+
+function columnsOf(headers: SinkRequest['headers']): object {
+  const columns = Object.entries(headers).map(
+    ([name, value]) => [`${HEADER}${name})`, withoutReplicas(value)] as const,
+  );
+  return Object.fromEntries(columns);
 }
 
 /** Results are compared like data, because they can hold ids and times too. */

@@ -5,7 +5,7 @@
 // they do not. Each round of naming uses the names of the round before, and so looks one reference further.
 import { hash } from 'node:crypto';
 import type { Row } from '../../changes/change-log.js';
-import { append } from '../../../../runtime/collections/lists.js';
+import { append, uniqueBy } from '../../../../runtime/collections/lists.js';
 import type { AcceptList } from './accept-list.js';
 import type { FlatRow } from './fields.js';
 import type { Noise } from './noise.js';
@@ -26,7 +26,11 @@ export class Comparison {
   ) {}
 
   /** The masked rows that one side has more often than the other. With an empty `expected`, these are all compared rows of `actual`. */
-  differences(actual: readonly Row[], expected: readonly Row[]): readonly Difference[] {
+  differences(givenActual: readonly Row[], givenExpected: readonly Row[]): readonly Difference[] {
+    const evened = this.noise.evenOutLifetimes([...givenActual, ...givenExpected]);
+    const comparable = (rows: readonly Row[]): readonly Row[] =>
+      this.compared(rows.map((row) => evened.get(row) ?? row));
+    const [actual, expected] = [comparable(givenActual), comparable(givenExpected)];
     // Return the differences of the first round that has any. In later rounds, one wrong row changes the names of all related
     // ids.
     let actualNames = new Map<string, string>();
@@ -41,11 +45,21 @@ export class Comparison {
     }
   }
 
-  /** Two sets of rows have the same digest if `differences` finds none between them. */
-  digest(rows: readonly Row[]): string {
+  /** Two sets of rows have the same digest if `differences` finds none between them, and their lifetimes are exactly equal. */
+  digest(given: readonly Row[]): string {
+    const rows = this.compared(given);
     let masked = this.masked(rows, new Map());
     for (let round = 0; round < NAMING_ROUNDS; round++) masked = this.masked(rows, masked.names);
     return digestOf(sum(masked.rows).map((row) => row.count + textOf(row)));
+  }
+
+  /** The rows without accepted data, and without the repeats of a request that differ from it only in noise. */
+  private compared(given: readonly Row[]): readonly Row[] {
+    const { accepted, noise } = this;
+    const rows = given.flatMap((row) => accepted.applyToRow(row) ?? []);
+    return uniqueBy(rows, (row) =>
+      row.identity === undefined ? {} : row.identity + textOf(noise.mask(row, () => '')),
+    );
   }
 
   /** Masks the rows' noise, and replaces their ids by `names`. Also returns the names for the next round. */
@@ -53,12 +67,10 @@ export class Comparison {
     given: readonly Row[],
     names: ReadonlyMap<string, string>,
   ): { readonly rows: readonly Difference[]; readonly names: Map<string, string> } {
-    const { accepted, noise } = this;
+    const { noise } = this;
     /** For each id: the rows and paths at which it occurs. Their digest is its next name. */
     const uses = new Map<string, string[]>();
-    const rows = given.flatMap((whole) => {
-      const row = accepted.applyToRow(whole);
-      if (row === undefined) return [];
+    const rows = given.map((row) => {
       const ids: (readonly [id: string, path: string])[] = [];
       const flat = noise.mask(row, ({ text, path }) => {
         ids.push([text, path]);
@@ -68,7 +80,7 @@ export class Comparison {
         const digest = digestOf([textOf(flat)]);
         for (const [id, path] of ids) append(uses, id, digest + path + row.count);
       }
-      return [{ ...flat, row, count: row.count }];
+      return { ...flat, row, count: row.count };
     });
     return { rows, names: new Map([...uses].map(([id, places]) => [id, `<new ${digestOf(places).slice(0, 6)}>`])) };
   }

@@ -1,5 +1,6 @@
 // Names what differs between two outcomes, as the `accept` option does: a column if rows were updated, and otherwise the table.
 import { groupBy } from '../../../../runtime/collections/lists.js';
+import { POSITION } from '../../changes/change-log.js';
 import type { Difference } from './comparison.js';
 
 /** A column, table, key or kind of request that differs. */
@@ -47,9 +48,11 @@ export function entriesFor(differences: readonly Difference[]): readonly string[
 export function changedCells(rows: readonly Difference[]): readonly Cell[] {
   if (totalOf(rows) !== 0) return [];
   // A value that one outcome has as often as the other cancels out.
-  return [...groupBy(cellsOf(rows), ({ label, text }) => `${label}\0${text}`).values()]
+  const cells = [...groupBy(cellsOf(rows), ({ label, text }) => `${label}\0${text}`).values()]
     .map((alike) => ({ ...alike[0], count: totalOf(alike) }))
     .filter(({ count }) => count !== 0);
+  // If items have only changed places, their positions cancel out too.
+  return cells.length > 0 ? cells : cellsOf(rows).filter(({ label }) => label === POSITION);
 }
 
 export function byName(differences: readonly Difference[]): ReadonlyMap<string, readonly Difference[]> {

@@ -1,6 +1,6 @@
 // Tells an operation's effect from the traces that any request leaves. Timestamps, keys that expire, and writes that a refused
 // request also makes are traces. So a transfer that fails after middleware has set `last_seen_at` and counted the call had no effect.
-import type { Row } from '../../changes/change-log.js';
+import { POSITION, withoutColumns, type Row } from '../../changes/change-log.js';
 import type { Comparison, Difference } from './comparison.js';
 import { changesOf, type Change } from './differences.js';
 
@@ -21,7 +21,10 @@ export class Effects {
    * `without` has the rows of the first operation alone.
    */
   learnRefusal(withRefusal: readonly Row[], without: readonly Row[]): void {
-    for (const { entry, size } of changesOf(this.comparison.differences(withRefusal, without)))
+    // One more item at the head of a list moves all others.
+    const unordered = (rows: readonly Row[]): Row[] =>
+      rows.map((row) => withoutColumns(row, (column) => column === POSITION));
+    for (const { entry, size } of changesOf(this.comparison.differences(unordered(withRefusal), unordered(without))))
       this.refusedSizes.set(entry, Math.max(size, this.refusedSizes.get(entry) ?? 0));
   }
 

@@ -26,6 +26,8 @@ export interface FieldReader {
 }
 
 const DEPTH_MAX = 30;
+/** A column that Orrery has added, such as `(lifetime)`. */
+const MARKER = /^\(.*\)$/;
 /** A date, or the seconds, milliseconds or microseconds of the years in which runs take place. */
 const TIME = /^(\d{4}-\d\d-\d\d([T ][\d:.]+ ?(Z|[+-][\d:]+)?)?|1[6-9]\d{8}(\d{3}){0,2}(\.\d+)?)$/;
 const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/;
@@ -48,7 +50,7 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
     for (const [part, inner] of entries) {
       if (Array.isArray(item)) visit(inner, `${path}[]`, `${label}[${part}]`, key, depth + 1);
       else {
-        const isColumn = depth === 0 && (kind === 'table' || part === LIFETIME);
+        const isColumn = depth === 0 && (kind === 'table' || MARKER.test(part));
         const [innerPath, shown] = descend(path, part, isColumn);
         visit(inner, innerPath, depth === 0 ? shown : `${label}.${shown}`, part, depth + 1);
       }

@@ -5,9 +5,10 @@
 //
 // Ids are renamed instead of ignored, so that a comparison still sees which rows refer to each other. A *field* is one value
 // in a row, and its *path* is its place, such as `orders.id`.
-import type { Row } from '../../changes/change-log.js';
+import { HEADER, type Row } from '../../changes/change-log.js';
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { flatten, typeOf, type Field, type FlatRow } from './fields.js';
+import { evenedOut, jitterMs, lifetimeMsOf } from './lifetimes.js';
 import { fillHoles, templateOf } from './templates.js';
 
 /** What a `Noise` knows, as plain data. */
@@ -31,10 +32,10 @@ const SHORT_ID = /^\S{1,64}$/;
  */
 const ID_WITHIN_TEXT = /^[\w-]{5,64}$/;
 /**
- * The lifetime of a Redis key is rounded to `stepMs`. If it differs by more than `jitterMs` between two runs, it is rounded to
- * days.
+ * A lifetime that is partly random gets a margin of `marginMs`. If two runs differ by more than `smallMs`, it is rounded to days
+ * instead.
  */
-const LIFETIMES = { stepMs: 300_000, jitterMs: 5_000 };
+const JITTER = { marginMs: 150_000, smallMs: 5_000 };
 /** Matches a string that may be random: it has six or more word characters, with a digit or a capital among them. */
 const RANDOM_PART = /(?=[\w-]*(\d|[a-z][A-Z]))[\w-]{6}/;
 /** A time this close to the write of its row is taken for a timestamp of that write. */
@@ -53,6 +54,8 @@ export class Noise {
   private readonly ids: Set<string>;
   /** The paths that hold times and other values that mean nothing. */
   private readonly ignored: Set<string>;
+  /** The paths of the lifetimes that vary by a few seconds. */
+  private readonly jittered = new Set<string>();
   /** The values that existed before a trial or are the same in each, with their paths. They are never renamed. */
   private readonly constants: Set<string>;
   /** For each path: the templates of its strings that contain generated values (see `templates.ts`). */
@@ -96,6 +99,7 @@ export class Noise {
     const repeated = wordsOf(second);
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
     this.notice([...first, ...second]);
+    this.learnJitter(first, second);
     const secondFields = this.addedByPath(second);
     // A field varies if the second run has as many fields at its path, and none with its value.
     const varying: Field[] = [];
@@ -109,13 +113,17 @@ export class Noise {
         } else if (secondFields.get(path)?.length === fields.length) varying.push(field);
       }
     }
-    const generated = new Set(varying.filter(looksGenerated).map(({ text }) => text));
+    // A header that varies is no id by itself. It may be a signature, which two requests share if they are sent in one second.
+    const isHeader = (path: string): boolean => path.includes(`/${HEADER}`);
+    const generated = new Set(
+      varying.filter((one) => looksGenerated(one) && !isHeader(one.path)).map(({ text }) => text),
+    );
     // A value that looks generated is an id wherever it occurs. Any other difference on one boot may come from the
-    // servers' memory, so it stays compared, unless the runs write random values, or it is only in an operation's result.
+    // servers' memory, so it stays compared, unless the runs write random values, or it is only in a header or a result.
     for (const { path, type, text } of varying) {
       if (type === 'time') this.ignored.add(path);
       else if (generated.has(text)) this.ids.add(path);
-      else if (!isSameBoot || isRandom || path.startsWith('result')) this.ignored.add(path);
+      else if (!isSameBoot || isRandom || isHeader(path) || path.startsWith('result')) this.ignored.add(path);
     }
   }
 
@@ -138,12 +146,13 @@ export class Noise {
   }
 
   /**
-   * Replaces a row's noise, field by field. A lifetime is rounded. An ignored field becomes `<time>` or `<varies>`, and a generated
+   * Replaces a row's noise, field by field. An ignored field becomes `<time>` or `<varies>`, and a generated
    * id becomes what `rename` returns for it. If a template fits a string, only its holes are replaced. All other fields stay.
    */
   mask(row: Row, rename: (id: Field) => string): FlatRow {
     return this.flatten(row, (field) => {
-      if (field.type === 'lifetime') return maskedLifetime(Number(field.text) * 1000, this.ignored.has(field.path));
+      if (field.type === 'lifetime')
+        return this.ignored.has(field.path) ? `${daysOf(Number(field.text) * 1000)} d` : `${field.text} s`;
       const templates = this.templates.get(field.path) ?? [];
       if (this.ignored.has(field.path)) {
         if (field.type === 'time') return maskedTime(field.text, row.writtenMs);
@@ -161,22 +170,42 @@ export class Noise {
     });
   }
 
-  /** Learns from the values of two runs at one path: whether a lifetime is partly random, and the templates of strings. */
-  private learnFromPairs(path: string, first: readonly Field[], second: readonly Field[]): void {
-    if (first.length !== second.length) return;
-    const type = first[0]?.type;
-    if (type === 'lifetime') {
-      const sortedMs = (fields: readonly Field[]): number[] =>
-        fields.map(({ text }) => Number(text) * 1000).sort((a, b) => a - b);
-      const otherMs = sortedMs(second);
-      if (sortedMs(first).some((ms, index) => Math.abs(ms - itemAt(otherMs, index)) > LIFETIMES.jitterMs))
-        this.ignored.add(path);
-    } else if (type === 'text') {
-      const [a, b] = [new Set(first.map(({ text }) => text)), new Set(second.map(({ text }) => text))];
-      const others = [...b.difference(a)];
-      const learnt = [...a.difference(b)].flatMap((text, index) => templateOf(text, others[index] ?? '') ?? []);
-      if (learnt.length > 0) this.templates.set(path, [...new Set([...(this.templates.get(path) ?? []), ...learnt])]);
+  /** Returns a replacement for each row with a lifetime, in which the lifetimes that count as the same are equal. */
+  evenOutLifetimes(rows: readonly Row[]): ReadonlyMap<Row, Row> {
+    const compared = [...this.lifetimesByPath(rows)].filter(([path]) => !this.ignored.has(path));
+    return new Map(
+      compared.flatMap(([path, own]) => [...evenedOut(own, this.jittered.has(path) ? JITTER.marginMs : 0)]),
+    );
+  }
+
+  /** Learns which lifetimes are partly random. */
+  learnJitter(first: readonly Row[], second: readonly Row[]): void {
+    const added = (rows: readonly Row[]): ReadonlyMap<string, readonly Row[]> =>
+      this.lifetimesByPath(rows.filter(({ count }) => count > 0));
+    const secondRows = added(second);
+    for (const [path, rows] of added(first)) {
+      const others = secondRows.get(path) ?? [];
+      if (others.length !== rows.length) continue;
+      const mostMs = rows.reduce((most, row, index) => Math.max(most, jitterMs(row, itemAt(others, index))), 0);
+      if (mostMs > 0) (mostMs > JITTER.smallMs ? this.ignored : this.jittered).add(path);
     }
+  }
+
+  /** The rows that have a lifetime, by its path, with the shortest first. */
+  private lifetimesByPath(rows: readonly Row[]): ReadonlyMap<string, readonly Row[]> {
+    const sorted = rows
+      .filter((row) => lifetimeMsOf(row) !== undefined)
+      .sort((a, b) => (lifetimeMsOf(a) ?? 0) - (lifetimeMsOf(b) ?? 0));
+    return groupBy(sorted, (row) => this.fieldsOf([row]).find(({ type }) => type === 'lifetime')?.path ?? '');
+  }
+
+  /** Learns the templates of the strings that two runs have at one path. */
+  private learnFromPairs(path: string, first: readonly Field[], second: readonly Field[]): void {
+    if (first.length !== second.length || first[0]?.type !== 'text') return;
+    const [a, b] = [new Set(first.map(({ text }) => text)), new Set(second.map(({ text }) => text))];
+    const others = [...b.difference(a)];
+    const learnt = [...a.difference(b)].flatMap((text, index) => templateOf(text, others[index] ?? '') ?? []);
+    if (learnt.length > 0) this.templates.set(path, [...new Set([...(this.templates.get(path) ?? []), ...learnt])]);
   }
 
   private mayBeReplicaId(field: Field): boolean {
@@ -233,12 +262,6 @@ function maskedTime(time: string, nowMs: number | undefined): string {
   if (nowMs === undefined) return '<time>';
   const days = daysOf(msUntil(time, nowMs));
   return days > 0 ? `<time + ${days} d>` : '<time>';
-}
-
-function maskedLifetime(lifetimeMs: number, isJittered: boolean): string {
-  const minutes = (Math.round(lifetimeMs / LIFETIMES.stepMs) * LIFETIMES.stepMs) / 60_000;
-  if (isJittered || (minutes * 60_000) % DAY_MS === 0) return `${daysOf(lifetimeMs)} d`;
-  return `${minutes} min`;
 }
 
 function daysOf(ms: number): number {

@@ -8,7 +8,7 @@
 // A `Difference` is a row that the trial has and the reference lacks (`count > 0`), or the reverse. A `slot` is an
 // operation's index in the trial, so `1 - slot` is the other operation.
 import type { Row } from '../../changes/change-log.js';
-import { firstOf, itemAt, lastOf } from '../../../../runtime/collections/lists.js';
+import { firstOf, itemAt, lastOf, uniqueBy } from '../../../../runtime/collections/lists.js';
 import type { Result } from '../programs/protocol.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
@@ -182,8 +182,10 @@ export function effectProblem(
   const { isRefused, value } = firstOf(results);
   const hasFailed = isRefused || (isRefusal(value) && value !== firstOf(whole).results[0]?.value);
   const allowed = results.length === 1 && hasFailed ? [...whole, NOTHING] : whole;
+  // A retry may announce itself in any header.
+  const withoutRetries = (all: readonly Row[]): readonly Row[] => uniqueBy(all, ({ identity }) => identity ?? {});
   const matches = allowed.map((nearest) => {
-    const differences = comparison.differences(rows, nearest.rows);
+    const differences = comparison.differences(withoutRetries(rows), withoutRetries(nearest.rows));
     if (!isStrict) return { nearest, ...effects.withoutTraces(differences, firstOf(whole).rows) };
     return { nearest, ...mismatchOf(differences.filter(({ row }) => (row.ttlMs ?? Infinity) > SHORT_LIVED_MS_MAX)) };
   });

@@ -29,6 +29,8 @@ export type SinkRequest = {
   readonly body: string;
   readonly isForm: boolean;
   readonly idempotencyKey: string;
+  /** The headers that are compared, without their secrets. */
+  readonly headers: Readonly<Record<string, string>>;
 };
 
 /** A sink has received bytes that are no HTTP/1 request. */

@@ -7,6 +7,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import { observe } from '../../../process/observe.js';
+import { comparedHeaders } from './headers.js';
 import type { SinkBytes, SinkRequest } from './protocol.js';
 
 const BODY_BYTES_MAX = 1024 * 1024;
@@ -58,6 +59,8 @@ subscribe('http.server.request.start', (message) => {
   const { method = '', url = '', headers, socket } = request;
   requestCounts.set(socket, (requestCounts.get(socket) ?? 0) + 1);
   if (['GET', 'HEAD', 'OPTIONS'].includes(method)) return;
+  // The server may change the headers before the body has arrived.
+  const compared = comparedHeaders(headers);
   const chunks: Buffer[] = [];
   // Node drops the rest of a body once the server has responded, unless something reads it.
   Reflect.set(request, '_dump', () => request.resume());
@@ -72,6 +75,7 @@ subscribe('http.server.request.start', (message) => {
         body: textOf(Buffer.concat(chunks)),
         isForm: headers['content-type']?.includes('urlencoded') === true,
         idempotencyKey: String(headers['idempotency-key'] ?? headers['x-idempotency-key'] ?? ''),
+        headers: compared,
       });
     else chunks.push(Buffer.from(chunk));
     return push(chunk);

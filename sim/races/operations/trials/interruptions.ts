@@ -129,7 +129,7 @@ function mayOverlap(a: Step, b: Step): boolean {
 }
 
 function usesRedis({ accesses }: Step): boolean {
-  return accesses.some(({ touches }) => touches.some(({ kind }) => kind === 'key'));
+  return accesses.some(({ touches }) => touches.some(({ kind, name }) => kind === 'key' || name === 'SELECT'));
 }
 
 /** Whether a step has an SQL write that commits without a later message. */

@@ -5,7 +5,7 @@
 // The simulator advances in *windows* of time. `World` plans each window and keeps the faults, and `Group` runs the nodes
 // through it. A window must last 1 ms, so that its number is also its time.
 import type { AnyAddress } from '../../../../runtime/actor/address.js';
-import type { Access } from '../../access/access.js';
+import { NO_ACCESSES, type AccessLog } from '../../access/access.js';
 import type { Mutable } from '../../access/transactions.js';
 import type { PlacedActivity } from '../../../faults/aiming/activity.js';
 import { logActivities, type LoggedActivity } from '../../ordering/messages.js';
@@ -111,8 +111,8 @@ export class SteeredRun {
   }
 
   /** Returns the accesses since the last call, and frees their records. */
-  takeAccesses(): readonly Access[] {
-    return this.world.takeAccessLog((index) => this.group.databaseOf(index))?.accesses ?? [];
+  takeAccessLog(): AccessLog {
+    return this.world.takeAccessLog((index) => this.group.databaseOf(index)) ?? NO_ACCESSES;
   }
 
   /** Describes what a node's process is waiting for. */

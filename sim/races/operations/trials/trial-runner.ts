@@ -5,7 +5,7 @@ import { crashFault, holdFault, resetFault, type Message } from '../../ordering/
 import type { PlannedFault } from '../../../faults/plan.js';
 import { itemAt } from '../../../../runtime/collections/lists.js';
 import { required } from '../../../../runtime/assert.js';
-import type { Access } from '../../access/access.js';
+import { NO_ACCESSES, type Access } from '../../access/access.js';
 import type { Boot } from './boot.js';
 import { isRace, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
@@ -65,10 +65,9 @@ export class TrialRunner {
     const endMs = run.nowMs;
     boot.onMessage = undefined;
     run.endFaults();
-    boot.readChanges();
+    const statements = this.readChanges(startUs);
     const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
-    const accesses = failure === undefined ? this.takeAccesses(startUs) : [];
     const spans = this.spans.map((span) => ({ ...span, endMs: required(span.endMs, 'the end of an operation') }));
     const ended = {
       ...collector.outcome,
@@ -76,7 +75,7 @@ export class TrialRunner {
       startMs,
       endMs,
       spans,
-      accesses,
+      ...(failure === undefined ? statements : { accesses: [] }),
       interrupted: this.interrupted[0],
       failure,
     };
@@ -94,8 +93,7 @@ export class TrialRunner {
     // Its background work must not reach into the next trial.
     boot.run.runFor(this.waits.laterMs);
     // A change log undoes only what it has read. Unread notifications would also count for the next trial.
-    boot.readChanges();
-    return boot.run.hasStopped ? [] : this.takeAccesses(startUs);
+    return this.readChanges(startUs).accesses;
   }
 
   private vary(): void {
@@ -105,11 +103,18 @@ export class TrialRunner {
     run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
   }
 
-  private takeAccesses(fromUs: number): readonly Access[] {
+  /** Adds the databases' changes to the outcome, and returns the statements. */
+  private readChanges(fromUs: number): Pick<TrialRun, 'accesses' | 'earlierAccesses' | 'sessions'> {
     const { boot, trial } = this;
     // A recorded run keeps its accesses for its report, unless it only serves to time a periodic job.
-    if (boot.isRecorded && trial.timing === undefined) return [];
-    return boot.run.takeAccesses().filter(({ sent }) => sent.atUs >= fromUs);
+    const isKept = boot.isRecorded && trial.timing === undefined;
+    const log = isKept || boot.run.hasStopped ? undefined : boot.run.takeAccessLog();
+    boot.readChanges();
+    const { accesses, sessions } = log ?? NO_ACCESSES;
+    const { own = [], earlier = [] } = Object.groupBy(accesses, ({ sent }) =>
+      sent.atUs >= fromUs ? 'own' : 'earlier',
+    );
+    return { accesses: own, earlierAccesses: earlier.filter(({ sessionChanges }) => sessionChanges), sessions };
   }
 
   /** Starts the operations as the trial says: with a hold, together, or one after the other. Waits until all have returned. */

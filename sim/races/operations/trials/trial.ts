@@ -1,5 +1,5 @@
 // A trial is one way to run one or two operations, such as "hold the UPDATE of `pay` while `refund` runs". `TrialRun` is its result.
-import type { Access } from '../../access/access.js';
+import type { Access, DatabaseSession } from '../../access/access.js';
 import type { Message, Write } from '../../ordering/messages.js';
 import type { Outcome } from '../outcome/collector.js';
 
@@ -74,6 +74,9 @@ export interface TrialRun extends Outcome {
   readonly spans: readonly Span[];
   /** The trial's statements. On a recorded boot, they usually stay in the run's own log for the report, and this list is empty. */
   readonly accesses: readonly Access[];
+  /** The statements since the previous trial that changed a session, such as those of `setup`. */
+  readonly earlierAccesses?: readonly Access[];
+  readonly sessions?: readonly DatabaseSession[];
   /** The statements of the trial's `later` operation. */
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
