@@ -67,8 +67,9 @@ export interface ChangeLog {
   start(skippedIds: number): Calls;
   /**
    * Returns how the data differs from that at `start`, and the messages that were sent since the last `read`.
+   * @param isPlain Whether all SQL statements since then are known to write only tables and sequences.
    */
-  read(): Calls<readonly Row[]>;
+  read(isPlain: boolean): Calls<readonly Row[]>;
   /** Restores the data as of `start`, or throws if it cannot. Call `read` first. */
   undo(): Calls;
   /** Takes output that is no reply to a call, such as a notification. Returns how many of the bytes it has consumed. */

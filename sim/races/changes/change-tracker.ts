@@ -9,8 +9,12 @@ import type { Call, Calls, ChangeLog } from './change-log.js';
 import { PostgresLog } from './postgres/postgres-log.js';
 import { RedisLog } from './redis/redis-log.js';
 
-/** The value of a `message` for a database node. `changes` names the method of `ChangeLog` to call. */
-export type ChangeRequest = { readonly changes: 'start' | 'read' | 'undo'; readonly skippedIds?: number };
+/** The value of a `message` for a database node. `changes` names the method of `ChangeLog`, and the rest are its arguments. */
+export type ChangeRequest = {
+  readonly changes: 'start' | 'read' | 'undo';
+  readonly skippedIds?: number;
+  readonly isPlain?: boolean;
+};
 
 /** Observed when a request is done. `rows` is JSON. */
 export type ChangeReport = { readonly type: 'database-changes'; readonly rows?: string; readonly error?: string };
@@ -36,9 +40,9 @@ export class ChangeTracker {
   }
 
   receive(value: unknown): void {
-    const { changes, skippedIds = 0 } = (value ?? {}) as ChangeRequest;
+    const { changes, skippedIds = 0, isPlain = false } = (value ?? {}) as ChangeRequest;
     if (!['start', 'read', 'undo'].includes(changes)) return;
-    this.queue.push(this.log[changes](Number(skippedIds)));
+    this.queue.push(changes === 'read' ? this.log.read(isPlain) : this.log[changes](Number(skippedIds)));
     if (this.queue.length === 1) this.proceed(undefined);
   }
 

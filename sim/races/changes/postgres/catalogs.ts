@@ -83,13 +83,14 @@ export function startCatalogs(includesShared: boolean): string {
     update orrery.catalogs set first_digest = digest;`;
 }
 
+export const COMPARE_CATALOGS = 'select orrery.compare_catalogs();';
+
 /**
- * Returns the query that names the uncompared writes. These include a temporary table that still has rows, because only its own
+ * Returns the query that names the uncompared writes, as of the last `COMPARE_CATALOGS`. These include a temporary table that still has rows, because only its own
  * session can read it, and the next trial would inherit the rows.
  */
 export function readUncompared(includesShared: boolean): string {
-  return `select orrery.compare_catalogs();
-    select name from orrery.catalogs where digest <> first_digest
+  return `select name from orrery.catalogs where digest <> first_digest
     union select rel::text from orrery.marks join pg_class on oid = rel and relkind <> 'S'
     union select 'pg_temp.' || relname from pg_class where relpersistence = 't' and relkind = 'r' and pg_relation_size(oid) > 0
     union select name from (table orrery.state union all table orrery.first_state) states

@@ -5,6 +5,7 @@ import { addressOf } from '../../../../runtime/actor/address.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
 import { createCalendar } from '../../../../runtime/node/calendar.js';
 import type { Random } from '../../../../runtime/ports.js';
+import type { Access } from '../../access/access.js';
 import type { ChangeRequest } from '../../changes/change-tracker.js';
 import { drawSetup } from '../../../draw-setup.js';
 import { isMessage, type LoggedActivity, type Message } from '../../ordering/messages.js';
@@ -15,6 +16,7 @@ import type { Scenario } from '../../../scenario.js';
 import type { Setup } from '../../../setup.js';
 import { databaseOf } from '../../../process-nodes.js';
 import { InvalidRun } from '../../../world/inputs/invalid-run.js';
+import { PlainStatements } from './plain-statements.js';
 import { SteeredRun } from './steered-run.js';
 import { Collector } from '../outcome/collector.js';
 import type { Command } from '../programs/protocol.js';
@@ -35,6 +37,7 @@ export class Boot {
   /** Called for each message between two servers. */
   onMessage: ((message: Message) => void) | undefined;
   private readonly databases: readonly string[];
+  private readonly plain = new PlainStatements();
   /** The machines' random sources, which `vary` advances. */
   private readonly randoms: Random[] = [];
 
@@ -94,9 +97,14 @@ export class Boot {
     this.send(CLIENT, command);
   }
 
-  /** Adds the databases' changes to the outcome. */
-  readChanges(): void {
-    this.askOrThrow({ changes: 'read' });
+  /**
+   * Adds the databases' changes to the outcome.
+   * @param accesses All statements since the last call, if they are known.
+   */
+  readChanges(accesses?: readonly Access[]): void {
+    const isPlain = accesses !== undefined && this.plain.includeAll(accesses);
+    this.askOrThrow({ changes: 'read', ...(isPlain && { isPlain }) });
+    if (accesses !== undefined && !isPlain) this.plain.learn(accesses, this.collector.rows);
   }
 
   /** Returns false if only a new boot can restore the data, for example because the schema has changed. */

@@ -109,7 +109,7 @@ export class TrialRunner {
     // A recorded run keeps its accesses for its report, unless it only serves to time a periodic job.
     const isKept = boot.isRecorded && trial.timing === undefined;
     const log = isKept || boot.run.hasStopped ? undefined : boot.run.takeAccessLog();
-    boot.readChanges();
+    boot.readChanges(log?.accesses);
     const { accesses, sessions } = log ?? NO_ACCESSES;
     const { own = [], earlier = [] } = Object.groupBy(accesses, ({ sent }) =>
       sent.atUs >= fromUs ? 'own' : 'earlier',
