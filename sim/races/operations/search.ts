@@ -26,6 +26,7 @@ import {
   errorSuspect,
   suspectOf,
   withLaterReads,
+  withOvertaking,
   type Suspect,
 } from './suspects.js';
 import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
@@ -219,7 +220,7 @@ export class OperationSearch implements SearchResult {
     const { reader } = known;
     const wrong =
       reader === undefined ? await withLaterReads(suspect, check, allowed, baseline, 'fresh') : { ...suspect, reader };
-    return wrong;
+    return wrong && withOvertaking(wrong, check, allowed, baseline);
   }
 
   /**

@@ -1,4 +1,5 @@
 // Applies the rule of `outcome/problems.ts` to the trials of a check.
+import { firstOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
 import type { Check } from './checks.js';
 import { isDerived, isRead } from './outcome/cache-entries.js';
@@ -13,6 +14,8 @@ export interface Suspect extends Problem {
   readonly run: TrialRun;
   /** The operation that later reads the wrong data, if all of that data expires. */
   readonly reader?: string;
+  /** The two operations, in order, if the second also causes this outcome when it is sent right after the first has returned. */
+  readonly overtaking?: readonly string[];
 }
 
 /** Returns undefined if the run's outcome is allowed. `serial` has the runs of the allowed orders. */
@@ -68,6 +71,28 @@ export async function withLaterReads(
     if (harmlessSoFar.length === 0) return { ...suspect, reader: later };
   }
   return undefined;
+}
+
+/**
+ * Finds out whether a race needs no overlap. A serial order waits for the background work of its first operation, so this runs
+ * each order without that wait.
+ * @param allowed The runs of the serial orders.
+ */
+export async function withOvertaking(
+  suspect: Suspect,
+  check: Check,
+  allowed: readonly TrialRun[],
+  baseline: Baseline,
+): Promise<Suspect> {
+  if (check.kind !== 'pair' || suspect.nearest === undefined) return suspect;
+  for (const order of check.orders(suspect.run.trial.isAcross ?? false)) {
+    const { operations } = order;
+    if (!baseline.hasBackgroundWork(firstOf(operations))) continue;
+    const run = await baseline.run({ ...order, timing: { delayMs: 0, pauseMs: 0 } }, 'fresh');
+    if (run.failure === undefined && check.problemOf(suspect.run, [...allowed, run]) === undefined)
+      return { ...suspect, overtaking: operations };
+  }
+  return suspect;
 }
 
 /** Warns of each server error in an allowed outcome, unless a serial order has it too. Such an error stands for a refusal. */

@@ -13,6 +13,14 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
       await pool.query('UPDATE parcels SET label = $1', [await get('http://carrier/labels')]);
     },
     delivered: () => pool.query("UPDATE parcels SET state = 'delivered' WHERE label = 'L1'"),
+    async scan() {
+      for (let n = 0; n < 12; n++) await pool.query('SELECT scans AS n' + 'x'.repeat(n) + ' FROM parcels');
+      await pool.query('SELECT set_scans($1)', [Number(await routes.read()) + 1]);
+    },
+    async pay() {
+      if ((await pool.query("INSERT INTO fees SELECT FROM parcels WHERE state = 'new'")).rowCount === 0) return;
+      setTimeout(() => pool.query("UPDATE parcels SET state = 'paid'"), 300);
+    },
     read: async () => String((await pool.query('SELECT scans FROM parcels')).rows[0].scans),
     write: (scans) => pool.query('UPDATE parcels SET scans = $1', [scans]),
   };
@@ -21,6 +29,9 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
     const result = await routes[name](argument);
     response.end(typeof result === 'string' ? result : '');
   }).listen(80);`;
+
+const SCHEMA = `CREATE TABLE parcels AS SELECT 'new' AS state, '' AS label, 0 AS scans; CREATE TABLE fees ();
+  CREATE FUNCTION set_scans(int) RETURNS void LANGUAGE sql AS 'UPDATE parcels SET scans = $1'`;
 
 async function reportOf(url: string): Promise<string> {
   const folder = writeProject({
@@ -38,7 +49,7 @@ async function reportOf(url: string): Promise<string> {
       simulateServers('a', { operations: { call: () => fetch('${url}') } });`,
   });
   const servers = {
-    db: postgres({ init: "CREATE TABLE parcels AS SELECT 'new' AS state, '' AS label, 0 AS scans" }),
+    db: postgres({ init: SCHEMA }),
     api: './api.cjs',
     gateway: './gateway.cjs',
     carrier: { module: './carrier.cjs', role: 'sink' },
@@ -61,5 +72,19 @@ describe.skipIf(!hasDatabases)('the columns of a finding', () => {
     expect(report).toMatch(/call: GET \/scan on gateway +\| call: GET \/scan on gateway/);
     expect(report).toMatch(/^ +-- .*GET \/write\?1 from gateway.*\|$/m);
     expect(report).toMatch(/\| -- .*GET \/write\?1 from gateway/);
+  });
+});
+
+describe.skipIf(!hasDatabases)('a finding', () => {
+  test('shows the write after many reads, and names the function that made it', async () => {
+    const report = await reportOf('http://api/scan');
+    expect.soft(report).toMatch(/^Race on parcels, at .*set_scans\(\) on parcels/m);
+    expect.soft(report.match(/SELECT set_scans/g)).toHaveLength(2);
+  });
+
+  test('says if the second request only overtook the background work of the first', async () => {
+    const report = await reportOf('http://api/pay');
+    expect(report).toMatch(/^Race on fees with the background work of an earlier request/m);
+    expect(report).toMatch(/need not overlap. A client that awaits call and then sends call gets this outcome/);
   });
 });

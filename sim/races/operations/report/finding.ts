@@ -1,6 +1,7 @@
 // Turns a trial with a wrong outcome into the text of a finding: a summary, the wrong rows, and the statements behind them.
 import type { AccessLog } from '../../access/access.js';
 import type { Cause, StatementTable } from '../../access/cause.js';
+import { HEADER } from '../../changes/change-log.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import type { Outcome } from '../outcome/collector.js';
 import type { Difference } from '../outcome/comparison.js';
@@ -37,11 +38,15 @@ const PLACES_MAX = 4;
 const LONG_WORD = /[\w-]{24,}/g;
 const SHORT_ID_LENGTH = 8;
 const BACKGROUND_NOTE =
-  'In a serial order, the second operation waits for the background work of the first. So this may also happen when the requests do not overlap.';
+  'In a serial order, the second operation waits for the background work of the first. If that work is slow, the requests need not overlap.';
 
 /** The first line of a finding, such as `pay + refund: no serial order leaves this in orders`. */
-export function summaryOf({ name, kind, run, differences, operation }: Suspect): string {
+export function summaryOf({ name, kind, run, differences, operation, overtaking }: Suspect): string {
   const tables = tablesOf(differences);
+  if (overtaking !== undefined) {
+    const [first, second] = overtaking;
+    return `${name}: ${second} overtook the background work of ${first}, which changes ${tables || 'the responses'}`;
+  }
   const failed = run.results.find((result) => result.isAssertion && result.operation === operation);
   const texts = {
     data: `no serial order leaves this in ${tables}`,
@@ -72,7 +77,7 @@ export async function describeFinding(
   const { shown, lines, stored } = sideBySide({ run, tables, polls }, accesses);
   const places = placesOf(run, tables, shown);
   const hasBackground = isRace(run.trial) && shown.some((access) => isBackground(access, run));
-  const notes = [...notesOf(suspect), ...(hasBackground && suspect.nearest ? [BACKGROUND_NOTE] : [])];
+  const notes = [...notesOf(suspect), ...overlapNotes(suspect, hasBackground)];
   const heading = headingOf(suspect);
   const explanation =
     kind === 'error' ? undefined : causeOf(suspect, headline(heading, places), [...notes, ...stored.notes], stored);
@@ -94,7 +99,9 @@ export function headline(heading: string, places: readonly string[]): string {
   return `${heading}, at ${withShortIds(new Intl.ListFormat('en-GB').format(places))}`;
 }
 
-function headingOf({ kind, run, nearest, differences }: Suspect): string {
+function headingOf({ kind, run, nearest, differences, overtaking }: Suspect): string {
+  if (overtaking !== undefined)
+    return `Race ${kind === 'data' ? `on ${tablesOf(differences)} ` : ''}with the background work of an earlier request`;
   const lacksRefusal = nearest !== undefined && hasRefusal(nearest) && !hasRefusal(run);
   const headings = {
     data: `Race on ${tablesOf(differences)}`,
@@ -115,6 +122,16 @@ function notesOf({ run, nearest, differences, reader }: Suspect): readonly strin
   const results = nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : [];
   const later = reader === undefined ? [] : [`This data expires, but a later ${reader} reads it.`];
   return [...results, ...rowLines(differences), ...later].map(printable);
+}
+
+/** Says whether the requests must overlap. `hasBackground` means that a job or background work took part. */
+function overlapNotes({ overtaking, nearest }: Suspect, hasBackground: boolean): readonly string[] {
+  if (overtaking === undefined) return hasBackground && nearest ? [BACKGROUND_NOTE] : [];
+  const [first, second] = overtaking;
+  return [
+    `The two requests need not overlap. A client that awaits ${first} and then sends ${second} gets this outcome.`,
+    `The order marked (-) differs because it waits for the queued or periodic work of its first request.`,
+  ];
 }
 
 /** The explanation that the artifact stores. It repeats the report, so that the debugger agrees with the terminal. */
@@ -157,12 +174,12 @@ function rowLines(differences: readonly Difference[]): readonly string[] {
       .toSorted((a, b) => b.count - a.count)
       .map(({ columns, count }) => {
         const cells = columns
+          // An empty row has a single column without a label. A header is shown only if it is the difference.
+          .filter(([label]) => label !== '' && (changed.has(label) || !label.startsWith(HEADER)))
           .toSorted((a, b) => rankOf(a) - rankOf(b))
           .map(([label, text]) => `${label}: ${cut(text, VALUE_LENGTH_MAX)}`);
         const times = Math.abs(count) > 1 ? `${Math.abs(count)} × ` : '';
-        const [firstLabel] = columns[0] ?? [];
-        // An empty row has a single column without a label.
-        const values = firstLabel ? ` (${cells.join(', ')})` : '';
+        const values = cells.length > 0 ? ` (${cells.join(', ')})` : '';
         return cut(`  ${count > 0 ? '+' : '-'} ${times}${name}${values}`, LINE_LENGTH_MAX);
       });
   });

@@ -13,8 +13,10 @@ import { interruptedAccess, lineOf } from './statements.js';
 export function placesOf(run: TrialRun, tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
   if (isRace(run.trial)) return conflictOf(tables, shown);
   const subject = run.interrupted && run.trial.interruption?.place.subject;
+  if (subject === undefined) return [];
+  const access = interruptedAccess(run, shown);
   // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
-  return subject === undefined ? [] : [placeOf(subject.replace(/^\S+ \((.*)\)$/, '$1'), interruptedAccess(run, shown))];
+  return [placeOf(callOf(access) ?? subject.replace(/^\S+ \((.*)\)$/, '$1'), access)];
 }
 
 function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
@@ -32,9 +34,16 @@ function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): read
   if (best === undefined) return [];
   const places = [best.first, best.second].map((access) => {
     const [verb = ''] = /^\w+/.exec(access.text) ?? [];
-    return placeOf(`${verb.toUpperCase()} ${best.name}`.trim(), access);
+    const call = callOf(access);
+    return placeOf(`${call === undefined ? verb.toUpperCase() : `${call} on`} ${best.name}`.trim(), access);
   });
   return [...new Set(places)];
+}
+
+/** For example `add_job()`, if a statement writes through a function. Its verb would make it look like a read. */
+function callOf(access: Access | undefined): string | undefined {
+  const isCall = access?.writingFunction !== undefined && !/^(insert|update|delete|merge)\b/i.test(access.text);
+  return isCall ? `${access.writingFunction}()` : undefined;
 }
 
 /** For example `UPDATE carts (src/cart.js:12)`. */

@@ -27,12 +27,15 @@ export interface SearchResult {
   readonly lab: { readonly trials: number; readonly boots: number };
 }
 
-const MARKS = {
-  '!': 'failed',
-  a: 'accepted',
-  b: "a boot for each trial, because the servers' memory changes the outcome or the data cannot be restored",
-  '/': 'not all reached the planned statement',
-};
+/** The legend. Each line is printed if a cell matches its pattern. */
+const MARKS = [
+  [/!/, '!: failed'],
+  [/a/, 'a: accepted'],
+  [/b/, "b: a boot for each trial, because the servers' memory changes the outcome or the data cannot be restored"],
+  [/\//, '8/9: of 9 trials, 8 reached the statement to interrupt. The others took another path, and were checked too.'],
+  [/^0(?!\/)/, '0: no trial, because there was nothing to interrupt, a serial order failed, or the test stopped'],
+  [/-/, '-: not checked, because it was not asked for, an operation cannot be checked, or the test stopped'],
+] as const;
 
 export function reportLines(result: SearchResult): readonly string[] {
   const { findings, gaps, warnings, operations, lab } = result;
@@ -92,11 +95,11 @@ function tableLines(result: SearchResult): readonly string[] {
   const header = ['', '', ...names.map((_, index) => `#${index + 1}`), ...effectKinds];
   const rows = [header, ...names.map((name, index) => [`#${index + 1}`, labelOf(name), ...itemAt(cells, index)])];
   const widths = header.map((_, column) => Math.max(...rows.map((row) => itemAt(row, column).length)));
-  const legend = Object.entries(MARKS).filter(([mark]) => cells.join().includes(mark));
+  const legend = MARKS.filter(([mark]) => cells.flat().some((cell) => mark.test(cell)));
   return [
     `Interleavings tried for each pair, on one replica${hasReplicas ? ' and across two' : ' (set replicas: 2 to try two)'}:`,
     ...rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(itemAt(widths, column))).join(' ')}`.trimEnd()),
-    ...(legend.length > 0 ? [`  ${legend.map((entry) => entry.join(' ')).join('; ')}`] : []),
+    ...legend.map(([, text]) => `  ${text}`),
   ];
 }
 

@@ -7,7 +7,9 @@ import type { StatementTable } from '../../access/cause.js';
 import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
+import { hasWritten } from '../trials/periodic-jobs.js';
 import { isRace, type Polls, type Trial, type TrialRun } from '../trials/trial.js';
+import { uniqueBy } from '../../../../runtime/collections/lists.js';
 import { required } from '../../../../runtime/assert.js';
 import { changesAny, isBackground, layoutOf, nestedNameOf, usesAny, type Layout } from './columns.js';
 import { storedTable } from './stored-table.js';
@@ -76,7 +78,8 @@ function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[
 /**
  * Picks the statements that explain the wrong rows, and the ends of their transactions. The interrupted statement and those that
  * waited for a lock are always candidates. In a race, so are those that conflict or change a wrong table. After a fault, all
- * writes are. The candidates with the lowest `RANK` are picked.
+ * writes are. The candidates with the lowest `RANK` are picked. Any write may be the decisive one, so the first
+ * of each shape in each column is picked too.
  */
 function select(
   { run, tables }: Case,
@@ -104,7 +107,14 @@ function select(
   // If the candidates do not all fit, and enough essential ones exist to show a race, show only the essential ones.
   const onlyEssential = candidates.length > STATEMENTS_MAX && essential >= RACE_STATEMENTS;
   const count = onlyEssential ? Math.min(essential, STATEMENTS_MAX) : STATEMENTS_MAX;
-  const chosen = candidates.sort((a, b) => rankOf(a) - rankOf(b) || orderOf(a) - orderOf(b)).slice(0, count);
+  const ranked = candidates.toSorted((a, b) => rankOf(a) - rankOf(b) || orderOf(a) - orderOf(b));
+  const writes = columns.flatMap((own) =>
+    uniqueBy(
+      own.filter((access) => hasWritten(access) && candidates.includes(access)),
+      ({ shape }) => shape,
+    ),
+  );
+  const chosen = [...ranked.slice(0, count), ...writes];
   const ids = new Set(chosen.flatMap(({ id, transaction }) => [id, transaction?.last]));
   return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
 }
@@ -198,7 +208,12 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
   const sentences = [...layout.notes, ...elsewhere];
   return {
     shown,
-    lines: [...sentences, row(titles), ...lines, ...(hiddenCount > 0 ? [`(${hiddenCount} more not shown)`] : [])],
+    lines: [
+      ...sentences,
+      row(titles),
+      ...lines,
+      ...(hiddenCount > 0 ? [`(${hiddenCount} more not shown: reads, repeats and writes without a conflict)`] : []),
+    ],
     stored: { ...storedTable(titles, placed), notes: sentences },
   };
 }
