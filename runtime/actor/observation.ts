@@ -51,7 +51,7 @@ export function findUnrecordable(
 ): string | undefined {
   if (typeof value === 'bigint') return `${path}: bigint is not plain data`;
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return undefined;
-  if (depthLeft === 0) return `${path}: nested too deeply`;
+  if (depthLeft === 0) return `${path}: nested too deeply; the limit is ${PLAIN_DEPTH_MAX} levels`;
   for (const [key, field] of Object.entries(value)) {
     const fault = findUnrecordable(field, `${path}.${key}`, depthLeft - 1);
     if (fault !== undefined) return fault;

@@ -19,6 +19,7 @@ import type { Lsn } from './envelope.js';
 import type { Delivery } from './mailbox.js';
 import { findUnrecordable, type Observation } from './observation.js';
 import type { Calendar, NodePorts, Random } from '../ports.js';
+import { assertCopyable, findTooLarge } from '../schema/expansion.js';
 import { assertStorable } from '../schema/lost-contents.js';
 import { stateToPlain } from '../schema/state-image.js';
 import type { PreparedState } from '../storage/prepared-state.js';
@@ -99,20 +100,31 @@ export class Turn implements Context<Message>, ActorStorage {
     return this.cell;
   }
 
-  private own<T>(value: T): T {
-    const { isolation } = this.host;
-    if (isolation === 'share') return value;
-    return isolation === 'freeze' ? deepFreeze(value) : copyPlain(value);
+  /** Takes a value that need not be plain data. Throws if it is too large. */
+  private own<T>(value: T, name: string): T {
+    const plain = this.ownIfPlain(value);
+    if (plain !== NOT_PLAIN) return plain;
+    assertCopyable(value, name);
+    return this.ownUnchecked(value);
   }
 
-  /** Like `own`, but throws if storage would lose a part of the value. */
+  /** Like `own`, but also throws if storage would lose a part of the value. */
   private ownStored(value: Plain, path: string): Plain {
+    const plain = this.ownIfPlain(value);
+    if (plain !== NOT_PLAIN) return plain;
+    assertStorable(value, path);
+    return this.ownUnchecked(value);
+  }
+
+  private ownIfPlain<T>(value: T): T | typeof NOT_PLAIN {
     const { isolation } = this.host;
     if (isolation === 'share') return value;
-    const copy = isolation === 'copy' ? copyIfPlain(value) : NOT_PLAIN;
-    if (copy !== NOT_PLAIN) return copy;
-    if (!isPlain(value)) assertStorable(value, path);
-    return this.own(value);
+    if (isolation === 'copy') return copyIfPlain(value);
+    return isPlain(value) ? deepFreeze(value) : NOT_PLAIN;
+  }
+
+  private ownUnchecked<T>(value: T): T {
+    return this.host.isolation === 'freeze' ? deepFreeze(value) : copyPlain(value);
   }
 
   /**
@@ -121,16 +133,8 @@ export class Turn implements Context<Message>, ActorStorage {
    */
   private ownMessage(message: Message, what: string, to: string): Message {
     const { type } = (message ?? {}) as Partial<Message>;
-    const { isolation } = this.host;
-    if (typeof type === 'string') {
-      if (isolation === 'share') return message;
-      if (isolation === 'freeze') {
-        if (isPlain(message)) return deepFreeze(message);
-      } else {
-        const copy = copyIfPlain(message);
-        if (copy !== NOT_PLAIN) return copy;
-      }
-    }
+    const plain = typeof type === 'string' ? this.ownIfPlain(message) : NOT_PLAIN;
+    if (plain !== NOT_PLAIN) return plain;
     const place =
       findNotPlain(message, 'message') ??
       (typeof type === 'string'
@@ -143,14 +147,12 @@ export class Turn implements Context<Message>, ActorStorage {
   }
 
   private ownObservation(observation: Observation): Observation {
-    const { isolation } = this.host;
-    if (isolation === 'share') return observation;
-    if (isolation === 'freeze' && isPlain(observation)) return deepFreeze(observation);
-    const copy = copyIfPlain(observation);
-    if (copy !== NOT_PLAIN) return copy;
-    const fault = findUnrecordable(observation);
+    const plain = this.ownIfPlain(observation);
+    if (plain !== NOT_PLAIN) return plain;
+    const tooLarge = findTooLarge(observation);
+    const fault = tooLarge === undefined ? findUnrecordable(observation) : `observation: ${tooLarge}`;
     assert(fault === undefined, `${this.current().address} observes ${observation.type}: ${fault}`);
-    return this.own(observation);
+    return this.ownUnchecked(observation);
   }
 
   get self(): Address<Message> {
@@ -241,7 +243,7 @@ export class Turn implements Context<Message>, ActorStorage {
     const { timeoutMs, tag = null } = options;
     assertDelay('the timeoutMs of an ask', timeoutMs);
     const owned = this.ownMessage(question, 'asks', to);
-    this.effects.push({ kind: 'ask', to, questionId, timeoutMs, tag: this.own(tag), message: owned });
+    this.effects.push({ kind: 'ask', to, questionId, timeoutMs, tag: this.own(tag, 'ask(): tag'), message: owned });
     return questionId;
   }
 
@@ -277,7 +279,7 @@ export class Turn implements Context<Message>, ActorStorage {
     assert(address.length <= LONGEST_ADDRESS, `address ${address} exceeds ${LONGEST_ADDRESS} characters`);
     this.host.making?.(address);
     const definition = spawnable as AnyActorDefinition;
-    this.effects.push({ kind: 'spawn', name, definition, params: this.own(params) as Plain });
+    this.effects.push({ kind: 'spawn', name, definition, params: this.own(params, 'spawn(): params') as Plain });
     return address;
   }
   stop(actor: AnyAddress): void {
@@ -333,7 +335,7 @@ export class Turn implements Context<Message>, ActorStorage {
   }
   narrate(narration: Observation): void {
     this.current();
-    if (this.isNarrated) this.effects.push({ kind: 'narrate', narration: this.own(narration) });
+    if (this.isNarrated) this.effects.push({ kind: 'narrate', narration: this.own(narration, 'narration') });
   }
   narrateBy(narrator: Narrator): void {
     this.current();
@@ -346,7 +348,8 @@ export class Turn implements Context<Message>, ActorStorage {
   startWork(kind: string, input: Plain, tag: Plain = null): number {
     this.current();
     const workId = this.host.nextWorkId();
-    this.effects.push({ kind: 'start-work', workId, workKind: kind, input: this.own(input), tag: this.own(tag) });
+    const owned = { input: this.own(input, 'startWork(): input'), tag: this.own(tag, 'startWork(): tag') };
+    this.effects.push({ kind: 'start-work', workId, workKind: kind, input: owned.input, tag: owned.tag });
     return workId;
   }
   cancelWork(workId: number): void {

@@ -1,5 +1,6 @@
 // Node strips types without checking them, and the runtime would silently ignore a field whose name is misspelt.
 import { nearest, validateOptionNames } from '../parsing/did-you-mean.js';
+import { findTooLarge } from '../schema/expansion.js';
 import { isAddress, LONGEST_ADDRESS, type NodeId } from './address.js';
 
 const SPEC_FIELDS = Object.freeze(['name', 'definition', 'params', 'supervision']);
@@ -33,10 +34,11 @@ export function validateActors(node: NodeId, specs: readonly RootActor[]): strin
     }
     if (names.has(name)) return `${node} has two actors named ${name}; actor names must be unique`;
     names.add(name);
+    const tooLarge = findTooLarge(params);
     const problem =
       validateOptionNames(spec, SPEC_FIELDS) ??
       validateSupervision('supervision', supervision) ??
-      findLossyValue(params, 'params');
+      (tooLarge === undefined ? findLossyValue(params, 'params') : `params: ${tooLarge}`);
     if (problem !== undefined) return `actor ${node}/${name}: ${problem}`;
   }
   return undefined;

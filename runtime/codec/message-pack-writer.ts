@@ -6,6 +6,8 @@ const FIRST_BYTES = 1024;
 const KEPT_BYTES = 1024 * 1024;
 /** If at least this fraction of the buffer is used, the buffer itself is returned to the caller instead of a copy. */
 const NEARLY_FULL = 31 / 32;
+/** A number or a header may reserve this many bytes and use fewer. */
+const SPARE_BYTES_MAX = 9;
 /** The maximum number of fields in a MessagePack `map 16`. */
 const FIELDS_MAX = 0xffff;
 /** Longer strings are encoded with `TextEncoder`. */
@@ -28,15 +30,20 @@ export class MessagePackWriter {
   private bytes = new Uint8Array(0);
   /** The number of bytes written. */
   private at = 0;
+  private bytesMax = Infinity;
   readonly #encoder = new TextEncoder();
   readonly #number = new DataView(new ArrayBuffer(8));
 
-  /** Throws NotWritable if the value cannot be encoded. Later calls do not change the returned bytes. */
-  encode(value: Plain): Uint8Array {
+  /**
+   * Throws NotWritable if the value cannot be encoded. Later calls do not change the returned bytes.
+   * @param bytesMax The writer throws RangeError instead of growing its buffer for a larger encoding.
+   */
+  encode(value: Plain, bytesMax = Infinity): Uint8Array {
     this.at = 0;
+    this.bytesMax = bytesMax;
     // Reserve the estimated size up front. Many writers are used only once, and would otherwise grow their buffer by
     // repeated doubling.
-    if (this.bytes.length === 0) this.reserve(estimatedBytes(value));
+    if (this.bytes.length === 0) this.reserve(Math.min(estimatedBytes(value), bytesMax));
     this.#any(value);
     return this.take();
   }
@@ -53,6 +60,7 @@ export class MessagePackWriter {
   private reserve(count: number): void {
     const needed = this.at + count;
     if (needed <= this.bytes.length) return;
+    if (needed > this.bytesMax + SPARE_BYTES_MAX) throw new RangeError(`the encoding exceeds ${this.bytesMax} bytes`);
     const longer = new Uint8Array(Math.max(needed, 2 * this.bytes.length, FIRST_BYTES));
     longer.set(this.bytes.subarray(0, this.at));
     this.bytes = longer;

@@ -15,10 +15,10 @@ export class PlainEncoder {
   readonly #writer = new MessagePackWriter();
   #wide: Packr | undefined;
 
-  /** Throws if the encoding would exceed the engine's maximum buffer size of about 2 GB. */
-  encode(value: Plain): Uint8Array {
+  /** Throws if the encoding would exceed the engine's maximum buffer size of about 2 GB, and may throw above `bytesMax`. */
+  encode(value: Plain, bytesMax?: number): Uint8Array {
     try {
-      return this.#writer.encode(value);
+      return this.#writer.encode(value, bytesMax);
     } catch (error) {
       if (!(error instanceof NotWritable)) throw error;
       this.#wide ??= new Packr({ useRecords: false, useToJSON: false, variableMapSize: true });
@@ -26,21 +26,24 @@ export class PlainEncoder {
     }
   }
 
-  encodeEnvelope(e: Envelope): Uint8Array {
-    return this.encode([
-      e.from,
-      e.to,
-      e.incarnation,
-      e.toIncarnation,
-      e.sequence,
-      e.causeStep,
-      e.lamport,
-      e.traceparent,
-      e.schemaVersion,
-      e.correlation,
-      e.stamp,
-      asPlain(e.message),
-    ]);
+  encodeEnvelope(e: Envelope, bytesMax?: number): Uint8Array {
+    return this.encode(
+      [
+        e.from,
+        e.to,
+        e.incarnation,
+        e.toIncarnation,
+        e.sequence,
+        e.causeStep,
+        e.lamport,
+        e.traceparent,
+        e.schemaVersion,
+        e.correlation,
+        e.stamp,
+        asPlain(e.message),
+      ],
+      bytesMax,
+    );
   }
 
   /**
@@ -49,10 +52,10 @@ export class PlainEncoder {
    */
   encodeForFrame(envelope: Envelope, maxFrameBytes: number): Uint8Array | undefined {
     try {
-      const bytes = this.encodeEnvelope(envelope);
+      const bytes = this.encodeEnvelope(envelope, maxFrameBytes);
       return bytes.length < maxFrameBytes ? bytes : undefined;
     } catch {
-      // Actors can send only plain data, so encoding can fail only because the message is too large for any buffer.
+      // Actors can send only plain data, so encoding can fail only because the message is too large.
       return undefined;
     }
   }

@@ -1,7 +1,6 @@
 import * as fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
-import { USES_BEFORE_COMPILING } from './compiled-check.js';
-import { t, type Type } from './schema.js';
+import { t, USES_BEFORE_COMPILING, type Type } from './schema.js';
 
 const ODD_NAME = '"]; throw 1; //\u2028`${0}\\';
 

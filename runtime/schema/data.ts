@@ -1,3 +1,5 @@
+import { CONTAINER_BYTES, FIELD_BYTES, ITEM_BYTES, shallowBytesOf, SizeMeter, VIEW_BYTES } from './expansion.js';
+
 /**
  * Plain data, the type of messages, observations and stored values.
  *
@@ -51,7 +53,10 @@ export interface Message {
 /** The maximum nesting depth of arrays and objects, including the outermost. */
 export const PLAIN_DEPTH_MAX = 64;
 
-/** Returns a deep copy of plain data. The input is not validated. */
+/** Cached for speed. V8 has many kinds of string, so it would look the method up for each one. */
+const { isWellFormed } = String.prototype;
+
+/** Returns a deep copy of plain data. The input is not validated, and its size is not limited. */
 export function copyPlain<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
@@ -74,34 +79,58 @@ export function copyPlain<T>(value: T): T {
 export const NOT_PLAIN = Symbol('not plain data');
 
 /** Combines `isPlain` and `copyPlain` in one pass. Returns a copy, or `NOT_PLAIN`. */
-export function copyIfPlain<T>(value: T, depthLeft = PLAIN_DEPTH_MAX): T | typeof NOT_PLAIN {
-  if (typeof value !== 'object' || value === null) return isPlain(value) ? value : NOT_PLAIN;
-  if (value instanceof Uint8Array) return new Uint8Array(value) as T;
-  if (depthLeft === 0) return NOT_PLAIN;
-  if (Array.isArray(value)) {
-    const copy: unknown[] = new Array(value.length);
-    for (let i = 0; i < value.length; i++) {
-      const field = copyIfPlain(value[i] as unknown, depthLeft - 1);
-      if (field === NOT_PLAIN) return NOT_PLAIN;
-      copy[i] = field;
-    }
-    return copy as T;
-  }
+export function copyIfPlain<T>(value: T): T | typeof NOT_PLAIN {
+  const meter = new SizeMeter(value);
+  if (typeof value !== 'object' || value === null) return isPlainScalar(value, meter) ? value : NOT_PLAIN;
+  return (copyObject(value, PLAIN_DEPTH_MAX, meter) as T | undefined) ?? NOT_PLAIN;
+}
+
+/** Returns undefined if the object is not plain data. */
+function copyObject(value: object, depthLeft: number, meter: SizeMeter): object | undefined {
+  if (Array.isArray(value)) return depthLeft === 0 ? undefined : copyItems(value, depthLeft - 1, meter);
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return NOT_PLAIN;
+  if (prototype !== Object.prototype && prototype !== null)
+    return value instanceof Uint8Array && meter.admits(VIEW_BYTES + value.length) ? new Uint8Array(value) : undefined;
+  if (depthLeft === 0) return undefined;
   const copy = { ...value } as Record<string, unknown>;
+  let bytes = CONTAINER_BYTES;
   for (const key in copy) {
     const field = copy[key];
-    if (!isFieldName(key)) return NOT_PLAIN;
+    if (!isFieldName(key)) return undefined;
+    bytes += FIELD_BYTES + key.length;
     if (typeof field !== 'object' || field === null) {
-      if (!isPlain(field)) return NOT_PLAIN;
+      if (!isPlainScalar(field, meter)) return undefined;
       continue;
     }
-    const inner = copyIfPlain(field, depthLeft - 1);
-    if (inner === NOT_PLAIN) return NOT_PLAIN;
+    const inner = copyObject(field, depthLeft - 1, meter);
+    if (inner === undefined) return undefined;
     copy[key] = inner;
   }
-  return copy as T;
+  return meter.admits(bytes) ? copy : undefined;
+}
+
+function copyItems(items: readonly unknown[], depthLeft: number, meter: SizeMeter): unknown[] | undefined {
+  const { length } = items;
+  if (!meter.admits(CONTAINER_BYTES + ITEM_BYTES * length)) return undefined;
+  const copy: unknown[] = new Array(length);
+  for (let i = 0; i < length; i++) {
+    const item = items[i];
+    if (typeof item !== 'object' || item === null) {
+      if (!isPlainScalar(item, meter)) return undefined;
+      copy[i] = item;
+      continue;
+    }
+    const inner = copyObject(item, depthLeft, meter);
+    if (inner === undefined) return undefined;
+    copy[i] = inner;
+  }
+  return copy;
+}
+
+function isPlainScalar(value: unknown, meter: SizeMeter): boolean {
+  if (typeof value === 'string') return meter.admits(value.length) && isWellFormed.call(value);
+  if (typeof value === 'number') return value === 0 ? !Object.is(value, -0) : Number.isFinite(value);
+  return typeof value === 'boolean' || value === null;
 }
 
 /** Freezes a value recursively, so that mutating a sent message throws at the offending line. */
@@ -113,78 +142,68 @@ export function deepFreeze<T>(value: T): T {
 }
 
 /**
- * Returns whether a value consists entirely of plain data. It is fast enough to call for every message. Use
- * `findNotPlain` to get the reason.
+ * Returns whether a value consists entirely of plain data and is small enough to copy. It is fast enough to call for
+ * every message. Use `findNotPlain` to get the reason.
  */
 export function isPlain(value: unknown, depthLeft = PLAIN_DEPTH_MAX): value is Plain {
-  switch (typeof value) {
-    case 'boolean':
-      return true;
-    case 'number':
-      return value === 0 ? !Object.is(value, -0) : Number.isFinite(value);
-    case 'string':
-      return value.isWellFormed();
-    case 'object':
-      return value === null || value instanceof Uint8Array || isPlainInside(value, depthLeft);
-    default:
-      return false;
-  }
-}
-
-function isPlainInside(value: object, depthLeft: number): boolean {
-  if (depthLeft === 0) return false;
-  if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) if (!isPlain(value[i], depthLeft - 1)) return false;
-    return true;
-  }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) return false;
-  for (const key in value) {
-    if (!isFieldName(key) || !isPlain((value as Record<string, unknown>)[key], depthLeft - 1)) return false;
-  }
-  return true;
+  return findNotPlain(value, '', depthLeft) === undefined;
 }
 
 /**
  * Finds the first part of a value that is not plain data. Returns `path: reason`, or undefined if there is none. The
- * depth is limited, so untrusted input cannot overflow the stack.
+ * depth and the size are limited, so untrusted input cannot overflow the stack or take long.
  */
 export function findNotPlain(value: unknown, path = '$', depthLeft = PLAIN_DEPTH_MAX): string | undefined {
-  switch (typeof value) {
-    case 'boolean':
-      return undefined;
-    case 'number':
-      if (!Number.isFinite(value)) return `${path}: number is not finite`;
-      return Object.is(value, -0) ? `${path}: -0 is not plain data` : undefined;
-    case 'string':
-      return value.isWellFormed() ? undefined : `${path}: string has a lone surrogate`;
-    case 'object':
-      return value === null || value instanceof Uint8Array ? undefined : findNotPlainInside(value, path, depthLeft);
-    default:
-      return `${path}: ${typeof value} is not plain data`;
-  }
+  const meter = new SizeMeter(value);
+  const problem = findProblem(value, depthLeft, meter);
+  if (problem === undefined) return undefined;
+  if (meter.problem !== undefined) return `${path}: ${meter.problem}`;
+  return path + problem + (problem.endsWith(NESTED) ? `; the limit is ${depthLeft} levels` : '');
 }
 
-function findNotPlainInside(value: object, path: string, depthLeft: number): string | undefined {
-  if (depthLeft === 0) return `${path}: nested too deeply`;
+/** Returns the rest of the path and the reason. The path is built on the way back, so valid data allocates no strings. */
+function findProblem(value: unknown, depthLeft: number, meter: SizeMeter): string | undefined {
+  if (typeof value === 'object' && value !== null) return findProblemInside(value, depthLeft, meter);
+  return isPlainScalar(value, meter) ? undefined : `: ${scalarProblemOf(value)}`;
+}
+
+function scalarProblemOf(value: unknown): string {
+  if (typeof value === 'string') return 'string has a lone surrogate';
+  if (typeof value !== 'number') return `${typeof value} is not plain data`;
+  return value === 0 ? '-0 is not plain data' : 'number is not finite';
+}
+
+/** `findNotPlain` adds the limit to these two. */
+const TOO_LARGE = ': too large';
+const NESTED = ': nested too deeply';
+
+function findProblemInside(value: object, depthLeft: number, meter: SizeMeter): string | undefined {
+  if (value instanceof Uint8Array) return meter.admits(VIEW_BYTES + value.length) ? undefined : TOO_LARGE;
+  if (depthLeft === 0) return NESTED;
   if (Array.isArray(value)) {
-    const at = value.findIndex((item) => !isPlain(item, depthLeft - 1));
-    return at < 0 ? undefined : findNotPlain(value[at], `${path}[${at}]`, depthLeft - 1);
+    if (!meter.admits(CONTAINER_BYTES + ITEM_BYTES * value.length)) return TOO_LARGE;
+    for (let i = 0; i < value.length; i++) {
+      const problem = findProblem(value[i], depthLeft - 1, meter);
+      if (problem !== undefined) return `[${i}]${problem}`;
+    }
+    return undefined;
   }
   const prototype = Object.getPrototypeOf(value) as object | null;
-  if (prototype !== Object.prototype && prototype !== null) return `${path}: ${className(prototype)} is not plain data`;
+  if (prototype !== Object.prototype && prototype !== null) return `: ${className(prototype)} is not plain data`;
+  let bytes = CONTAINER_BYTES;
   for (const key in value) {
-    if (!isFieldName(key)) return `${path}: ${JSON.stringify(key).slice(1, -1)} is not allowed as a field name`;
-    const field = (value as Record<string, unknown>)[key];
-    if (isPlain(field, depthLeft - 1)) continue;
-    return findNotPlain(field, `${path}.${key}`, depthLeft - 1);
+    if (!isFieldName(key)) return `: ${JSON.stringify(key).slice(1, -1)} is not allowed as a field name`;
+    bytes += FIELD_BYTES + key.length;
+    const problem = findProblem((value as Record<string, unknown>)[key], depthLeft - 1, meter);
+    if (problem !== undefined) return `.${key}${problem}`;
   }
-  return undefined;
+  return meter.admits(bytes) ? undefined : TOO_LARGE;
 }
 
 /** MessagePack changes the name `__proto__` and lone surrogates, so such a field would not come back. */
 export function isFieldName(name: string): boolean {
-  return name !== '__proto__' && name.isWellFormed();
+  // The first test only saves time, because every message has that field.
+  return name === 'type' || (name !== '__proto__' && isWellFormed.call(name));
 }
 
 /** Describes an object by its class, such as Map or Date. */
@@ -211,7 +230,9 @@ export type Converted = { readonly ok: true; readonly value: Plain } | { readonl
 export function toPlain(value: unknown, path: string): Converted {
   const copy = copyIfPlain(value);
   if (copy !== NOT_PLAIN) return { ok: true, value: copy as Plain };
-  const defined = withoutUndefined(value, []);
+  const meter = new SizeMeter(value);
+  const defined = withoutUndefined(value, [], meter);
+  if (meter.problem !== undefined) return { ok: false, reason: `${path}: ${meter.problem}` };
   const reason = findNotPlain(defined, path);
   return reason === undefined ? { ok: true, value: defined as Plain } : { ok: false, reason };
 }
@@ -224,16 +245,17 @@ export function messageOfThrown(thrown: unknown): string {
 }
 
 /** Leaves the values that it cannot convert in place, for `findNotPlain` to report. */
-function withoutUndefined(value: unknown, ancestors: readonly unknown[]): unknown {
+function withoutUndefined(value: unknown, ancestors: readonly unknown[], meter: SizeMeter): unknown {
   if (value === undefined || value === null) return null;
   if (value === 0) return 0;
   if (typeof value !== 'object' || ancestors.length === PLAIN_DEPTH_MAX || ancestors.includes(value)) return value;
+  if (!meter.admits(shallowBytesOf(value))) return value;
   if (value instanceof Uint8Array) return new Uint8Array(value);
   const inside = [...ancestors, value];
-  if (Array.isArray(value)) return Array.from(value, (item) => withoutUndefined(item, inside));
+  if (Array.isArray(value)) return Array.from(value, (item) => withoutUndefined(item, inside, meter));
   // Under jest, the JSON that `fetch` parses has the `Object.prototype` of another realm.
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-  return Object.fromEntries(fields.map(([name, field]) => [name, withoutUndefined(field, inside)]));
+  return Object.fromEntries(fields.map(([name, field]) => [name, withoutUndefined(field, inside, meter)]));
 }

@@ -1,4 +1,5 @@
 import { className, isFieldName } from './data.js';
+import { assertCopyable, STORED_LENGTH_MAX } from './expansion.js';
 
 /**
  * Returns why storage would lose a part of this value, or undefined. It does not look at the value's fields.
@@ -35,9 +36,14 @@ export function isInstance(value: unknown): boolean {
 
 /**
  * Throws TypeError if storage would lose a part of the value. It accepts more than plain data, because storage also
- * keeps undefined, NaN and BigInt.
+ * keeps undefined, NaN and BigInt. Throws RangeError if the value is too large.
  */
 export function assertStorable(value: unknown, path: string): void {
+  assertCopyable(value, path, STORED_LENGTH_MAX);
+  assertNothingLost(value, path);
+}
+
+function assertNothingLost(value: unknown, path: string): void {
   const why = whyLost(value);
   if (why !== undefined) throw new TypeError(`${path}: ${why}; store plain data instead`);
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return;
@@ -45,6 +51,6 @@ export function assertStorable(value: unknown, path: string): void {
     throw new TypeError(`${path}: a ${builtInTagOf(value)} cannot be stored; store an array or a Uint8Array instead`);
   for (const [name, field] of Object.entries(value)) {
     if (!isFieldName(name)) throw new TypeError(`${path}: ${JSON.stringify(name)} cannot be stored as a field name`);
-    assertStorable(field, Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`);
+    assertNothingLost(field, Array.isArray(value) ? `${path}[${name}]` : `${path}.${name}`);
   }
 }

@@ -1,4 +1,13 @@
 import { isFieldName, type Plain, type PlainObject } from './data.js';
+import {
+  CONTAINER_BYTES,
+  FIELD_BYTES,
+  LOOSE_DEPTH_MAX,
+  shallowBytesOf,
+  SizeMeter,
+  STORED_LENGTH_MAX,
+  TOO_DEEP,
+} from './expansion.js';
 import { whyLost } from './lost-contents.js';
 
 /*
@@ -20,9 +29,10 @@ type TypedArrayName = keyof typeof TYPED_ARRAYS;
 /**
  * Converts an actor's state to plain data. The state may also contain Maps, Sets and typed arrays. Throws TypeError, with
  * the path, if a part would not come back as it is: a Date, a class instance, or an object that is in the state twice.
+ * Throws RangeError if the state is too large or too deep.
  */
 export function stateToPlain(state: unknown): Plain {
-  return new ImageWriter().imageOf(state);
+  return new ImageWriter(new SizeMeter(state, STORED_LENGTH_MAX)).imageOf(state);
 }
 
 class ImageWriter {
@@ -30,8 +40,11 @@ class ImageWriter {
   readonly #ancestors: object[] = [];
   readonly #path: unknown[] = [];
 
+  constructor(private readonly meter: SizeMeter) {}
+
   imageOf(value: unknown): Plain {
     if (typeof value !== 'object' || value === null) {
+      if (typeof value === 'string') this.#count(value.length);
       this.#refuse(whyLost(value));
       return value as Plain;
     }
@@ -44,7 +57,9 @@ class ImageWriter {
           'store its id or a copy here, or freeze it',
         );
     }
-    this.#ancestors.push(value);
+    // An ordinary object is counted field by field below, which avoids listing its names twice.
+    this.#count(Object.getPrototypeOf(value) === Object.prototype ? CONTAINER_BYTES : shallowBytesOf(value));
+    if (this.#ancestors.push(value) > LOOSE_DEPTH_MAX) throw new RangeError(`state: ${TOO_DEEP}`);
     const image = this.#contentsOf(value);
     this.#ancestors.pop();
     return image;
@@ -66,12 +81,23 @@ class ImageWriter {
       return { $array: name, items: Array.from(value as unknown as ArrayLike<number>) };
     }
     this.#refuse(whyLost(value));
-    const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-    if (fields.some(([name]) => name === '$map' || name === '$set' || name === '$array' || !isFieldName(name)))
-      return { $array: 'Object', items: fields.map(([name, field]) => [this.#at(name, name), this.#at(name, field)]) };
+    const names = Object.keys(value);
+    const fields = value as Readonly<Record<string, unknown>>;
+    if (names.some((name) => isEscaped(name) && fields[name] !== undefined)) {
+      const defined = Object.entries(value).filter(([, field]) => field !== undefined);
+      return { $array: 'Object', items: defined.map(([name, field]) => [this.#at(name, name), this.#at(name, field)]) };
+    }
     const image: Record<string, Plain> = {};
-    for (const [name, field] of fields) image[name] = this.#at(name, field);
+    for (const name of names) {
+      const field = fields[name];
+      this.#count(FIELD_BYTES + name.length);
+      if (field !== undefined) image[name] = this.#at(name, field);
+    }
     return image;
+  }
+
+  #count(bytes: number): void {
+    if (!this.meter.admits(bytes)) throw new RangeError(`state: ${this.meter.problem}`);
   }
 
   #at(key: unknown, value: unknown): Plain {
@@ -85,6 +111,10 @@ class ImageWriter {
     if (problem === undefined) return;
     throw new TypeError(`${describePath('state', this.#path)}: ${problem}; ${remedy}`);
   }
+}
+
+function isEscaped(name: string): boolean {
+  return name === '$map' || name === '$set' || name === '$array' || !isFieldName(name);
 }
 
 const SHOWN_KEYS_MAX = 12;

@@ -1,7 +1,7 @@
 import { PLAIN_DEPTH_MAX } from '../../runtime/schema/data.js';
 
 /**
- * Drops undefined fields recursively, as JSON does. Cycles and overly deep values are left for validation to report.
+ * Drops undefined fields recursively, as JSON does. Cycles, sparse arrays and overly deep values are left for validation to report.
  */
 export function withoutUndefined<T>(value: T): T {
   return typeof value === 'object' ? (copyOf(value, new Map(), PLAIN_DEPTH_MAX) as T) : value;
@@ -12,7 +12,7 @@ function copyOf(value: unknown, copies: Map<unknown, unknown>, depthLeft: number
   if (copies.has(value)) return copies.get(value);
   copies.set(value, value);
   const inner = (part: unknown): unknown => copyOf(part, copies, depthLeft - 1);
-  if (Array.isArray(value)) copies.set(value, value.map(inner));
+  if (Array.isArray(value)) copies.set(value, Object.keys(value).length < value.length ? value : value.map(inner));
   else if (isOrdinaryObject(value)) {
     const fields = Object.entries(value).filter(([, field]) => field !== undefined);
     copies.set(value, Object.fromEntries(fields.map(([name, field]) => [name, inner(field)])));
