@@ -193,9 +193,9 @@ const layers = [
   ),
   only(
     'sim-edge',
-    'The edge of the simulator imports the runtime core, its calendar and readText, the simulator, node:* and libraries.',
+    'The edge of the simulator imports the runtime core, its calendar, heap limits and readText, the simulator, node:* and libraries.',
     { path: simEdge, pathNot: test },
-    [coreOf('runtime'), '^runtime/node/(calendar|read-text)\\.ts$', '^sim/', ...anyLibrary],
+    [coreOf('runtime'), '^runtime/node/(calendar|heap-limits|read-text)\\.ts$', '^sim/', ...anyLibrary],
     { builtins: true },
   ),
   {

@@ -6,10 +6,17 @@ export type JsonRead =
   | { readonly ok: true; readonly node: SourceNode }
   | { readonly ok: false; readonly fault: DefinitionFault };
 
-/** Parses JSON (RFC 8259) into nodes with source positions, or returns the first syntax error. */
-export function readJson(file: string, text: string): JsonRead {
+/** The measured memory of a node. */
+const SCALAR_BYTES = 120;
+const CONTAINER_BYTES = 280;
+
+/**
+ * Parses JSON (RFC 8259) into nodes with source positions, or returns the first syntax error.
+ * @param countBytes Called with the memory that each node needs. It may throw to stop the parser.
+ */
+export function readJson(file: string, text: string, countBytes?: (bytes: number) => void): JsonRead {
   try {
-    return { ok: true, node: new JsonReader(text).document() };
+    return { ok: true, node: new JsonReader(text, countBytes).document() };
   } catch (error) {
     if (!(error instanceof JsonSyntaxError)) throw error;
     const { at, field, message } = error;
@@ -48,7 +55,10 @@ class JsonReader {
   #line = 1;
   #lineStart = 0;
 
-  constructor(private readonly text: string) {}
+  constructor(
+    private readonly text: string,
+    private readonly countBytes?: (bytes: number) => void,
+  ) {}
 
   document(): SourceNode {
     this.#skipSpace();
@@ -65,6 +75,7 @@ class JsonReader {
     if (depthLeft === 0) this.#fail(path, `is nested more than ${LIMITS.jsonDepth} levels deep; flatten it`);
     const at = this.#here();
     const next = this.#peek();
+    this.countBytes?.(next === '{' || next === '[' ? CONTAINER_BYTES : SCALAR_BYTES);
     if (next === '{') return { kind: 'map', entries: this.#entries(path, depthLeft - 1), at };
     if (next === '[') return { kind: 'list', items: this.#items(path, depthLeft - 1), at };
     if (next === '"') return { kind: 'scalar', value: this.#string(path), at };
@@ -78,6 +89,7 @@ class JsonReader {
     while (this.#peek() !== '}') {
       const keyAt = this.#here();
       if (this.#peek() !== '"') this.#fail(path, `expected a field name in double quotes, found ${this.#found()}`);
+      this.countBytes?.(SCALAR_BYTES);
       const key = this.#string(path);
       const inside = path === '' ? key : `${path}.${key}`;
       if (names.has(key)) throw new JsonSyntaxError(keyAt, inside, 'is given twice; remove one');

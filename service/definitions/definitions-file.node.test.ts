@@ -35,7 +35,7 @@ describe('a definitions file', () => {
   it.each([
     ['broken YAML', 'version: 1\ntasks: [\n', /^tasks\.yaml:3:1: /],
     ['broken JSON', '{"version": 1, "tasks": [}', /^tasks\.yaml:1:\d+: /],
-    ['unbounded nesting', '['.repeat(20_000), /^tasks\.yaml:1:\d+: is nested too deeply; make it flatter$/],
+    ['unbounded nesting', '['.repeat(20_000), /^tasks\.yaml:1:\d+: is nested more than 64 levels deep; flatten it$/],
     ['bytes that are not text', Buffer.from([0x74, 0xff, 0xfe]), /^tasks\.yaml: not valid text/],
     [
       'a bare star',

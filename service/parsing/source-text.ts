@@ -2,7 +2,14 @@ import { readFileSync, statSync } from 'node:fs';
 import { readText } from '../../runtime/node/read-text.js';
 import { readJson, type Position, type SourceNode } from '../../scheduler/task-files/index.js';
 import { locateConfusables } from './characters.js';
-import { FileFaultsError, parseYamlText, toSourceNode, WHOLE_FILE } from './yaml-text.js';
+import {
+  DocumentTooLarge,
+  FileFaultsError,
+  memoryCounter,
+  parseYamlText,
+  toSourceNode,
+  WHOLE_FILE,
+} from './yaml-text.js';
 
 /** Reads a user's file as JSON if its name ends in .json, and otherwise as YAML. Throws FileFaultsError. */
 export function readSource(file: string, maxBytes: number): SourceNode {
@@ -22,14 +29,14 @@ export function interpretText<T>(file: string, text: string, interpret: (root: S
   try {
     return interpret(parseSource(file, text));
   } catch (error) {
-    if (!(error instanceof FileFaultsError)) throw error;
+    if (!(error instanceof FileFaultsError) || error instanceof DocumentTooLarge) throw error;
     throw new FileFaultsError([...error.faults, ...locateConfusables(file, text, error.faults)]);
   }
 }
 
 export function parseSource(file: string, text: string): SourceNode {
   if (!/\.json$/i.test(file)) return toSourceNode(parseYamlText(file, text));
-  const read = readJson(file, text);
+  const read = readJson(file, text, memoryCounter(file));
   if (!read.ok) throw new FileFaultsError([read.fault]);
   return read.node;
 }

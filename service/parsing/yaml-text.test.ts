@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { parseYamlText } from './yaml-text.js';
 
 const duplicate = (place: string, key = 'a', line = 1) =>
@@ -40,6 +40,17 @@ test('masks the password in a duplicate key', () => {
   expect(() => parseYamlText('f', line + line)).toThrow(/^f:2:1: the key (?!.*hunter2).*example\.com" already appears/);
 });
 
-test('rejects a document that is nested too deeply', () => {
-  expect(() => parseYamlText('f', '['.repeat(20_000))).toThrow(/^f:1:\d+: is nested too deeply; make it flatter$/);
+test.each(['[', '{', '- ', '? '])('rejects %j where it is nested too deeply', (opening) => {
+  expect(() => parseYamlText('f', opening.repeat(20_000))).toThrow(/^f:1:\d{2,3}: is nested more than 64 levels deep/);
+});
+
+test('accepts 64 levels', () => {
+  expect(parseYamlText('f', `${'['.repeat(64)}a${']'.repeat(64)}`).document.errors).toEqual([]);
+});
+
+test.each([`[${','.repeat(5000)}]`, ']'.repeat(5000)])('does not build an error for every character', (text) => {
+  const captured = vi.spyOn(Array.prototype, 'sort');
+  onTestFinished(() => captured.mockRestore());
+  expect(() => parseYamlText('f', text)).toThrow(/^f:1:\d: Unexpected/);
+  expect(Math.max(...captured.mock.contexts.map((errors) => (errors as unknown[]).length))).toBeLessThan(2000);
 });

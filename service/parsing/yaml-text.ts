@@ -1,20 +1,25 @@
 // This import must come before the import of `yaml`.
 import { removeGlobalRequire } from '../packaging/bundle-require.js';
 import {
+  Composer,
+  CST,
   isAlias,
   isCollection,
   isMap,
   isPair,
   isScalar,
   isSeq,
+  Lexer,
   LineCounter,
-  parseDocument,
+  Parser,
   YAMLParseError,
   type Document,
   type Tags,
   type YAMLError,
   type Node as YamlNode,
 } from 'yaml';
+import { assert } from '../../runtime/assert.js';
+import { heapLimitBytes } from '../../runtime/node/heap-limits.js';
 import { findLostDigits } from '../../runtime/parsing/decimal.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from '../../scheduler/task-files/index.js';
 import { mayHoldSecret, quoted } from './secrets.js';
@@ -37,6 +42,45 @@ export class FileFaultsError extends Error {
 
 /** The position of an error about the whole file, such as a missing or oversized one. */
 export const WHOLE_FILE: Position = { line: 0, column: 0 };
+
+/** Parsing a file would need more memory than `memoryCounter` allows. */
+export class DocumentTooLarge extends FileFaultsError {
+  constructor(
+    file: string,
+    readonly limitMb: number,
+  ) {
+    const remedy = limitMb < PARSING_MB_MAX ? 'or raise --max-old-space-size' : 'or write it as JSON';
+    const message = `parsing this file needs more than ${limitMb} MB of memory; make it smaller, ${remedy}`;
+    super([{ file, ...WHOLE_FILE, field: '', message }]);
+  }
+}
+
+const MEBIBYTE = 1024 * 1024;
+/** Parsing may always use the first amount. Beyond it, the limit is this share of the heap, up to the second amount. */
+const PARSING_MB_FREE = 32;
+const PARSING_MB_MAX = 1024;
+const HEAP_SHARE = 0.75;
+
+/**
+ * Returns a function that a parser calls with the memory that it is about to use. A character can take hundreds of
+ * bytes, and V8 aborts a process whose heap is full. The function throws DocumentTooLarge before that.
+ */
+export function memoryCounter(file: string): (bytes: number) => void {
+  let usedBytes = 0;
+  let limitMb: number | undefined;
+  return (bytes) => {
+    if ((usedBytes += bytes) <= PARSING_MB_FREE * MEBIBYTE) return;
+    limitMb ??= Math.min(PARSING_MB_MAX, Math.floor((HEAP_SHARE * heapLimitBytes()) / MEBIBYTE));
+    if (usedBytes > limitMb * MEBIBYTE) throw new DocumentTooLarge(file, limitMb);
+  };
+}
+
+/** The measured memory of a token, in the syntax tree and the document together. */
+const TOKEN_BYTES = 550;
+const BLANK_TOKEN_BYTES = 70;
+const BLANK_TOKENS: ReadonlySet<string | null> = new Set(['space', 'newline', 'comment']);
+/** As in JSON files. */
+const DEPTH_MAX = 64;
 
 /** Advice appended to the parser's messages, which only describe the grammar. */
 const REMEDIES: Readonly<Record<string, string>> = {
@@ -68,6 +112,8 @@ const STARRED = "a value that starts with * needs quotes in YAML, as in '*/5 * *
 const LINE_READ_MAX = 500;
 
 const ERRORS_SHOWN = 10;
+/** Each error has a stack trace, and a file can have one in every character. */
+const ERRORS_KEPT = 1000;
 
 /**
  * The parser compares each key with all earlier keys, both for `uniqueKeys` and for `!!omap`. That takes minutes on a
@@ -75,7 +121,6 @@ const ERRORS_SHOWN = 10;
  */
 const PARSE_OPTIONS = {
   version: '1.2',
-  prettyErrors: false,
   uniqueKeys: false,
   resolveKnownTags: false,
   customTags: (tags: Tags): Tags =>
@@ -90,11 +135,11 @@ function formatPlace({ file, line, column, field, message }: DefinitionFault): s
 /** Parses YAML 1.2, or the declared version. Throws FileFaultsError with the positions of syntax errors. */
 export function parseYamlText(file: string, text: string): YamlText {
   const lines = new LineCounter();
-  const document = parseDocument(text, { ...PARSE_OPTIONS, lineCounter: lines });
   const positionAt = (offset: number): Position => {
     const { line, col } = lines.linePos(offset);
     return { line: Math.max(1, line), column: Math.max(1, col) };
   };
+  const document = compose(syntaxTreesOf(file, text, lines, positionAt), text.length);
   const errors = [...document.errors, ...findDuplicateKeys(document, lines)].sort((a, b) => a.pos[0] - b.pos[0]);
   // Warnings count as errors: they mean that the parser read something other than what was written.
   const problems = [...errors, ...document.warnings];
@@ -102,7 +147,45 @@ export function parseYamlText(file: string, text: string): YamlText {
   return { file, document, positionAt };
 }
 
-/** Uses a queue, because a document can be too deep for recursion. */
+/** Feeds the parser one token at a time, so that the limits hold before the memory is spent. */
+function* syntaxTreesOf(
+  file: string,
+  text: string,
+  lines: LineCounter,
+  positionAt: (offset: number) => Position,
+): Generator<CST.Token> {
+  const countBytes = memoryCounter(file);
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const token of new Lexer().lex(text)) {
+    if (token !== CST.SCALAR) countBytes(BLANK_TOKENS.has(CST.tokenType(token)) ? BLANK_TOKEN_BYTES : TOKEN_BYTES);
+    const { offset } = parser;
+    yield* parser.next(token);
+    // The stack also holds the document and the current scalar.
+    if (parser.stack.length <= DEPTH_MAX + 2) continue;
+    const message = `is nested more than ${DEPTH_MAX} levels deep; flatten it`;
+    throw new FileFaultsError([{ file, ...positionAt(offset), field: '', message }]);
+  }
+  yield* parser.end();
+}
+
+/** Builds the first document, as `parseDocument` does, but keeps a limited number of errors. */
+function compose(trees: Iterable<CST.Token>, length: number): Document.Parsed {
+  const composer = new Composer(PARSE_OPTIONS);
+  let errors = 0;
+  // The library has no option for this.
+  const onError = composer['onError'] as (...error: unknown[]) => void;
+  composer['onError'] = (...error: unknown[]): unknown => ++errors <= ERRORS_KEPT && onError(...error);
+  const kept = Iterator.from(trees).filter(
+    ({ type }) => (type !== 'error' && type !== 'doc-end') || ++errors <= ERRORS_KEPT,
+  );
+  const [first, second] = composer.compose(kept, true, length);
+  assert(first !== undefined, 'the composer returns a document even for an empty file');
+  if (second !== undefined)
+    first.errors.push(new YAMLParseError([second.range[0], second.range[1]], 'MULTIPLE_DOCS', ''));
+  return first;
+}
+
 function findDuplicateKeys({ contents }: Document.Parsed, lines: LineCounter): YAMLError[] {
   const errors: YAMLError[] = [];
   const queue: unknown[] = [contents];
@@ -142,10 +225,6 @@ function errorsOf(
   errors: readonly YAMLError[],
   positionAt: (offset: number) => Position,
 ): DefinitionFault[] {
-  const deep = errors.find(({ code }) => code === 'RESOURCE_EXHAUSTION');
-  if (deep !== undefined) {
-    return [{ file, ...positionAt(deep.pos[0]), field: '', message: 'is nested too deeply; make it flatter' }];
-  }
   const byOffset = new Map<number, string>();
   for (const error of errors) {
     if (byOffset.size === ERRORS_SHOWN) break;

@@ -1,5 +1,5 @@
 import { Piscina } from 'piscina';
-import { heapLimitsOf } from '../../runtime/heap-limits.js';
+import { ThreadHeapLimit } from '../../runtime/node/heap-limits.js';
 import { RunPosition, type Position } from '../placement/run-position.js';
 import type { RunResult } from '../run.js';
 import type { ScenarioReference } from '../scenario.js';
@@ -28,6 +28,8 @@ const LOADING_MS = 60_000;
 /** Worker threads that execute jobs. A worker that crashes or hangs loses only its own job. */
 export class HuntPool {
   private readonly pool: Piscina<SentJob, unknown>;
+  /** Held until the pool closes, because the pool replaces a thread that dies. */
+  private readonly heapLimit: ThreadHeapLimit | undefined;
   private readonly interrupted = new AbortController();
 
   /**
@@ -36,12 +38,13 @@ export class HuntPool {
    * @param memoryMb The heap limit of each worker. Default: Node's own limit.
    */
   constructor(workers: number, placementUsesThreads: boolean, memoryMb?: number) {
+    this.heapLimit = memoryMb === undefined ? undefined : new ThreadHeapLimit(memoryMb);
     this.pool = new Piscina<SentJob, unknown>({
       filename: new URL('./worker-entry.cjs', import.meta.url).href,
       minThreads: workers,
       maxThreads: workers,
       atomics: placementUsesThreads ? 'disabled' : 'sync',
-      ...(memoryMb === undefined ? {} : { resourceLimits: heapLimitsOf(memoryMb) }),
+      ...(this.heapLimit && { resourceLimits: this.heapLimit.resourceLimits }),
     });
     // The pool replaces a thread that dies between jobs. A thread that dies during a job rejects that job.
     this.pool.on('error', () => undefined);
@@ -100,6 +103,7 @@ export class HuntPool {
 
   async close(): Promise<void> {
     await this.pool.destroy();
+    this.heapLimit?.release();
   }
 }
 

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { heapLimitsOf } from '../../runtime/heap-limits.js';
+import { ThreadHeapLimit } from '../../runtime/node/heap-limits.js';
 import { NO_NODE, RunPosition } from './run-position.js';
 import type { ThreadResponse, ThreadRequest } from './thread-messages.js';
 
@@ -33,10 +33,12 @@ export class SimulationThread {
   /** @param memoryMb The heap limit. Default: Node's own limit. */
   constructor(memoryMb?: number) {
     this.position.enterNode(NO_NODE);
+    const limit = memoryMb === undefined ? undefined : new ThreadHeapLimit(memoryMb);
     this.worker = new Worker(new URL('./worker.js', import.meta.url), {
       workerData: { position: this.position.memory },
-      ...(memoryMb === undefined ? {} : { resourceLimits: heapLimitsOf(memoryMb) }),
+      ...(limit && { resourceLimits: limit.resourceLimits }),
     });
+    if (limit !== undefined) this.worker.once('online', limit.release).once('exit', limit.release);
     this.worker.unref();
     this.worker.on('message', (response: ThreadResponse) => this.settle(response));
     this.worker.on('error', (error: Error) => this.die(`crashed: ${error.message}`));

@@ -2,6 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import v8 from 'node:v8';
 import vm from 'node:vm';
+import { heapLimitBytes } from '../heap-limits.js';
 
 /*
  * Recovery decodes the checkpoint and the log into the heap, and V8 aborts a process whose heap is full. The files'
@@ -9,8 +10,6 @@ import vm from 'node:vm';
  */
 
 const MEBIBYTE = 1024 * 1024;
-/** V8's reported limit includes the young generation, which cannot hold the data. */
-const YOUNG_BYTES = 48 * MEBIBYTE;
 const COLLECT_FROM_SHARE = 0.85;
 /** The node needs the rest of the heap to run. */
 const LIVE_SHARE_MAX = 0.8;
@@ -32,10 +31,4 @@ export function checkHeap(directory: string): string | undefined {
     `the data does not fit in a heap of ${Math.round(limitBytes / MEBIBYTE)} MB, and needs up to ${neededMegabytes} MB. ` +
     `Nothing has been changed. Start Node with --max-old-space-size=${neededMegabytes}.`
   );
-}
-
-function heapLimitBytes(): number {
-  const flags = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
-  const megabytes = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]);
-  return megabytes > 0 ? megabytes * MEBIBYTE : v8.getHeapStatistics().heap_size_limit - YOUNG_BYTES;
 }

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { heapLimitsOf } from '../../../runtime/heap-limits.js';
+import { ThreadHeapLimit } from '../../../runtime/node/heap-limits.js';
 import { PLAIN_DEPTH_MAX } from '../../../runtime/schema/data.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { AttemptResult, StoredValue } from '../../../scheduler/model/index.js';
@@ -127,8 +127,10 @@ class Thread {
   #call: { readonly context: CallContext | undefined; resolve(result: AttemptResult): void } | undefined;
 
   constructor(program: URL, moduleUrl: string, heapMegabytes: number) {
-    const resourceLimits = heapLimitsOf(heapMegabytes);
+    const { resourceLimits, release } = new ThreadHeapLimit(heapMegabytes);
     this.#worker = new Worker(program, { workerData: moduleUrl, resourceLimits })
+      .once('online', release)
+      .once('exit', release)
       .on('message', (message: FromThread | null) => this.#take(message))
       .on('error', (error) => this.#died({ ...resultOfCrash(thrownText(error)), ...adviceOfError(error) }))
       .on('exit', (code) => this.#died(resultOfCrash(`exit code ${code}`)))

@@ -98,6 +98,9 @@ function findLikelyMistake(
   return long && `${long[0]}: has more than ${NAME_LENGTH} characters`;
 }
 
+/** Without `abortEarly`, a list of a million wrong items would make a million errors. Only the first is reported. */
+const FIRST_ERROR = Object.freeze({ reportInput: true, abortEarly: true });
+
 /** Parses and validates a JSON body. Returns a message if it is not valid. */
 function readJson<Body>(schema: z.ZodType<Body>, body: string): { readonly data: Body } | string {
   let value: unknown;
@@ -108,7 +111,7 @@ function readJson<Body>(schema: z.ZodType<Body>, body: string): { readonly data:
   }
   const lost = findLostDigitsInJson(body);
   if (lost !== undefined) return `body: ${lost}`;
-  const read = schema.safeParse(value, { reportInput: true });
+  const read = schema.safeParse(value, FIRST_ERROR);
   return read.success ? read : describeIssue(read.error, {}, 'body');
 }
 

@@ -20,7 +20,7 @@ const RUN_ID = /^[!-~]{1,512}$/;
 
 const bulkBody = z.strictObject({
   executionIds: z
-    .array(z.string().refine((id) => RUN_ID.test(id), 'is not a run id'))
+    .array(z.string().refine((id) => RUN_ID.test(id), { error: 'is not a run id', abort: true }))
     .min(1)
     .max(MAX_RUNS),
 });

@@ -1,18 +1,20 @@
 import { createRequire } from 'node:module';
+import type { ResourceLimits } from 'node:worker_threads';
 import type * as Library from 'piscina';
 import type { Piscina } from 'piscina';
-import { heapLimitsOf } from '../../../runtime/heap-limits.js';
+import { ThreadHeapLimit } from '../../../runtime/node/heap-limits.js';
 import { performance } from '../../../runtime/node/real-time.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { findPackageFile, missingFilesMessage } from '../../packaging/package-files.js';
 import type { NodePart } from '../../lifecycle/node-part.js';
 import { plainText, retryLater, type Reply } from '../route.js';
-import { definitionsIn, type Sent } from './worker.js';
+import { definitionsIn, tooLargeToRead, type Sent } from './worker.js';
 
 /** Documents up to this length are parsed on the main thread, which takes tens of milliseconds at worst. */
 const MAX_INLINE_LENGTH = 4_096;
 const TIMEOUT_MS = 15_000;
-const HEAP_MB = 192;
+/** The parser refuses a document that needs more than three quarters of this, so the heap limit is only a backstop. */
+const HEAP_MB = 256;
 const IDLE_MS = 30_000;
 const WORKER = 'dist/service/http/definitions/worker-entry.cjs';
 
@@ -48,20 +50,22 @@ export class DefinitionsReader implements NodePart {
     if (workerUrl === undefined) {
       return plainText(501, missingFilesMessage(`reading definitions of more than ${MAX_INLINE_LENGTH} characters`));
     }
-    const pool = (this.#pool ??= startPool(workerUrl));
+    // The pool starts its thread on demand, during `run`.
+    const { resourceLimits, release } = new ThreadHeapLimit(HEAP_MB);
     const signal = AbortSignal.timeout(this.timeoutMs);
     try {
-      return await pool.run(sent, { signal });
+      this.#pool ??= startPool(workerUrl, resourceLimits);
+      return await this.#pool.run(sent, { signal });
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ERR_WORKER_OUT_OF_MEMORY') {
-        return plainText(413, `these definitions could not be read within ${HEAP_MB} MB; send fewer at a time`);
-      }
+      if ((error as NodeJS.ErrnoException).code === 'ERR_WORKER_OUT_OF_MEMORY') return tooLargeToRead(HEAP_MB);
       if (this.#isClosed) return retryLater(503, 'this node is stopping');
       if (!signal.aborted) throw error;
       // A timeout does not prove that the request is too large: the node may be overloaded or paused.
       const seconds = Math.ceil(this.timeoutMs / 1000);
       const reason = `this node could not parse the definitions within ${seconds} s (if that repeats, send fewer at a time)`;
       return retryLater(503, reason, seconds);
+    } finally {
+      release();
     }
   }
 
@@ -71,7 +75,7 @@ export class DefinitionsReader implements NodePart {
   }
 }
 
-function startPool(workerUrl: URL): Piscina {
+function startPool(workerUrl: URL, resourceLimits: ResourceLimits): Piscina {
   // Piscina starts its threads from its own files, so it cannot be bundled.
   const { Piscina } = createRequire(workerUrl)('piscina') as typeof Library;
   const pool = new Piscina({
@@ -79,7 +83,7 @@ function startPool(workerUrl: URL): Piscina {
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: IDLE_MS,
-    resourceLimits: heapLimitsOf(HEAP_MB),
+    resourceLimits,
   });
   // Ignore the error of an idle thread. The pool starts a new thread for the next document.
   return pool.on('error', () => undefined);
