@@ -43,6 +43,7 @@ export class AttemptLogger implements RunLogger {
   }
 
   #method(level: LogLevel): RunLogger[LogLevel] {
-    return (...values) => this.#output?.write(level, `${format(...values.map((value) => printable(value)))}\n`);
+    return (...values) =>
+      this.#output?.write(level, `${format(...values.map((value) => printable(value, values[0])))}\n`);
   }
 }

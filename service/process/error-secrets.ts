@@ -72,24 +72,76 @@ export function withoutAttachedSecrets(outcome: object): object {
   return Object.fromEntries(Object.entries(outcome).map(safe));
 }
 
-/** `console.log` prints the fields of objects down to this level. */
-const PRINTED_LEVELS = 3;
+/** `console.log` prints the fields of objects down to this level, and this much of each array and string in them. */
+const PRINTED = Object.freeze({ levels: 3, items: 100, characters: 10_000 });
+/** The placeholders `%o` and `%j` print more. */
+const PRINTED_BY_O = Object.freeze({ ...PRINTED, levels: 5 });
+const PRINTED_BY_J = Object.freeze({ levels: 1000, items: Infinity, characters: Infinity });
+/** Ten times what the log of an attempt keeps. */
+const PRINTED_LENGTH_MAX = 10_000_000;
+/** The punctuation and indentation around a printed value, and the value itself if it is short. */
+const ENTRY_LENGTH = 10;
+
+/** What `printable` has returned for each object, by the number of levels left. A shared object is visited once. */
+type Copies = Map<object, unknown[]>;
 
 /**
  * Removes the credentials from the errors and HTTP responses in a value that is about to be printed. It copies only the
- * objects that change, so everything else prints as usual.
+ * objects that change, so everything else prints as usual. A value that would print as a huge string becomes a notice.
+ * @param template The first argument of `console.log`.
  */
-export function printable(value: unknown, levelsLeft = PRINTED_LEVELS): unknown {
-  if (!isObject(value) || ArrayBuffer.isView(value) || levelsLeft === 0) return value;
+export function printable(value: unknown, template?: unknown): unknown {
+  if (!isObject(value)) return value;
+  const has = (placeholder: string): boolean => typeof template === 'string' && template.includes(placeholder);
+  const safe = withoutCredentials(value, PRINTED.levels, new Map());
+  const fits = fitsWhenPrinted(safe, has('%j') ? PRINTED_BY_J : has('%o') ? PRINTED_BY_O : PRINTED);
+  return fits ? safe : `[a value that is too large to print: the limit is ${PRINTED_LENGTH_MAX} characters]`;
+}
+
+function fitsWhenPrinted(root: unknown, printed: Readonly<Record<keyof typeof PRINTED, number>>): boolean {
+  let lengthLeft = PRINTED_LENGTH_MAX;
+  const ancestors: object[] = [];
+  const fits = (value: unknown): boolean => {
+    lengthLeft -= typeof value === 'string' ? Math.min(value.length, printed.characters) + 1 : ENTRY_LENGTH;
+    if (!isObject(value) || ancestors.length === printed.levels || ancestors.includes(value)) return lengthLeft >= 0;
+    ancestors.push(value);
+    const doAllFit = partsOf(value, printed.items).every(fits);
+    ancestors.pop();
+    return doAllFit && lengthLeft >= 0;
+  };
   try {
-    return printableObject(value, levelsLeft);
+    return fits(root);
+  } catch {
+    // A proxy has thrown. Printing does not call it.
+    return true;
+  }
+}
+
+/** The keys and values that are printed. Like printing, it calls no getters. */
+function* partsOf(value: object, itemsMax: number): Generator<unknown> {
+  if (Array.isArray(value) || ArrayBuffer.isView(value)) {
+    const items = value as ArrayLike<unknown>;
+    for (let i = 0; i < Math.min(items.length, itemsMax); i++) yield items[i];
+  } else if (value instanceof Map) for (const entry of value.entries().take(itemsMax)) yield* entry;
+  else if (value instanceof Set) yield* value.values().take(itemsMax);
+  else
+    for (const name of Object.getOwnPropertyNames(value))
+      yield* [name, Object.getOwnPropertyDescriptor(value, name)?.value];
+}
+
+function withoutCredentials(value: object, levelsLeft: number, copies: Copies): unknown {
+  if (ArrayBuffer.isView(value) || levelsLeft === 0) return value;
+  const byLevel = copies.get(value) ?? [];
+  copies.set(value, byLevel);
+  try {
+    return (byLevel[levelsLeft] ??= printableObject(value, levelsLeft, copies));
   } catch {
     // A getter or a proxy has thrown. Printing calls neither.
     return value;
   }
 }
 
-function printableObject(value: object, levelsLeft: number): object {
+function printableObject(value: object, levelsLeft: number, copies: Copies): object {
   if (isHandle(value) && isOutcome(value)) {
     const fields = RESPONSE_FIELDS.map((name): [string, unknown] => [name, Reflect.get(value, name)]);
     return Object.fromEntries(fields.filter(([, field]) => field !== undefined));
@@ -99,7 +151,7 @@ function printableObject(value: object, levelsLeft: number): object {
   if (isError(value)) fields.stack = { value: value.stack };
   let isChanged = false;
   for (const [name, field] of Object.entries(fields)) {
-    const safe = safeField(value, name, field.value, levelsLeft);
+    const safe = safeField(value, name, field.value, levelsLeft, copies);
     if (Object.is(safe, field.value)) continue;
     field.value = safe;
     isChanged = true;
@@ -109,12 +161,12 @@ function printableObject(value: object, levelsLeft: number): object {
   return Object.defineProperties(Array.isArray(value) ? [] : isError(value) ? new Error() : {}, fields);
 }
 
-function safeField(owner: object, name: string, field: unknown, levelsLeft: number): unknown {
+function safeField(owner: object, name: string, field: unknown, levelsLeft: number, copies: Copies): unknown {
   if (typeof field === 'string') return isError(owner) ? withoutSecrets(field) : field;
   if (!isObject(field)) return field;
   // A socket or a stream keeps the raw text of the request.
   const hasSecrets = isOutcome(owner) && (isRequest(name, field) || (isHandle(field) && !isOutcome(field)));
-  return hasSecrets ? withoutRequestSecrets(field) : printable(field, levelsLeft - 1);
+  return hasSecrets ? withoutRequestSecrets(field) : withoutCredentials(field, levelsLeft - 1, copies);
 }
 
 export function isObject(value: unknown): value is Record<string, unknown> {
