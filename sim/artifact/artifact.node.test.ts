@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Plain } from '../../runtime/schema/data.js';
@@ -87,6 +88,32 @@ describe('an artifact', () => {
     const withSmallLogs = { ...artifact, setup: { ...artifact.setup, storage: { segmentBytes: 200 } } };
     expect(parseArtifact(formatArtifact(withSmallLogs), 'a.json')).toEqual(withSmallLogs);
     for (const each of [artifact, withSmallLogs]) expect(formatArtifact(each)).toContain('"version": 7');
+  });
+
+  const withRequest = (request: object): Artifact => ({
+    ...artifact,
+    setup: { ...setup, workload: [{ atMs: 5, to: 'c1/client', message: { type: 'add' }, ...request }] },
+  });
+
+  it.each<[string, () => Artifact]>([
+    ['70 MB of strings', () => withRequest({ message: { type: 'add', text: 'x'.repeat(70e6) } })],
+    ['6 MB of bytes', () => withRequest({ message: { type: 'add', bytes: new Uint8Array(6e6) } })],
+    ['a field that the simulator does not read', () => withRequest({ note: 'the first' })],
+    ['a message that was cut in a character', () => ({ ...artifact, nondeterminism: '🙂'.slice(0, 1) })],
+  ])('can be read again with %s', (_what, make) => {
+    const file = join(folder, 'unusual.json');
+    const unusual = make();
+    writeArtifact(file, unusual);
+    expect(isDeepStrictEqual(readArtifact(file), unusual)).toBe(true);
+  });
+
+  it.each([
+    [{ message: { type: 'add', texts: Array(600).fill('x'.repeat(1e6)) } }, 'exceeds the limit of 500000000 bytes'],
+    [{ atMs: 1e13 }, 'cannot hold this run: $.setup.workload[0].atMs'],
+  ])('is not written if it could not be read: %#', (request, message) => {
+    const file = join(folder, 'unreadable.json');
+    expect(messageOf(() => writeArtifact(file, withRequest(request)))).toContain(message);
+    expect(existsSync(file)).toBe(false);
   });
 
   it('can be read in version 1, which lacks the newer optional fields', () => {

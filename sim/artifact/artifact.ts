@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { asPlain, type Plain } from '../../runtime/schema/data.js';
 import { t, type Type } from '../../runtime/schema/schema.js';
 import type { Cause } from '../races/access/cause.js';
@@ -13,7 +14,7 @@ import type { Setup } from '../setup.js';
 import type { RunDigest } from '../trace/run-digest.js';
 import { BadInputError } from './bad-input.js';
 import { convertOlderRun } from './older-formats.js';
-import { readLimited } from './limited-file.js';
+import { FILE_BYTES_MAX, readLimited } from './limited-file.js';
 import { fromJson, toJson } from './plain-json.js';
 import { count, durationMs, runDigest, setup, violations } from './run-schema.js';
 import { writeAtomically } from './atomic-write.js';
@@ -22,8 +23,8 @@ const FORMAT = 'orrery-artifact';
 /** The version that is written. One schema reads all versions, because every field added since the first is optional. */
 const VERSION = 7;
 const VERSION_LEAST = 1;
-/** An artifact holds one setup and one plan, so a valid one is far smaller than this. */
-const BYTES_MAX = 64 * 1024 * 1024;
+/** A larger artifact is written without indentation, which can make it many times as large. */
+const INDENTED_BYTES_MAX = 8_000_000;
 
 export type ScenarioOrigin =
   | { readonly kind: 'built-in'; readonly name: string }
@@ -186,7 +187,10 @@ const document: Type<Artifact & Header> = t.object({
   madeBy: t.object({ orrery: t.string, node: t.string, zoneData: t.string, build: t.string }),
 }) as Type<Artifact & Header>;
 
-/** Serialises an artifact as JSON, with a checksum that covers every byte. */
+/**
+ * Serialises an artifact as JSON, with a checksum that covers every byte.
+ * @throws BadInputError if the file would be too large to read.
+ */
 export function formatArtifact(artifact: Artifact): string {
   const unsigned = {
     format: FORMAT,
@@ -194,8 +198,23 @@ export function formatArtifact(artifact: Artifact): string {
     checksum: NO_CHECKSUM,
     ...mapRuns(artifact, withStoredViolations),
   };
-  const text = `${JSON.stringify(toJson(asPlain(unsigned)), null, 2)}\n`;
+  const text = jsonOf(asPlain(unsigned));
+  if (text === undefined || Buffer.byteLength(text) > FILE_BYTES_MAX)
+    throw new BadInputError(`the artifact exceeds the limit of ${FILE_BYTES_MAX} bytes; make the workload smaller`);
   return text.replace(NO_CHECKSUM, checksumOf(text));
+}
+
+/** Returns undefined if the text would be far too long. */
+function jsonOf(value: Plain): string | undefined {
+  const bytes = estimatedBytes(value);
+  if (bytes > FILE_BYTES_MAX) return undefined;
+  try {
+    return `${JSON.stringify(toJson(value), null, bytes > INDENTED_BYTES_MAX ? 0 : 2)}\n`;
+  } catch (error) {
+    // Escapes and base64 can take the text beyond the longest string that V8 supports.
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
 }
 
 /** Omits `foundAtEnd` from the violations, because every replay recomputes it. */
@@ -225,10 +244,16 @@ export function recordedCause(
   return artifact?.fingerprint === fingerprint && artifact.cause?.property === property ? artifact.cause : undefined;
 }
 
-/** Writes the file atomically, creating its folder if needed. */
+/**
+ * Writes the file atomically, creating its folder if needed.
+ * @throws BadInputError instead of writing a file that `readArtifact` would refuse.
+ */
 export function writeArtifact(file: string, artifact: Artifact): void {
+  const text = formatArtifact(artifact);
+  const decoded = decode(JSON.parse(text));
+  if ('fault' in decoded) throw new BadInputError(`an artifact cannot hold this run: ${decoded.fault}`);
   mkdirSync(dirname(file), { recursive: true });
-  writeAtomically(file, formatArtifact(artifact));
+  writeAtomically(file, text);
 }
 
 /**
@@ -236,7 +261,7 @@ export function writeArtifact(file: string, artifact: Artifact): void {
  * @throws BadInputError that names the file and the field, and says how to fix the problem.
  */
 export function readArtifact(file: string): Artifact {
-  return parseArtifact(readLimited(file, BYTES_MAX), file);
+  return parseArtifact(readLimited(file, FILE_BYTES_MAX), file);
 }
 
 /**
@@ -254,20 +279,20 @@ export function parseArtifact(text: string, name: string): Artifact {
       `${name}: $.version: unsupported version ${JSON.stringify(kind.version)} (supported: ${VERSION_LEAST} to ${VERSION}); use the orrery version that wrote the file`,
     );
   }
-  const decoded = fromJson(data);
-  const fault =
-    'fault' in decoded ? decoded.fault : (document.check(decoded.value, '$') ?? findInconsistency(decoded.value));
-  if (fault !== undefined) throw new BadInputError(`${name}: ${fault}; ${REMEDY}`);
-  const {
-    format: _format,
-    version,
-    checksum,
-    ...artifact
-  } = (decoded as unknown as { value: Artifact & Header }).value;
+  const decoded = decode(data);
+  if ('fault' in decoded) throw new BadInputError(`${name}: ${decoded.fault}; ${REMEDY}`);
+  const { format: _format, version, checksum, ...artifact } = decoded.value;
   if (checksumOf(text.replace(checksum, NO_CHECKSUM)) !== checksum) {
     throw new BadInputError(`${name}: $.checksum: the file was changed after it was written; ${REMEDY}`);
   }
   return version < VERSION ? mapRuns(artifact, convertOlderRun) : artifact;
+}
+
+function decode(data: unknown): { readonly value: Artifact & Header } | { readonly fault: string } {
+  const decoded = fromJson(data);
+  if ('fault' in decoded) return decoded;
+  const fault = document.check(decoded.value, '$') ?? findInconsistency(decoded.value);
+  return fault === undefined ? { value: decoded.value as unknown as Artifact & Header } : { fault };
 }
 
 interface Header {

@@ -2,6 +2,9 @@ import { readFileSync, statSync } from 'node:fs';
 import { readText } from '../../runtime/node/read-text.js';
 import { BadInputError } from './bad-input.js';
 
+/** The size limit of the files that the simulator writes and reads. V8's longest string is only a little longer. */
+export const FILE_BYTES_MAX = 500_000_000;
+
 /**
  * Reads a user-supplied text file.
  * @throws BadInputError if the file is missing, larger than `bytesMax`, or not valid text.

@@ -5,7 +5,8 @@ import { findNotPlain, type Plain, type PlainObject } from '../../runtime/schema
 const BYTES_KEY = '$bytes';
 const ESCAPE_KEY = '$plain';
 const DEPTH_MAX = 80;
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
+/** A repeated group would overflow the stack on a long string, so the length is checked separately. */
+const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 export function toJson(value: Plain): unknown {
   if (typeof value !== 'object' || value === null) return value;
@@ -21,9 +22,7 @@ export function toJson(value: Plain): unknown {
  */
 export function fromJson(value: unknown): { readonly value: Plain } | { readonly fault: string } {
   try {
-    const decoded = decode(value, '$', DEPTH_MAX);
-    const fault = findNotPlain(decoded, '$', DEPTH_MAX);
-    return fault === undefined ? { value: decoded } : { fault };
+    return { value: decode(value, '$', DEPTH_MAX) };
   } catch (error) {
     if (error instanceof InvalidJson) return { fault: error.message };
     throw error;
@@ -38,6 +37,9 @@ function looksEscaped(keys: readonly string[]): boolean {
 
 function decode(value: unknown, path: string, depthLeft: number): Plain {
   if (depthLeft === 0) throw new InvalidJson(`${path}: nested too deeply`);
+  // A string may have a lone surrogate, because a violation's message can be cut anywhere.
+  const fault = typeof value === 'number' ? findNotPlain(value, path) : undefined;
+  if (fault !== undefined) throw new InvalidJson(fault);
   if (typeof value !== 'object' || value === null) return value as Plain;
   if (Array.isArray(value)) return value.map((item, index) => decode(item, `${path}[${index}]`, depthLeft - 1));
   const keys = Object.keys(value);
@@ -61,6 +63,7 @@ function decodeFields(object: object, path: string, depthLeft: number): Plain {
 }
 
 function decodeBytes(text: unknown, path: string): Uint8Array {
-  if (typeof text !== 'string' || !BASE64.test(text)) throw new InvalidJson(`${path}.${BYTES_KEY}: expected base64`);
+  if (typeof text !== 'string' || text.length % 4 !== 0 || !BASE64.test(text))
+    throw new InvalidJson(`${path}.${BYTES_KEY}: expected base64`);
   return new Uint8Array(Buffer.from(text, 'base64'));
 }

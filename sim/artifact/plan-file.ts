@@ -2,7 +2,7 @@ import { t } from '../../runtime/schema/schema.js';
 import type { FaultPlan } from '../faults/plan.js';
 import { BadInputError } from './bad-input.js';
 import { parseArtifact } from './artifact.js';
-import { readLimited } from './limited-file.js';
+import { FILE_BYTES_MAX, readLimited } from './limited-file.js';
 import { fromJson } from './plain-json.js';
 
 // The plan is checked against the cluster when the run starts, because the cluster depends on the seed.
@@ -12,14 +12,13 @@ const outline = t.object({
   maxDiskLost: t.optional(t.int),
   processes: t.optional(t.plain),
 });
-const BYTES_MAX = 64 * 1024 * 1024;
 
 /**
  * Reads a fault plan, `{ "faults": [...] }`, or extracts the plan from an artifact.
  * @throws BadInputError that names the file and the field, and says how to fix the problem.
  */
 export function readPlan(file: string): FaultPlan {
-  const text = readLimited(file, BYTES_MAX);
+  const text = readLimited(file, FILE_BYTES_MAX);
   let data: unknown;
   try {
     data = JSON.parse(text);

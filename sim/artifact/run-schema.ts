@@ -1,5 +1,5 @@
 import { isNodeId } from '../../runtime/actor/address.js';
-import { t, type Type } from '../../runtime/schema/schema.js';
+import { t, type InferFields, type Type } from '../../runtime/schema/schema.js';
 import { validateLogOptions, type WriteAheadLogOptions } from '../../runtime/storage/index.js';
 import type { Violation } from '../properties/property.js';
 import type { Setup } from '../setup.js';
@@ -25,6 +25,19 @@ function shown(value: unknown): string {
   return text.length > 60 ? `${text.slice(0, 60)}…` : text;
 }
 
+/** Like `t.object`, but allows further fields. A scenario's `setup` may return more than the simulator reads. */
+function objectWith<F extends Readonly<Record<string, Type<unknown>>>>(fields: F): Type<InferFields<F>> {
+  const type = t.object(fields);
+  const names = Object.keys(fields);
+  return {
+    describes: type.describes,
+    check(value, path) {
+      if (typeof value !== 'object' || value === null || Array.isArray(value)) return type.check(value, path);
+      return type.check(Object.fromEntries(names.map((name) => [name, Reflect.get(value, name)])), path);
+    },
+  };
+}
+
 const nodeId = refined(t.string, 'a node id (letters, digits, "-", "_", ".")', isNodeId);
 export const durationMs = refined(
   t.number,
@@ -37,7 +50,7 @@ export const count = refined(t.int, 'a non-negative integer', (n) => n >= 0);
 const STEP = /^$|^[A-Za-z0-9][A-Za-z0-9._-]{0,63}:\d{1,16}$/;
 export const stepAddress = refined(t.string, 'a step such as n1:17', (text) => STEP.test(text));
 
-const nodePlan = t.object({
+const nodePlan = objectWith({
   id: nodeId,
   program: t.string,
   params: t.plain,
@@ -69,9 +82,9 @@ const storage: Type<WriteAheadLogOptions> = {
   },
 };
 
-export const setup: Type<Setup> = t.object({
+export const setup: Type<Setup> = objectWith({
   nodes: nodeList,
-  workload: t.array(t.object({ atMs: durationMs, to: t.string, message })),
+  workload: t.array(objectWith({ atMs: durationMs, to: t.string, message })),
   storage: t.optional(storage),
   epochMs: t.optional(count),
 });
@@ -87,7 +100,11 @@ export const violations: Type<readonly Violation[]> = t.array(
   }),
 );
 
-const marks = refined(t.string, 'hexadecimal digits, four for each mark', (text) => /^([0-9a-f]{4})*$/.test(text));
+const marks = refined(
+  t.string,
+  'hexadecimal digits, four for each mark',
+  (text) => text.length % 4 === 0 && /^[0-9a-f]*$/.test(text),
+);
 
 export const runDigest: Type<RunDigest> = t.object({
   stride: refined(t.int, 'a positive integer', (n) => n >= 1),

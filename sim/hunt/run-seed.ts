@@ -1,3 +1,6 @@
+import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
+import { asPlain } from '../../runtime/schema/data.js';
+import { FILE_BYTES_MAX } from '../artifact/limited-file.js';
 import type { SentMessage } from '../network/arrival-plan.js';
 import type { RunResult } from '../run.js';
 import type { RunSpec, ScenarioReference } from '../scenario.js';
@@ -218,5 +221,7 @@ function outcomeOf(result: RunResult, unrepeatable: Explanation | undefined, not
     ...(figures === undefined ? {} : { figures }),
     ...(result.exemptions && { exemptions: result.exemptions }),
   };
-  return verdict === 'passed' ? { run } : { run, details: { setup, plan, faults, ...arrivals } };
+  // No artifact could hold such a setup, and sending it to the main thread would copy each of its strings.
+  if (verdict === 'passed' || estimatedBytes(asPlain(setup)) > FILE_BYTES_MAX) return { run };
+  return { run, details: { setup, plan, faults, ...arrivals } };
 }

@@ -1,4 +1,4 @@
-import { readLimited } from '../../../sim/artifact/limited-file.js';
+import { FILE_BYTES_MAX, readLimited } from '../../../sim/artifact/limited-file.js';
 import type { HuntDocument } from '../../../sim/hunt/files/document.js';
 import { mergeDocuments, readDocuments } from '../../../sim/hunt/files/merge-documents.js';
 import { Reduction } from '../../../sim/hunt/outcomes/reduction.js';
@@ -12,8 +12,6 @@ import type { Output } from '../../../terminal/output.js';
 import { openOutputs } from '../../files/output-files.js';
 import { UsageError } from '../../../terminal/usage-error.js';
 
-const BYTES_MAX = 500_000_000;
-
 /** The maximum number of failures to print. Further failures are only counted. */
 const FAILURES_SHOWN = 20;
 
@@ -25,7 +23,7 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
     );
   }
   const { output, files: written } = openOutputs({ '--json': flags.json, '--report': flags.report });
-  const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, BYTES_MAX)) }));
+  const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, FILE_BYTES_MAX)) }));
   const merged = mergeDocuments(read, flags);
   for (const one of merged) report(output, one);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));

@@ -2,7 +2,7 @@ import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, statSync, wr
 import { asPlain, type Plain } from '../../../runtime/schema/data.js';
 import { t, type Type } from '../../../runtime/schema/schema.js';
 import { BadInputError } from '../../artifact/bad-input.js';
-import { readLimited } from '../../artifact/limited-file.js';
+import { FILE_BYTES_MAX, readLimited } from '../../artifact/limited-file.js';
 import { fromJson, toJson } from '../../artifact/plain-json.js';
 import { writeAtomically } from '../../artifact/atomic-write.js';
 import { StateDictionary } from './packed-states.js';
@@ -11,8 +11,6 @@ import { append } from '../../../runtime/collections/lists.js';
 
 const FORMAT = 'orrery-hunt';
 const VERSION = 1;
-/** The size limit of a state file. It is about the maximum length of a JavaScript string. */
-const BYTES_MAX = 500_000_000;
 const SYNC_EVERY_MS = 2_000;
 
 /** The settings that determine a hunt's outcome, by name. A hunt can only resume if all of them match. */
@@ -138,7 +136,7 @@ function readState(
   dictionary: StateDictionary,
   take: (scenario: string, outcome: KnownOutcome) => void,
 ): number {
-  const text = readLimited(file, BYTES_MAX);
+  const text = readLimited(file, FILE_BYTES_MAX);
   const lines = text.slice(0, text.lastIndexOf('\n') + 1).split('\n');
   lines.pop();
   checkHeader(file, lines[0], identity);
