@@ -1,7 +1,15 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { expiringKeyIn, RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { putMarker, RUN_ENDED } from '../store/inbox.js';
-import { isReceiptKey, isSignalDedupeKey, KEYS, lastPartOf, openKey, rolledBackKey } from '../store/keys.js';
+import {
+  isReceiptKey,
+  isSignalDedupeKey,
+  KEYS,
+  lastPartOf,
+  openKey,
+  rolledBackKey,
+  signalDedupeKey,
+} from '../store/keys.js';
 import { ifUnchanged, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import { decode, decodeCursor, tickType } from '../model/run/records.js';
@@ -61,8 +69,13 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   ];
   // A long run can have thousands of signal keys. Renewing them spares each scan a transaction for every key.
   const isRenewed = key.whileOpen === true && isSignalDedupeKey(entry.key);
-  const renewal = isRenewed ? [put(entry.key, { ...key, untilMs: round.nowMs + DURABLE_LIMITS.signalKeyMs })] : [];
-  return { kind: 'txn', compare, then: removals, else: renewal };
+  if (!isRenewed) return { kind: 'txn', compare, then: removals, else: [] };
+  const { executionId } = key;
+  const untilMs = round.nowMs + DURABLE_LIMITS.signalKeyMs;
+  // A key that stops a duplicate from starting the next run is not stored under its own run, and must outlast that run.
+  const isShared = !entry.key.startsWith(signalDedupeKey(executionId, ''));
+  const then = isShared ? [put(entry.key, { executionId, untilMs })] : removals;
+  return { kind: 'txn', compare, then, else: [put(entry.key, { ...key, untilMs })] };
 }
 
 function removalOfEnded(state: RetentionState, round: Round, entry: KeyValue, keptMs: number): Operation | undefined {

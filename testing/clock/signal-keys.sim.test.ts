@@ -87,8 +87,23 @@ describe.each([{ dedupeWhileOpen: true }, { dedupeForMs: 1_000 }])('once its key
     const next = await submit('e2');
     expect(await submit()).toMatchObject({ id: first.id, isDuplicate: true });
     expect(await next.result()).toEqual(['e2']);
-    await scheduler.advance('3h');
+    await scheduler.advance('27h');
     expect(await (await submit()).result()).toEqual(['e1']);
+  });
+
+  test.each(['23h', '47h'])('a signal stays a duplicate for 24 hours after a run that took %s', async (duration) => {
+    const { scheduler } = await open();
+    const task = scheduler.durable(
+      'slow',
+      (_input: null, run) => run.waitFor('a').then(() => run.waitFor('b')),
+      options,
+    );
+    const submit = () => task.submitWithSignal(null, { name: 'a', key: 'e1' }, { key: 'o' });
+    const first = await submit();
+    await scheduler.advance(duration);
+    await first.signal('b');
+    await scheduler.advance('23h');
+    expect(await submit()).toMatchObject({ id: first.id, isDuplicate: true });
   });
 });
 

@@ -67,7 +67,11 @@ function sharedReceiptWrites(request: Addressed, task: TaskDefinition, atMs: num
   const { executionId, signal } = request;
   const key = sharedReceiptOf(task, signal);
   if (key === undefined || receiptsOf(request).includes(key)) return [];
-  return [put(key, { executionId, untilMs: atMs + DURABLE_LIMITS.signalKeyMs } satisfies ExpiringKey)];
+  const lifetime = {
+    untilMs: atMs + DURABLE_LIMITS.signalKeyMs,
+    ...(request.isContinued !== true && { whileOpen: true }),
+  };
+  return [put(key, { executionId, ...lifetime } satisfies ExpiringKey)];
 }
 
 export function isLongSignal({ value, types = null }: Signal): boolean {
