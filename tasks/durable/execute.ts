@@ -27,7 +27,7 @@ import type { AttemptEvent } from '../events.js';
 import { inputOfWork } from '../input.js';
 import { definitionOf } from '../task-options.js';
 import { AttemptJournal, CallRefused, type Child } from './attempt-journal.js';
-import { InputConflict, stableInput } from './recorded-input.js';
+import { InputConflict, stableInput, whyAmbiguous } from './recorded-input.js';
 import { SuspendedExecutions, type Resumptions } from './suspended-executions.js';
 
 /*
@@ -140,7 +140,9 @@ async function outcomeOf(
     runDurable(handler.durable, input as never, port, options));
   if (outcome.type === 'suspended' && outcome.resumption !== undefined)
     suspended.keep(scope, { ...outcome.resumption, journalEnd: journal.end });
-  return outcome;
+  if (outcome.type !== 'continued' || handler.schema === undefined) return outcome;
+  const reason = await whyAmbiguous(handler.schema, inputOfWork(work), outcome.input);
+  return reason === undefined ? outcome : { type: 'paused', reason, seen: journal.seen };
 }
 
 /**

@@ -93,6 +93,49 @@ function requireSameDefaults(recorded: unknown, fresh: unknown, given: unknown, 
     requireSameDefaults(Reflect.get(Object(recorded), name), part, Reflect.get(Object(given), name), [...path, name]);
 }
 
+/**
+ * Returns why a run must not continue as new with the input `next`, if its schema would transform a value that may
+ * already be transformed. That is so if the schema accepts its own output and changes it again, unless the next
+ * function gets the value that this one got.
+ */
+export async function whyAmbiguous(
+  schema: StandardSchemaV1,
+  given: StoredValue,
+  next: StoredValue,
+): Promise<string | undefined> {
+  const outputOf = async (input: unknown, stored: StoredValue): Promise<unknown> => {
+    // A transform may throw for a value that it was not written for.
+    const parsed = await parseInput(schema, input, stored).catch(() => undefined);
+    return parsed === undefined || parsed.issues !== undefined ? undefined : snapshotOf(parsed.value).data;
+  };
+  const parse = (stored: StoredValue): Promise<unknown> => outputOf(decodeValue(stored.value, stored.types), stored);
+  const once = await parse(next);
+  const twice = once === undefined ? undefined : await outputOf(snapshotOf(once).data, next);
+  if (twice === undefined || isDeepStrictEqual(once, twice)) return undefined;
+  const path = changedPath({ once, twice, again: await parse(next), current: await parse(given) }, []);
+  return (
+    path &&
+    `continueAsNew: the schema transforms ${pathOf('input', path)} each time that it parses it, so the value may be transformed twice; let the schema return the transformed value under another name, and pass the input as you would to submit`
+  );
+}
+
+/** Finds a part that differs between `once` and `twice`, is not random (`again`), and is not the `current` value. */
+function changedPath(
+  outputs: Readonly<Record<'once' | 'twice' | 'again' | 'current', unknown>>,
+  path: readonly PropertyKey[],
+): readonly PropertyKey[] | undefined {
+  const { once, twice, again, current } = outputs;
+  if (isDeepStrictEqual(once, twice) || isDeepStrictEqual(once, current)) return undefined;
+  if (!isPlainObject(once) && !Array.isArray(once)) return isDeepStrictEqual(once, again) ? path : undefined;
+  for (const name of Object.keys(once)) {
+    const at = (whole: unknown): unknown => Reflect.get(Object(whole), name);
+    const parts = { once: at(once), twice: at(twice), again: at(again), current: at(current) };
+    const found = changedPath(parts, [...path, name]);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
 /** Whether an issue comes from a check of the value, and not of its type. The fields are zod's, ArkType's and valibot's. */
 function isRefinement(issue: object): boolean {
   const { code, kind } = issue as { readonly code?: string; readonly kind?: string };
