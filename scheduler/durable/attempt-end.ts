@@ -2,6 +2,7 @@ import type { Operation } from '../../protocols/coordinator/index.js';
 import type { Random } from '../../runtime/ports.js';
 import { validateInput } from '../definitions/validate/validate-definition.js';
 import {
+  hasCalledPlainHandler,
   paused,
   suspended,
   unstarted,
@@ -11,7 +12,7 @@ import {
   withStableKeys,
 } from '../model/durable/durable-run.js';
 import type { DurableEnd } from '../model/durable/protocol.js';
-import { mayHaveHappened, withEffect } from '../model/run/attempt-effect.js';
+import { withEffect } from '../model/run/attempt-effect.js';
 import { attemptFailed, cancelled, isTerminal } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { snoozed } from '../model/run/snooze.js';
@@ -32,12 +33,16 @@ const WAS_NOT_DURABLE =
   'its handler was not durable in an earlier attempt, so it would get other idempotency keys; check its effects, and retry with `fresh`, or name the step in `repeat`';
 
 /** `hasUnreadSignal` looks for this in stored runs. */
-const UNREAD_SIGNAL = 'the function returned without reading a signal from submitWithSignal';
+const UNREAD_SIGNAL = 'the function returned without reading a signal';
 const UNREAD_REMEDY =
   'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step';
-const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}. To avoid this, give each signal a key, or set dedupeWhileOpen`;
+const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, give each signal a key, or set dedupeWhileOpen`;
 
-export const SWALLOWED_SIGNAL_REASON: string = `${UNREAD_SIGNAL}; ${UNREAD_REMEDY}. To avoid this, await each waitFor, or pass it directly to the race`;
+export const SWALLOWED_SIGNAL_REASON: string = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, await each waitFor, or pass it directly to the race`;
+
+export function lateSignalReason(name: string): string {
+  return `${UNREAD_SIGNAL}, ${JSON.stringify(name)}, which came after it had stopped waiting; ${UNREAD_REMEDY}`;
+}
 
 /** The run's next state after an attempt in which its durable function did not return. */
 export function afterDurableEnd(
@@ -74,16 +79,6 @@ export function afterDurableEnd(
       return { ...after, state, undo: { state: end.undo, outcome: end.kind, detail: shortened(reason) } };
     }
   }
-}
-
-/**
- * Whether a plain handler has used the key of a run that is not marked as durable. A lost attempt proves nothing,
- * because it may only have been about to mark the run. Nor does a snooze: it may be waiting for the durable code.
- */
-function hasCalledPlainHandler({ history, stepsBefore, retryOf }: RunRecord): boolean {
-  // A step has `retryOf` if it may have had an effect in an earlier run of its workflow.
-  if (stepsBefore !== undefined && retryOf !== undefined) return true;
-  return history.some((attempt) => attempt.outcome !== 'lost' && mayHaveHappened(attempt));
 }
 
 /** Adds the hints for the next attempt, the circuit breaker and the retry budget to the result of `afterDurableEnd`. */

@@ -31,6 +31,8 @@ export const LONG_SIGNAL = 'long';
 export const REQUIRED_SIGNAL = 'required';
 /** This comes next instead if the signal starts another run, unless a wait takes it. */
 export const REPEATABLE_SIGNAL = 'repeatable';
+/** This comes next instead if a run has failed because it had not read the signal, so that its retry need not. */
+const WAIVED_SIGNAL = 'waived';
 const PAGE = 32;
 /** A page ends after the sequence that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
@@ -107,9 +109,17 @@ export function isSubmittedSignal(messageId: string): boolean {
   return hasMark(messageId, REQUIRED_SIGNAL) || hasMark(messageId, REPEATABLE_SIGNAL);
 }
 
+/** Whether the signal came without a submission, and has not failed an earlier run. */
+export function isPlainSignal(messageId: string): boolean {
+  return !isSubmittedSignal(messageId) && !hasMark(messageId, WAIVED_SIGNAL);
+}
+
 /** The same signal, which its run need not read. */
 export function notRequired(message: InboxMessage): InboxMessage {
-  return hasMark(message.id, REQUIRED_SIGNAL) ? { ...message, id: message.id.replace(REQUIRED_SIGNAL, '') } : message;
+  const { id } = message;
+  if (hasMark(id, REQUIRED_SIGNAL)) return { ...message, id: id.replace(REQUIRED_SIGNAL, WAIVED_SIGNAL) };
+  const start = id.startsWith(LONG_SIGNAL) ? LONG_SIGNAL : '';
+  return isPlainSignal(id) ? { ...message, id: start + WAIVED_SIGNAL + id.slice(start.length) } : message;
 }
 
 /** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */

@@ -145,8 +145,8 @@ export interface DurableContext<Signals = AnySignals> {
    * Waits for the next signal with this name, and returns its payload. A signal that was sent earlier is buffered.
    * Each signal goes to one call, oldest first. A signal without a payload returns null.
    *
-   * A call that loses a `Promise.race` takes no signal until it is awaited again. Pass it to the race directly, or
-   * with `then`, and not inside an async function.
+   * A call that loses a `Promise.race` takes no signal until it is awaited again. If the function has stopped waiting
+   * for a signal that then comes, the run fails when the function returns.
    */
   waitFor<Payload = unknown, Name extends SignalName<Signals> = SignalName<Signals>>(
     name: Name,
@@ -221,7 +221,8 @@ export interface DurableContext<Signals = AnySignals> {
    * signals are kept. Running steps and children are cancelled, and earlier steps can no longer be compensated. The
    * promise never settles.
    *
-   * Pass `input` as you would to `submit`. A `schema` parses it again, so reverse any transform that the schema applies.
+   * Pass `input` as you would to `submit`, because a `schema` parses it again. The run pauses if the schema could
+   * transform a value twice.
    *
    * @throws TypeError if `input` cannot be stored, or is too large.
    * @example

@@ -13,19 +13,23 @@ test.each([
   { atMs: 1_010, result: undefined },
 ])('a timeout at 1000 ms waits for the inbox, and a signal from $atMs ms gives $result', async ({ atMs, result }) => {
   let readMs = -Infinity;
+  const votes: unknown[] = [];
   let deliver: (message: InboxMessage) => void;
-  const outcome = await new TestJournal().execute((run) => run.waitFor('vote', { timeoutMs: 0 }), {
-    subscribe: (listener) => void (deliver = listener),
-    get inboxReadMs() {
-      return readMs;
+  const outcome = await new TestJournal().execute(
+    async (run) => votes.push(await run.waitFor('vote', { timeoutMs: 0 })),
+    {
+      subscribe: (listener) => void (deliver = listener),
+      get inboxReadMs() {
+        return readMs;
+      },
+      async readInbox() {
+        await new Promise(setImmediate);
+        deliver({ id: 'a', sequence: 1, atMs, body: { kind: 'signal', name: 'vote', value: 'yes' } });
+        readMs = 1_020;
+      },
     },
-    async readInbox() {
-      await new Promise(setImmediate);
-      deliver({ id: 'a', sequence: 1, atMs, body: { kind: 'signal', name: 'vote', value: 'yes' } });
-      readMs = 1_020;
-    },
-  });
-  expect(outcome).toEqual({ type: 'returned', value: result });
+  );
+  expect([votes, outcome.type]).toEqual([[result], result === undefined ? 'failed' : 'returned']);
 });
 
 describe('a deploy', () => {

@@ -7,6 +7,10 @@ import { TestJournal } from './port.fixture.js';
 
 const slow = (run: DurableContext, name: string, ms = 50) => run.step(name, ({ signal }) => delay(ms, signal));
 const at = (name: string, atMs: number, payload: unknown = name) => ({ name, atMs, payload });
+async function pay(run: DurableContext, wait: () => Promise<unknown>): Promise<void> {
+  await wait();
+  await slow(run, 'charge');
+}
 
 describe('a wait that has lost a race', () => {
   const cart =
@@ -25,6 +29,7 @@ describe('a wait that has lost a race', () => {
     ['race', (waits) => Promise.race(waits)],
     ['any', (waits) => Promise.any(new Set(waits))],
     ['race with finally', (waits) => Promise.race(waits.map((wait) => wait.finally(() => 0)))],
+    ['race of async functions', (waits) => Promise.race(waits.map(async (wait) => await wait))],
     ['nested race', (waits) => Promise.race(waits.map((wait) => Promise.all([wait]).then(([one]) => one)))],
   ])('in a %s leaves the signal to the next wait', async (_name, first) => {
     // The checkout arrives with the item, during the step, and during the next race.
@@ -67,8 +72,10 @@ describe('a wait that has lost a race', () => {
     expect((await trialOf(body, { signals: [at('stop', 30)] })).outcome.result).toBe('stop');
   });
 
-  test('inside an async function fails the run when the function waits for the signal that it took', async () => {
-    const body = cart((waits) => Promise.race(waits.map(async (wait) => await wait)));
+  test('fails the run if it cannot be stopped, and the function waits for the signal that it took', async () => {
+    const shop = cart((waits) => Promise.race(waits.map(async (wait) => await wait)));
+    // With another async function in the background, the engine cannot tell which waits are the racers'.
+    const body: Body = (run, effect) => (void (async () => await slow(run, 'other'))(), shop(run, effect));
     const { outcome } = await trialOf(body, { signals: [at('add', 0), at('checkout', 20)] });
     expect(outcome).toMatchObject({ state: 'FAILED', reason: expect.stringContaining('had lost a race') });
   });
@@ -134,6 +141,101 @@ describe('a step that has lost a race', () => {
   });
 });
 
+describe('code that has lost a race', () => {
+  const step = (...[run, effect, name]: [...Parameters<Body>, string]) =>
+    run.step(name, ({ idempotencyKey }) => effect(name, idempotencyKey));
+  const flow: Body = async (run, effect) => {
+    await slow(run, 'pack');
+    await step(run, effect, 'ship');
+  };
+  const deadline = (run: DurableContext) => run.sleep('deadline', { ms: 10 });
+
+  test.each<[string, Body]>([
+    ['an async function', (run, effect) => Promise.race([flow(run, effect), deadline(run)])],
+    ['a chain', (run, effect) => Promise.race([slow(run, 'a').then(() => step(run, effect, 'ship')), deadline(run)])],
+    [
+      'a function that has taken several steps',
+      (run, effect) => Promise.race([slow(run, 'a', 1).then(() => flow(run, effect)), deadline(run)]),
+    ],
+    [
+      'functions in a Promise.all',
+      (run, effect) => Promise.race([(async () => await Promise.all([flow(run, effect)]))(), deadline(run)]),
+    ],
+    [
+      'concurrent races',
+      (run, effect) => Promise.all([1, 2].map(async () => await Promise.race([flow(run, effect), deadline(run)]))),
+    ],
+  ])('starts no further step: %s', async (_name, lose) => {
+    const define = defining(async (run, effect) => {
+      await lose(run, effect);
+      await run.sleep('cool-off', { ms: 5_000 });
+      await step(run, effect, 'refund');
+    });
+    expect((await checkCrashes({ define })).undisturbed).toMatchObject({ state: 'SUCCEEDED', effects: ['refund'] });
+  });
+
+  test.each<[string, (loser: Promise<unknown>) => Promise<unknown>]>([
+    ['is awaited again', (loser) => loser],
+    [
+      'is all that can resume the function',
+      (loser) => new Promise((resolve) => void Promise.race([loser.then(resolve), 1])),
+    ],
+  ])('goes on when it %s', async (_name, resume) => {
+    const { outcome } = await trialOf(async (run, effect) => {
+      const shipped = flow(run, effect);
+      await Promise.race([shipped, deadline(run)]);
+      await slow(run, 'remind', 500).then(() => effect('reminded'));
+      await resume(shipped);
+    });
+    expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: ['reminded', 'ship'] });
+  });
+
+  const charge: Body = (run, effect) => run.step('charge', () => delay(50), { undo: () => effect('refunded') });
+
+  test.each<[string, Body]>([
+    ['directly', charge],
+    ['in an async function', async (run, effect) => await charge(run, effect)],
+  ])('fails the run if it has had an effect that nothing awaits: %s', async (_name, loser) => {
+    const lose: Body = (run, effect) => Promise.race([loser(run, effect), deadline(run)]);
+    const { outcome } = await trialOf((run, effect) => lose(run, effect).then(() => slow(run, 'backup', 500)));
+    expect(outcome).toMatchObject({
+      state: 'FAILED',
+      effects: ['refunded'],
+      reason: expect.stringContaining('lost a race'),
+    });
+  });
+
+  test('keeps its effect if it wins a later race', async () => {
+    const { outcome } = await trialOf(async (run, effect) => {
+      const charged = charge(run, effect).then(() => true);
+      while (!(await Promise.race([charged, deadline(run)]))) await slow(run, 'remind', 500);
+    });
+    expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: [] });
+  });
+});
+
+describe('a signal that is never read', () => {
+  const either = (run: DurableContext) => Promise.race([run.waitFor('yes'), run.waitFor('no')]);
+
+  test.each<[string, string, string[], Body]>([
+    ['FAILED', 'after its timeout', [], (run) => run.waitFor('yes', { timeoutMs: 10 })],
+    ['FAILED', 'after a deadline', [], (run) => Promise.race([run.waitFor('yes'), run.sleep('deadline', { ms: 10 })])],
+    ['SUCCEEDED', 'twice', ['yes'], (run) => run.waitFor('yes', { timeoutMs: 10 })],
+    ['SUCCEEDED', 'after another answer', ['no'], either],
+    [
+      'SUCCEEDED',
+      'twice after a reminder',
+      ['yes'],
+      (run) => run.waitFor('yes', { timeoutMs: 1 }).then(() => either(run)),
+    ],
+    ['SUCCEEDED', 'without a wait', [], () => Promise.resolve()],
+  ])('ends the run as %s if it comes %s', async (state, _name, earlier, wait) => {
+    const signals = [...earlier.map((name) => at(name, 5)), at('yes', 30)];
+    const { outcome } = await trialOf((run, effect) => wait(run, effect).then(() => slow(run, 'last')), { signals });
+    expect(outcome.state).toBe(state);
+  });
+});
+
 describe('a function that ends before its work', () => {
   const each = (work: (name: string) => Promise<unknown>) => ['a', 'b'].forEach((name) => void work(name));
 
@@ -141,6 +243,23 @@ describe('a function that ends before its work', () => {
     ['steps that have not started', async (run) => each(async (name) => await slow(run, name))],
     ['steps that are running', (run) => (each(async (name) => await slow(run, name)), slow(run, 'last', 1))],
     ['steps behind a sleep', async (run) => each(async (name) => (await run.sleep(name, { ms: 1 }), slow(run, name)))],
+    ['a helper in an earlier sleep', (run) => (void pay(run, () => run.sleep('a', { ms: 99 })), slow(run, 'last'))],
+    ['a helper in a wait', (run) => (void pay(run, () => run.waitFor('a')), slow(run, 'last'))],
+    ['a helper in a returned wait', (run) => (void pay(run, async () => run.waitFor('a')), slow(run, 'last'))],
+    ['a helper in a race', (run) => (void pay(run, () => Promise.race([run.waitFor('a')])), slow(run, 'last'))],
+    [
+      'a step chained to a sleep',
+      (run) => (void run.sleep('a', { ms: 99 }).then(() => slow(run, 'b')), slow(run, 'c')),
+    ],
+    ['a step chained to a new wait', async (run) => void run.waitFor('a').then(() => slow(run, 'b'))],
+    [
+      'a helper beside an async function that has lost a race',
+      async (run) => {
+        await Promise.race([pay(run, () => run.waitFor('a')), slow(run, 'b')]);
+        void pay(run, () => run.waitFor('c'));
+        await slow(run, 'last');
+      },
+    ],
     ['a step that has failed', (run) => (void run.step('a', () => fail('no'), ONCE), slow(run, 'last'))],
     ['an error in the last turn', async () => each(async () => fail('no'))],
     ['a step before continueAsNew', (run) => (void slow(run, 'a'), run.continueAsNew(null))],
@@ -165,6 +284,8 @@ describe('a function that ends before its work', () => {
       'Promise.all has rejected',
       (run) => Promise.all([slow(run, 'a'), run.step('b', () => fail('no'), ONCE)]).catch(String),
     ],
+    ['a listener is open', (run) => (void run.waitFor('a').then(String), slow(run, 'last'))],
+    ['a reminder has lost', (run) => Promise.race([pay(run, () => run.sleep('a', { ms: 99 })), slow(run, 'b')])],
     ['only a listener and a deadline are open', async (run) => void [run.waitFor('a'), run.sleep('b', { ms: 1 })]],
   ])('succeeds if %s', async (_name, body) => {
     const { outcome, warning } = await trialOf(body);

@@ -2,15 +2,15 @@ import { isSubmittedSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 import type { Races } from './races.js';
 import type { Readers } from './readers.js';
-import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
+import { keptLoserReason, neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
 
 /**
  * Finds the mistakes with which a function would succeed without its work, or wait for a signal that it has lost. For
  * example, it calls `run.step` without `await`, and returns while the step is still open.
  *
  * A *loser* is a promise that is still pending when its `Promise.race` or similar has settled. Its calls may stay open.
- * A loser is *opaque* if it comes from an async function, because the engine cannot see which calls that awaits. A
- * `waitFor` inside an opaque loser still takes a signal, and so *swallows* a signal that a later `waitFor` needs.
+ * A loser is *opaque* if it comes from an async function. If the engine cannot deduce which calls that awaits, a
+ * `waitFor` inside it still takes a signal, and so *swallows* a signal that a later `waitFor` needs.
  */
 export class LostWork {
   /** The operations whose errors have been delivered. */
@@ -19,16 +19,33 @@ export class LostWork {
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that no code was awaiting when they took a signal. */
   readonly #unread: Operation[] = [];
+  /** The steps and children with an `undo` that have succeeded for a loser, and that loser's `revivals` at the time. */
+  readonly #lateEffects: { readonly operation: Operation; readonly loser: Readers; readonly revivals: number }[] = [];
+  /** The names of the signals whose latest wait has timed out. */
+  readonly #timedOut = new Set<string>();
+  /** The latest turn that has delivered a signal. */
+  #signalTurn = 0;
 
   constructor(private readonly races: Races) {}
 
-  /** Called after the turn that has delivered an outcome. `hasReacted` says whether the function made a call in it. */
-  delivered(operation: Operation, hasReacted: boolean): void {
-    const { kind, outcome, readers } = operation;
-    const { settledLoser } = this.races;
+  /**
+   * Called after the turn that has delivered an outcome.
+   * @param hasReacted Whether the function made a call in that turn.
+   * @param knownLoser The operation's readers, if they were abandoned before that turn.
+   */
+  delivered(operation: Operation, hasReacted: boolean, knownLoser: Readers | undefined): void {
+    const { signalName, outcome, readers, request } = operation;
+    const { settledLoser, turnNumber } = this.races;
+    const loser = knownLoser ?? settledLoser;
     if (outcome.error !== undefined) this.#failed.push(operation);
+    else if (request.undo !== undefined && loser !== undefined)
+      this.#lateEffects.push({ operation, loser, revivals: loser.revivals });
+    if (signalName === undefined) return;
+    if (outcome.value === undefined) return void this.#timedOut.add(signalName);
+    this.#timedOut.delete(signalName);
+    this.#signalTurn = turnNumber;
     // Only a delivered signal can be swallowed. An abandoned wait has one only in a journal from an older release.
-    if (kind !== 'signal' || outcome.value === undefined || readers.isAbandoned) return;
+    if (readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
     if (!readers.isRead) this.#unread.push(operation);
   }
@@ -38,6 +55,17 @@ export class LostWork {
     const swallowed = [...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : []));
     const lost = [...swallowed, ...this.#unread.filter(({ readers }) => !readers.isRead)];
     return lost.some(({ isKept, outcome }) => !isKept && isSubmittedSignal(outcome.messageId ?? ''));
+  }
+
+  /**
+   * The names of the signals that the function believes not to have come. Their latest wait has timed out, or is still
+   * open although no other signal has come in its place. Any other unread signal is a duplicate or a second answer.
+   */
+  missedSignals(open: ReadonlyMap<string, Operation>): ReadonlySet<string> {
+    const names = new Set(this.#timedOut);
+    for (const { signalName, calledInTurn } of open.values())
+      if (signalName !== undefined && calledInTurn >= this.#signalTurn) names.add(signalName);
+    return names;
   }
 
   /** Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed. */
@@ -57,16 +85,22 @@ export class LostWork {
   atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
     const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
     if (errors.length > 0) return neverAwaitedReason(errors[0]);
+    // The function has not seen this effect, but a callback may have. So compensating only that step is not safe.
+    const late = this.#lateEffects.find(({ loser, revivals }) => loser.revivals === revivals && loser.isInFinishedRace);
+    if (late !== undefined) return keptLoserReason(late.operation);
     if (open.size === 0) return undefined;
-    const { turnNumber, opaqueLoserTurn } = this.races;
-    const forgotten = [...open.values()].filter(({ kind, readers, calledInTurn }) => {
+    const { turnNumber, opaqueLoserTurn, areLosersKnown } = this.races;
+    const forgotten = [...open.values()].filter(({ kind, readers, calledInTurn, loser }) => {
+      if (readers.isAbandoned || loser?.isAbandoned === true) return false;
+      if (readers.isAwaited && areLosersKnown) return true;
       const isNew = calledInTurn === turnNumber;
-      // An older sleep may be a reminder in the background, which the end of the run is meant to cancel.
-      const isWork = kind === 'sleep' ? isNew && readers.isAwaited : kind !== 'signal';
+      // Work may follow any wait that has a reader. The exception is a listener, which has got a callback with `then`.
+      const isWait = kind === 'sleep' || kind === 'signal';
+      const isListener = kind === 'signal' && !readers.isAwaited && !isNew;
+      if (isWait && (!readers.isRead || isListener)) return false;
       // An open call is no mistake if it may belong to an opaque loser. An older call may belong to any of them. A call
       // of this turn can only belong to one that entered its race in this turn.
-      const mayHaveLost = isNew ? opaqueLoserTurn === turnNumber : opaqueLoserTurn !== undefined;
-      return isWork && !readers.isAbandoned && !mayHaveLost;
+      return isNew ? opaqueLoserTurn !== turnNumber : opaqueLoserTurn === undefined;
     });
     return forgotten.length === 0 ? undefined : notAwaitedReason(forgotten);
   }

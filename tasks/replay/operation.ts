@@ -41,6 +41,10 @@ export class Operation {
   readonly readers: Readers = new Readers(this);
   /** The number of the function's turn that made the call. */
   calledInTurn = 0;
+  /** If a loser of a race has made the call: the readers of the call whose outcome had resumed that loser. */
+  loser: Readers | undefined;
+  /** Whether the function has got the outcome. */
+  isDelivered = false;
   started: Started | undefined;
   ended: Ended | undefined;
   /** In a retry from a failed step: the earlier runs' record of this call. */
@@ -117,6 +121,14 @@ export class Operation {
     return this.kind === 'signal' || (this.isBetweenAttempts && !this.hasPosition);
   }
 
+  /**
+   * Whether it must not start yet, because a loser has made the call and has not been awaited again. A call that an
+   * earlier run has made is never held, because later outcomes may wait for it.
+   */
+  get isHeld(): boolean {
+    return this.loser?.isAbandoned === true && (this.started ?? this.earlier) === undefined && this.attempts === 0;
+  }
+
   get isBetweenAttempts(): boolean {
     return this.kind === 'step' && this.retryAtMs !== undefined;
   }
@@ -143,6 +155,7 @@ export class Operation {
 
   /** Passes the recorded outcome to the function. */
   deliver(ended: Ended): void {
+    this.isDelivered = true;
     if (ended.error === undefined) return this.#resolve(restoreValue(ended));
     // The function may await this promise later, or never. An unhandled rejection would end the process.
     void uncounted(() => this.promise.catch(() => undefined));

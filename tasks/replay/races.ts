@@ -1,4 +1,5 @@
 import { ownerOfRunningCode } from '../../service/process/user-code.js';
+import { AsyncEntrants, isOpenCall } from './async-entrants.js';
 import { Readers, readersOf, uncounted, watch } from './readers.js';
 
 /**
@@ -20,7 +21,7 @@ type Combine = (this: unknown, items: unknown) => Promise<unknown>;
  * are called races here, and a promise that is still pending when its race has settled is a loser.
  *
  * A loser that is made from a call of `run` with `then`, `catch` or `finally` abandons that call. The promise of an
- * async function does not say which calls it awaits, so such a loser is opaque.
+ * async function does not say which calls it awaits, so such a loser is opaque. `AsyncEntrants` can usually deduce them.
  *
  * For example, if the sleep wins `Promise.race([run.waitFor(approved), run.sleep(…)])`, the `waitFor` is abandoned. It
  * then takes no signal, so a later `waitFor` can have it. `Readers` counts the code that still waits for a promise.
@@ -32,6 +33,7 @@ export class Races {
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
+  readonly asyncEntrants: AsyncEntrants = new AsyncEntrants();
   /** The first turn in which a race has rejected. */
   #rejectedTurn = Infinity;
   /**
@@ -44,10 +46,35 @@ export class Races {
 
   /** The latest turn in which a pending, opaque loser has entered its race. */
   get opaqueLoserTurn(): number | undefined {
-    let latest: number | undefined;
-    for (const [{ isAbandoned, origin }, turn] of this.#entrants)
-      if (isAbandoned && (origin === undefined || origin.ended !== undefined)) latest = Math.max(latest ?? 0, turn);
-    return latest;
+    return this.#opaqueLosers().reduce<number | undefined>(
+      (latest, [, turn]) => Math.max(latest ?? 0, turn),
+      undefined,
+    );
+  }
+
+  /** Whether it is known for every loser which calls it awaits. */
+  get areLosersKnown(): boolean {
+    return this.#opaqueLosers().every(([loser]) => loser.hasAdopted);
+  }
+
+  #opaqueLosers(): [loser: Readers, turn: number][] {
+    return [...this.#entrants].filter(
+      ([{ isAbandoned, origin }]) => isAbandoned && (origin === undefined || origin.ended !== undefined),
+    );
+  }
+
+  /** The pending entrant that the outcome of a call has resumed, if no other code reads that outcome. */
+  entrantResumedBy(call: Readers): Readers | undefined {
+    let reader = call.soleReader;
+    while (reader !== undefined && !this.#entrants.has(reader)) reader = reader.soleReader;
+    return reader;
+  }
+
+  /** Lets the calls inside the opaque losers go on. Returns false if none had stopped. */
+  releaseLosers(): boolean {
+    const losers = this.#opaqueLosers().filter(([loser]) => loser.hasAdopted);
+    for (const [loser] of losers) loser.disown(() => true);
+    return losers.length > 0;
   }
 
   /**
@@ -66,6 +93,11 @@ export class Races {
    */
   follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
     const sources = items.map(readersOf);
+    const unknown = sources.filter(
+      (source): source is Readers => source !== undefined && source.listener === undefined,
+    );
+    for (const source of unknown) source.listener = this.asyncEntrants;
+    this.asyncEntrants.entered(unknown);
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,
@@ -74,6 +106,7 @@ export class Races {
         sources.filter((source) => source !== undefined),
       ),
     );
+    race.method = method;
     const { value, error } = DECIDED_BY[method];
     let isDecided = false;
     sources.forEach((source, index) => {
@@ -81,6 +114,8 @@ export class Races {
       this.#entrants.set(source, this.turnNumber);
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
+        // A function that has ended awaits nothing, so any open call is another function's.
+        if (source.hasAdopted) source.disown(isOpenCall);
         if (!rejects) this.#workingLosers.delete(source);
         if (!decides || isDecided) return;
         isDecided = true;

@@ -5,9 +5,15 @@
  */
 
 /** The operation whose outcome a promise is waiting for. */
-interface Origin {
+export interface Origin {
   readonly kind?: string;
   readonly ended?: unknown;
+  readonly isDelivered?: boolean;
+}
+
+/** Hears of each `await` in one execution of a durable function. */
+export interface AwaitListener {
+  awaited(readers: Readers): void;
 }
 
 /** The readers of one promise: the code that awaits it, and the promises that are derived from it. */
@@ -16,8 +22,16 @@ export class Readers {
   changed: (() => void) | undefined;
   /** Whether the promise has ever had a reader. */
   isRead = false;
-  /** Whether an `await` has read the promise. */
-  isAwaited = false;
+  /** How often the promise has got a reader while it was abandoned. */
+  revivals = 0;
+  /** If the promise is the result of a race: the name of that method of `Promise`. */
+  method: string | undefined;
+  listener: AwaitListener | undefined;
+  /** The promises that are derived from this one, or have adopted an `await` of it. */
+  readonly #derived: Readers[] = [];
+  readonly #adopted: Readers[] = [];
+  /** The number of `await`s that no promise has adopted. */
+  #awaitCount = 0;
   /** The current readers: each `await`, and each derived promise that is not abandoned. */
   #count = 0;
   #isDecided = false;
@@ -27,12 +41,68 @@ export class Readers {
     readonly origin?: Origin,
     private readonly sources: readonly Readers[] = [],
   ) {
-    for (const source of sources) source.add(1);
+    this.listener = sources[0]?.listener;
+    for (const source of sources) {
+      source.#derived.push(this);
+      source.add(1);
+    }
   }
 
   /** Whether the promise leads only to races that are over. A new reader makes this false again. */
   get isAbandoned(): boolean {
     return this.#isDecided || (this.isRead && this.#count === 0);
+  }
+
+  /** Whether the promise leads to an `await` that is not known to be a loser's. */
+  get isAwaited(): boolean {
+    return !this.isAbandoned && (this.#awaitCount > 0 || this.#derived.some((one) => one.isAwaited));
+  }
+
+  /** Whether the promise leads to a `Promise.race` or `Promise.any` that is over. */
+  get isInFinishedRace(): boolean {
+    return (this.#isDecided && this.method !== 'all') || this.#derived.some((one) => one.isInFinishedRace);
+  }
+
+  /** The only promise that this one can settle, if no other code reads it. */
+  get soleReader(): Readers | undefined {
+    if (this.#awaitCount > 0) return undefined;
+    return this.#derived.length === 1 ? this.#derived[0] : undefined;
+  }
+
+  get hasAdopted(): boolean {
+    return this.#adopted.length > 0;
+  }
+
+  addAwait(): void {
+    this.#awaitCount++;
+    this.add(1);
+    this.listener?.awaited(this);
+  }
+
+  /** This is the promise of an async function that awaits `source`. That `await` is then abandoned together with it. */
+  adopt(source: Readers): void {
+    if (this.#leadsTo(source)) return;
+    source.#awaitCount--;
+    source.#derived.push(this);
+    this.#adopted.push(source);
+    if (this.isAbandoned) source.add(-1);
+  }
+
+  /** Reverses `adopt` for the sources that match. */
+  disown(matches: (source: Readers) => boolean): void {
+    for (const source of this.#adopted.splice(0)) {
+      if (!matches(source)) {
+        this.#adopted.push(source);
+        continue;
+      }
+      source.#awaitCount++;
+      source.#derived.splice(source.#derived.indexOf(this), 1);
+      if (this.isAbandoned) source.add(1);
+    }
+  }
+
+  #leadsTo(other: Readers): boolean {
+    return this === other || this.#derived.some((one) => one.#leadsTo(other));
   }
 
   /** Adds a reader, or removes one with -1. */
@@ -52,7 +122,9 @@ export class Readers {
 
   #propagate(wasAbandoned: boolean): void {
     if (this.isAbandoned === wasAbandoned) return;
+    if (wasAbandoned) this.revivals++;
     for (const source of this.sources) source.add(wasAbandoned ? 1 : -1);
+    for (const source of this.#adopted) source.add(wasAbandoned ? 1 : -1);
     this.changed?.();
   }
 }
@@ -77,10 +149,19 @@ function deriving(method: 'then' | 'finally'): PropertyDescriptor {
   function value(this: Promise<unknown>, ...callbacks: unknown[]): Promise<unknown> {
     const derived = uncounted(() => Reflect.apply(NATIVE[method], this, callbacks) as Promise<unknown>);
     const source = watched.get(this);
-    if (isCounting && source !== undefined) watch(derived, new Readers(source.origin, [source]));
+    if (!isCounting || source === undefined) return derived;
+    if (areResolvers(callbacks)) source.addAwait();
+    else watch(derived, new Readers(source.origin, [source]));
     return derived;
   }
   return { value, writable: true, configurable: true };
+}
+
+/** Whether `then` got the resolvers of another promise, as when an async function returns the promise without `await`. */
+function areResolvers([resolve, reject]: readonly unknown[]): boolean {
+  const isNative = (callback: unknown): boolean =>
+    typeof callback === 'function' && callback.name === '' && String(callback).includes('[native code]');
+  return isNative(reject) && isNative(resolve);
 }
 
 const WATCHED = Object.create(NATIVE, {
@@ -89,9 +170,7 @@ const WATCHED = Object.create(NATIVE, {
   // `await` does not call `then` on a native promise, but it reads this property.
   constructor: {
     get(this: object): unknown {
-      const readers = isCounting ? watched.get(this) : undefined;
-      if (readers !== undefined) readers.isAwaited = true;
-      readers?.add(1);
+      if (isCounting) watched.get(this)?.addAwait();
       return NATIVE.constructor;
     },
   },

@@ -64,6 +64,10 @@ export function notAwaitedReason(unfinished: readonly Operation[]): string {
   return `the function ended before ${listOf(unfinished, labelOf)} had finished; await each call, with Promise.all() instead of forEach(), or pass it to Promise.race()`;
 }
 
+export function keptLoserReason(loser: Operation): string {
+  return `${labelOf(loser)} succeeded after it had lost a race, and the function ended without its result; await it again to keep its effect, or set its timeoutMs instead of racing it`;
+}
+
 export function swallowedSignalReason(wait: Operation): string {
   return `${labelOf(wait)} took a signal inside an async function that had lost a race, so no code has read it; pass run.waitFor() or its then() directly to Promise.race()`;
 }

@@ -6,6 +6,7 @@ import { runUserCode } from '../../service/process/user-code.js';
 import { FunctionOwner } from './function-owner.js';
 import { LostWork } from './lost-work.js';
 import { Operation, type Request, type FunctionEnd } from './operation.js';
+import type { Readers } from './readers.js';
 import { Races, turnEnded, turnOpened } from './races.js';
 import {
   isFailure,
@@ -76,6 +77,8 @@ export class ReplayedFunction implements ContextHost {
   readonly #readLater: { turn: number; readIn: number }[] = [];
   /** The step whose outcome has started this turn. */
   #origin = '';
+  /** The readers of that step, if it had lost a race. */
+  #loser: Readers | undefined;
   /** How often this turn has called `now`, `random` and `uuid`. */
   readonly #valuesInTurn = new Map<string, number>();
   /** The time of the latest outcome. */
@@ -160,6 +163,22 @@ export class ReplayedFunction implements ContextHost {
     return this.#lostWork.hasLostRequiredSignal;
   }
 
+  /** See `LostWork.missedSignals`. */
+  missedSignals(open: ReadonlyMap<string, Operation>): ReadonlySet<string> {
+    return this.end?.type === 'returned' ? this.#lostWork.missedSignals(open) : new Set();
+  }
+
+  /**
+   * Lets the losers of races go on. Call this when nothing else can resume the function: it must be waiting for a loser
+   * in a way that the engine cannot see. Returns false if no loser had stopped.
+   */
+  releaseLosers(open: ReadonlyMap<string, Operation>): boolean {
+    if (this.end !== undefined || this.isInTurn) return false;
+    const held = [...open.values()].filter(({ isHeld }) => isHeld);
+    for (const operation of held) operation.loser = undefined;
+    return this.#races.releaseLosers() || held.length > 0;
+  }
+
   /**
    * The positions of the failures that the function has handled, or undefined if nothing has failed. A failure is
    * handled if the function has awaited it, has requested another operation since it came, and has not thrown it. For
@@ -215,11 +234,15 @@ export class ReplayedFunction implements ContextHost {
     this.#origin = operation.step;
     if (isWork(operation)) this.#races.openWorkCount--;
     if (isFailure(ended)) this.#failures.push(operation);
+    const loser = operation.readers.isAbandoned ? operation.readers : undefined;
+    this.#loser = loser;
+    this.#races.asyncEntrants.turnStarted(operation);
     const delivered = (): void => {
-      this.#lostWork.delivered(operation, this.#hasCalledInTurn);
+      this.#loser = undefined;
+      this.#lostWork.delivered(operation, this.#hasCalledInTurn, loser);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);
     };
-    return this.#runTurn(turnThatDelivers(position), () => operation.deliver(ended), delivered);
+    return this.#runTurn(turnThatDelivers(position), () => operation.deliver(ended), delivered, operation);
   }
 
   /**
@@ -232,6 +255,8 @@ export class ReplayedFunction implements ContextHost {
     const operation = new Operation(stepIdOf(name, count), request);
     operation.origin = this.#origin;
     operation.calledInTurn = this.#turnNumber;
+    operation.loser = this.#loser;
+    operation.readers.listener = this.#races.asyncEntrants;
     this.#hasCalledInTurn = true;
     if (isWork(operation)) this.#races.openWorkCount++;
     this.#failuresBeforeLastCall = this.#failures.length;
@@ -296,14 +321,14 @@ export class ReplayedFunction implements ContextHost {
   }
 
   /** Runs one turn: `resume` lets the function go on, and `ended` is called once it waits again. */
-  #runTurn(number: number, resume: () => void, ended?: () => void): Promise<void> {
+  #runTurn(number: number, resume: () => void, ended?: () => void, delivered?: Operation): Promise<void> {
     this.#turnNumber = number;
     this.#hasCalledInTurn = false;
     this.#races.turnNumber = number;
     this.#races.settledLoser = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {
-      this.#openTurn(() => resolve(ended?.()));
+      this.#openTurn(() => resolve(ended?.()), delivered);
       resume();
     });
   }
@@ -315,12 +340,13 @@ export class ReplayedFunction implements ContextHost {
         this.#readLater.push({ turn: failure.position, readIn: positionDeliveredIn(this.#turnNumber) });
   }
 
-  #openTurn(ended: () => void): void {
+  #openTurn(ended: () => void, delivered?: Operation): void {
     this.isInTurn = true;
     turnOpened();
     const endTurn = (): void => {
       turnEnded();
       this.isInTurn = false;
+      this.#races.asyncEntrants.turnEnded(delivered && this.#races.entrantResumedBy(delivered.readers));
       if (this.#unread.size > 0) this.#noteReads();
       ended();
     };

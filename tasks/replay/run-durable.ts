@@ -24,7 +24,7 @@ import {
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { StepWindow } from './step-window.js';
-import { finalOutcome, STOP_MESSAGES, stopOf, type Stop } from './stopping.js';
+import { finalOutcome, STOP_MESSAGES, stopOf, stoppedRecordOf, type RunStatus } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -54,7 +54,7 @@ export function runDurable<Input, Child extends PreparedChild>(
  * launcher runs it (`#advance`) and the writer appends a record. Once that record is durable, it is applied (`#apply`),
  * and the function gets the outcome (`#deliver`).
  *
- * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stop`). It then
+ * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stopIfNeeded`). It then
  * ends those operations (`#windDown`), and runs any compensations (`#compensateOrEnd`). A step that has failed in
  * doubt is compensated earlier, before the function's later calls start.
  *
@@ -89,6 +89,7 @@ class Execution {
   #isWoundDown = false;
   #hasWaitedForRejections = false;
   #isReadingInbox = false;
+  #hasLookedForLateSignals = false;
   #outcome: Outcome | undefined;
   /** A call that the function made while it was suspended. */
   #lateCall: Operation | undefined;
@@ -250,6 +251,7 @@ class Execution {
   }
 
   async #waitForForeignPromise(): Promise<void> {
+    if (this.#function.releaseLosers(this.#open)) return;
     this.#changes.reset();
     if (!(await this.#changes.next(FOREIGN_WAIT_MS))) this.#pause(stuckReason(FOREIGN_WAIT_MS));
     await this.#deliver();
@@ -375,11 +377,15 @@ class Execution {
     if (this.#isReadingInbox) await this.#changes.next(undefined);
     else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
       await this.#changes.next(this.#timeoutMsUntil(dueMs));
-    else if (this.#runnable.values().some((one) => !this.#compensations.blocks(one)) || this.#writer.withholdsChildren)
+    else if (this.#runnable.values().some((one) => !this.#isBlocked(one)) || this.#writer.withholdsChildren)
       this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#awaitsForeignPromise()) await this.#waitForForeignPromise();
-    else this.#compensateOrEnd();
+    else if (!this.#isResumable() || !this.#function.releaseLosers(this.#open)) this.#compensateOrEnd();
+  }
+
+  #isBlocked(operation: Operation): boolean {
+    return operation.isHeld || this.#compensations.blocks(operation);
   }
 
   #timeoutMsUntil(dueMs: number | undefined): number | undefined {
@@ -394,25 +400,17 @@ class Execution {
     else this.#suspend(this.#port.shortage === undefined ? this.#port.nowMs() : 0, 'waiting for another worker');
   }
 
-  #stopIfNeeded(): void {
-    const status = { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations };
-    const stop = stopOf(this.#function, this.#deliveries, status, this.#port.runId);
-    if (stop !== undefined) this.#stop(stop);
+  get #status(): RunStatus {
+    const lateSignal = this.#function.end && this.#waits.unreadOf(this.#function.missedSignals(this.#open));
+    return { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations, lateSignal };
   }
 
-  #stop({ cause, reason, isMistake }: Stop): void {
-    if (isMistake) this.#port.warn(reason);
+  #stopIfNeeded(): void {
+    const stop = stopOf(this.#function, this.#deliveries, this.#status, this.#port.runId);
+    if (stop === undefined) return;
+    if (stop.isMistake) this.#port.warn(stop.reason);
     this.#launcher.isStopping = true;
-    const handled = cause === 'finished' ? [] : (this.#function.handledPositions ?? []);
-    const { awaitedLater, rejectedIn } = this.#function;
-    const forRetry = {
-      handled,
-      ...(cause === 'cancelled' && { owesUndo: !this.#compensations.isEmpty }),
-      ...(awaitedLater.length > 0 && { awaitedLater }),
-      ...(rejectedIn !== undefined && { rejectedIn }),
-      ...(this.#deliveries.retried && { order: [...this.#deliveries.delivered] }),
-    };
-    this.#writer.add({ type: 'stopped', atMs: Math.ceil(this.#port.nowMs()), cause, reason, ...forRetry });
+    this.#writer.add(stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#deliveries, this.#compensations));
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */
@@ -478,7 +476,7 @@ class Execution {
     // Steps also wait while a signal is held back, because that signal may end the function or decide a race.
     const holdsSteps = this.#decisions.size > 0 || this.#waits.holdsSignal || this.#mustYield();
     for (const operation of this.#runnable) {
-      if (this.#isOver() || (holdsSteps && operation.runsCode) || this.#compensations.blocks(operation)) continue;
+      if (this.#isOver() || (holdsSteps && operation.runsCode) || this.#isBlocked(operation)) continue;
       if (operation.isBetweenAttempts && this.#holdsRetry(operation)) continue;
       if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
       if (operation.kind === 'step' && !this.#window.admit(operation, this.#port.shortage === undefined)) continue;
@@ -522,7 +520,10 @@ class Execution {
   }
 
   #compensateOrEnd(): void {
-    if (this.#nextCompensation() === undefined)
-      this.#end(finalOutcome(this.#function, this.#stopped, this.#compensations));
+    if (this.#nextCompensation() !== undefined) return;
+    if (this.#hasLookedForLateSignals || this.#function.missedSignals(this.#open).size === 0)
+      return this.#end(finalOutcome(this.#function, this.#stopped, this.#status, this.#port.runId));
+    this.#hasLookedForLateSignals = true;
+    this.#readInbox();
   }
 }

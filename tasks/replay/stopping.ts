@@ -1,5 +1,5 @@
 import { assert } from '../../runtime/assert.js';
-import { isChildRunId, SWALLOWED_SIGNAL_REASON } from '../../scheduler/durable/index.js';
+import { isChildRunId, lateSignalReason, SWALLOWED_SIGNAL_REASON } from '../../scheduler/durable/index.js';
 import { whyNotKept } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import type { Stopped } from '../../service/journal/records.js';
@@ -14,7 +14,7 @@ import type { ReplayedFunction } from './replayed-function.js';
  * The decision to stop a run. `isMistake` marks an error in the function's code, such as a step that it never awaited,
  * which the worker also logs.
  */
-export type Stop = Pick<Stopped, 'cause' | 'reason'> & { readonly isMistake?: true };
+type Stop = Pick<Stopped, 'cause' | 'reason'> & { readonly isMistake?: true };
 
 /** The error message of the steps that a stop aborts. */
 export const STOP_MESSAGES = {
@@ -25,11 +25,13 @@ export const STOP_MESSAGES = {
 
 const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
 
-interface RunStatus {
+export interface RunStatus {
   readonly cancelReason: string | undefined;
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
+  /** The name of a signal that came after the function had stopped waiting for it, if the function has returned. */
+  readonly lateSignal: string | undefined;
 }
 
 /**
@@ -64,6 +66,11 @@ export function stopOf(
   const mustDeliver = end.type === 'returned' && !compensations.isEmpty && isChildRunId(runId);
   const unstorable = mustDeliver ? whyUnstorable(end.value) : undefined;
   if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
+  if (mustDeliver && status.lateSignal !== undefined)
+    return {
+      cause: 'failed',
+      reason: `the signal ${JSON.stringify(status.lateSignal)} came after the function had stopped waiting`,
+    };
   if (end.type !== 'threw') return status.open.size > 0 ? { cause: 'finished', reason: '' } : undefined;
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
@@ -72,6 +79,26 @@ export function stopOf(
   const hasFailedStep = durable.handledPositions !== undefined;
   const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
+}
+
+/** Builds the `stopped` record, with the facts that a retry needs. */
+export function stoppedRecordOf(
+  { cause, reason }: Stop,
+  nowMs: number,
+  durable: ReplayedFunction,
+  deliveries: Deliveries,
+  compensations: Compensations,
+): Stopped {
+  const handled = cause === 'finished' ? [] : (durable.handledPositions ?? []);
+  const { awaitedLater, rejectedIn } = durable;
+  const forRetry = {
+    handled,
+    ...(cause === 'cancelled' && { owesUndo: !compensations.isEmpty }),
+    ...(awaitedLater.length > 0 && { awaitedLater }),
+    ...(rejectedIn !== undefined && { rejectedIn }),
+    ...(deliveries.retried && { order: [...deliveries.delivered] }),
+  };
+  return { type: 'stopped', atMs: Math.ceil(nowMs), cause, reason, ...forRetry };
 }
 
 function whyUnstorable(value: unknown): string | undefined {
@@ -83,7 +110,8 @@ function whyUnstorable(value: unknown): string | undefined {
 export function finalOutcome(
   durable: ReplayedFunction,
   stopped: Stopped | undefined,
-  compensations: Compensations,
+  { compensations, lateSignal }: RunStatus,
+  runId: string,
 ): Outcome {
   const { cause = 'finished', reason = '' } = stopped ?? {};
   const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
@@ -93,6 +121,9 @@ export function finalOutcome(
   const { end } = durable;
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
+  // A parent assumes that a failed child has compensated its steps, and it is too late for that here.
+  if (lateSignal !== undefined && (compensations.isEmpty || !isChildRunId(runId)))
+    return { type: 'failed', reason: lateSignalReason(lateSignal) };
   // A signal that was taken but never read fails the run like one that is still in the inbox: without compensations.
   return durable.hasLostRequiredSignal ? { type: 'failed', reason: SWALLOWED_SIGNAL_REASON } : end;
 }

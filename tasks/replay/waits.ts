@@ -1,7 +1,7 @@
 import { required } from '../../runtime/assert.js';
 import { getOrInsert } from '../../runtime/collections/lists.js';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import type { InboxMessage } from '../../scheduler/durable/index.js';
+import { isPlainSignal, type InboxMessage } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 
 type MessageOf<Kind> = InboxMessage & { readonly body: { readonly kind: Kind } };
@@ -76,6 +76,13 @@ export class Waits {
 
   get nextDueMs(): number | undefined {
     return nextDue(this.#due);
+  }
+
+  /** Returns one of `names` if the inbox has such a signal. The scheduler deals with those of `submitWithSignal`. */
+  unreadOf(names: ReadonlySet<string>): string | undefined {
+    for (const { id, body } of this.#messages)
+      if (body.kind === 'signal' && names.has(body.name) && isPlainSignal(id)) return body.name;
+    return undefined;
   }
 
   /** Forgets the messages, because another worker may have consumed them. */

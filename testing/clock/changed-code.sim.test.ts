@@ -1,4 +1,6 @@
 import { expect, test, vi } from 'vitest';
+import { z } from 'zod';
+import { Snooze } from '../../tasks/index.js';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
@@ -6,6 +8,7 @@ import type { TestScheduler } from './test-scheduler.js';
 
 test.each<[string, (signal: AbortSignal) => unknown]>([
   ['has failed', () => fail('the response is lost')],
+  ['has snoozed', () => Promise.reject(new Snooze({ ms: 600_000 }))],
   ['was aborted by the shutdown', (signal) => delay(200_000, signal)],
 ])('a run whose plain handler %s does not go on as a durable function', async (_how, work) => {
   const [{ scheduler }, charge] = [await startedScheduler(), vi.fn()];
@@ -17,6 +20,22 @@ test.each<[string, (signal: AbortSignal) => unknown]>([
   expect(charge).not.toHaveBeenCalled();
   await (await next.run(id).retry({ fresh: true })).result();
   expect(charge).toHaveBeenCalledOnce();
+});
+
+test('a run pauses instead of continuing with an input that its schema may transform twice', async () => {
+  const { scheduler } = await startedScheduler();
+  const schema = z.object({ amount: z.number().transform((euros) => 100 * euros), isLast: z.boolean() });
+  const bill = (one: TestScheduler, unit: number) =>
+    one.durable(
+      'bill',
+      ({ amount, isLast }, run) => (isLast ? amount : run.continueAsNew({ amount: amount / unit, isLast: true })),
+      { schema },
+    );
+  const run = await bill(scheduler, 1).submit({ amount: 1, isLast: false });
+  await scheduler.advance('1s');
+  expect(await run.heldBack()).toContain('input.amount');
+  const next = await deployed(scheduler, (one) => bill(one, 100));
+  expect(await next.run(run.id).result()).toBe(100);
 });
 
 const work = (): number[] => [1];

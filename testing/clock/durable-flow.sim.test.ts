@@ -52,6 +52,15 @@ describe('a signal', () => {
     expect(carts).toHaveLength(1);
   });
 
+  test('that comes after its timeout fails the run, and a retry succeeds without repeating a step', async () => {
+    const { scheduler, carts, cart, first } = await open({});
+    await scheduler.advance(5_500);
+    await cart.signal('c', 'add', 'pen');
+    await expect(first.result()).rejects.toThrow('without reading a signal, "add"');
+    await (await first.retry()).result();
+    expect(carts).toEqual([['from mug', 'mug']]);
+  });
+
   test.each([{}, { dedupeWhileOpen: true }])('that has started its run must be read too: %o', async (options) => {
     const { scheduler } = await startedScheduler();
     const deaf = scheduler.durable('deaf', () => 'done', options);

@@ -320,8 +320,11 @@ describe.each([
   ['is never awaited', (run: DurableContext) => void run.waitFor('paid')],
   [
     'has lost a race inside an async function',
-    (run: DurableContext) =>
-      Promise.race([(async () => await run.waitFor('paid'))(), run.sleep('deadline', { ms: 10 })]),
+    (run: DurableContext) => {
+      // With another async function in the background, the engine cannot tell which wait is the loser's.
+      void (async () => await run.sleep('other', { ms: 1 }))();
+      return Promise.race([(async () => await run.waitFor('paid'))(), run.sleep('deadline', { ms: 10 })]);
+    },
   ],
 ])('if the wait that takes a signal %s', (_how, wait) => {
   test.each([{}, { dedupeWhileOpen: true }])('a signal from submitWithSignal fails the run: %o', async (options) => {

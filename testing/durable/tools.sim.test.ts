@@ -129,7 +129,9 @@ describe('searchRaces', () => {
   test('passes a correct function, and reaches both sides of its race', async () => {
     const { trials, outcomes } = await searchRaces({ define: reviewing(false), signals, check, seeds: 10 });
     expect(trials).toBe(40);
-    expect(outcomes.map(({ effects }) => effects).sort()).toEqual([['refunded'], ['shipped']]);
+    // A review that arrives during the refund fails the run.
+    const ends = outcomes.map(({ state, effects }) => `${state} ${effects.join()}`);
+    expect(ends.sort()).toEqual(['FAILED refunded', 'SUCCEEDED refunded', 'SUCCEEDED shipped']);
   });
 
   test('finds a signal that arrives with the timeout, and the seed repeats the failure', async () => {

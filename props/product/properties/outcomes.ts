@@ -31,9 +31,25 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
     const isRight =
       state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
     if (excuses('cancelled, lost or out of attempts', isExplained(history, result))) continue;
-    if (!isRight)
+    if (!isRight && !isRefusedRightly(history, result))
       yield `${result.path} (${runId}) is ${state} with ${detail}, but its program gives ${expected[0] ?? 'a failure'}`;
   }
+}
+
+/** Whether a durable run has failed because a plain handler has had it, or because a signal came too late. */
+function isRefusedRightly(history: History, { path, value: { state, detail } }: Result): boolean {
+  const isOwn = (one: { readonly path: string }): boolean => rootOf(one.path) === rootOf(path);
+  if (state !== 'FAILED') return false;
+  if (detail.includes('was not durable')) return history.all('plain-handler-called').some(isOwn);
+  const isLate = ({ signal }: { readonly signal?: string }): boolean =>
+    detail.includes(`without reading a signal, "${signal}"`);
+  const readCount = new Set(
+    history
+      .all('signal-read')
+      .filter(isOwn)
+      .map(({ signal }) => signal),
+  ).size;
+  return history.all('wait-elapsed').filter(isOwn).some(isLate) && history.calls('signal', path).length > readCount;
 }
 
 /** Whether a cancellation, a reported gap in the history or a lost attempt can explain a different result. */
@@ -111,11 +127,13 @@ export function* replaysSeeTheSameValues(history: History, excuses: Excuses): It
       if (!excuses('retry or restore', isAfterRetry(atMs) || history.isRewound(path))) values.add(value);
     if (values.size > 1) yield `${path} saw ${[...values].join(', and then ')}`;
   }
-  // In the release `plain`, the task is still a plain handler. It must not get a run whose steps have started.
+  // In the release `plain`, the task is still a plain handler. No run may get both that handler and a step.
   for (const { path, atMs } of history.all('plain-handler-called')) {
     if (excuses('plain handler after a restore', history.isRewound(path))) continue;
     if (history.attempts.some((step) => step.run === path && step.atMs < atMs))
       yield `a plain handler took the half-finished durable run ${path}`;
+    else if (history.attempts.some((step) => step.run === path) && history.calls('retry', rootOf(path)).length === 0)
+      yield `${path} went on as a durable function after a plain handler had taken it`;
   }
 }
 

@@ -5,7 +5,7 @@ import { LIMITS } from '../limits.js';
 import { hashOf } from '../user-key.js';
 import { shortened } from '../workflow/steps.js';
 import type { DurableWork } from './protocol.js';
-import { hasStarted } from '../run/attempt-effect.js';
+import { hasStarted, mayHaveHappened } from '../run/attempt-effect.js';
 
 /*
  * A durable run is a run whose task has `durable`. Its waits are snoozes with a reason, so a waiting run is PENDING and
@@ -70,6 +70,17 @@ export function isUnstarted({ attempt, snooze }: RunRecord): boolean {
   return snooze === undefined ? attempt === 1 : snooze.isUnstarted === true && snooze.attempt === attempt;
 }
 
+/**
+ * Whether a plain handler has used the key of a run that is not marked as durable. A lost attempt proves nothing,
+ * because it may only have been about to mark the run.
+ */
+export function hasCalledPlainHandler({ history, snooze, stepsBefore, retryOf }: RunRecord): boolean {
+  // A step has `retryOf` if it may have had an effect in an earlier run of its workflow.
+  if (stepsBefore !== undefined && retryOf !== undefined) return true;
+  if (snooze !== undefined && snooze.isUnstarted !== true) return true;
+  return history.some((attempt) => attempt.outcome !== 'lost' && mayHaveHappened(attempt));
+}
+
 /** Each attempt reports its own last step, so that a circuit breaker counts no step twice. */
 export function withoutLastStep(run: RunRecord): RunRecord {
   if (run.lastStep === undefined) return run;
@@ -81,7 +92,9 @@ export function withoutLastStep(run: RunRecord): RunRecord {
 export function requeued(run: RunRecord, atMs: number): RunRecord {
   const after = snoozed(withoutLastStep(run), atMs, 0);
   if (run.snooze?.isUrgent === true) return urgent(after);
-  return isUnstarted(run) ? unstarted(after) : after;
+  // The run may still turn out to be durable, and this snooze must then not look like that of a plain handler.
+  const isUntouched = run.task.durable === true ? isUnstarted(run) : !hasCalledPlainHandler(run);
+  return isUntouched ? unstarted(after) : after;
 }
 
 /** A restored cluster creates a child, a tick or a run with a dedupe key again, and its steps must get the same keys. */

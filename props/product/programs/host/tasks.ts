@@ -114,7 +114,7 @@ function handleBatch(inputs: Input[], { runs, signal }: BatchContext): Promise<u
   return inputs.map((input, index) => handle(input, itemAt(runs, index)).catch((error: unknown) => error));
 }
 
-/** Stands in for a durable function in the release `plain`. It must never get a run that has started. */
+/** Stands in for a durable function in the release `plain`. It must never get a run that has started, and the next release must fail the runs that it gets. */
 function waitForNextRelease({ path }: Input): never {
   report({ type: 'plain-handler-called', path });
   throw new Snooze({ ms: 2_000 });

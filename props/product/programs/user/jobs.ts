@@ -46,11 +46,14 @@ async function submit(job: Job, path: string, paths: readonly string[]): Promise
   return (await user.retrying(paths.length > 1 ? [] : WITHOUT_EFFECT, 'submit', job, paths)) ?? [];
 }
 
-/** Waits for the run to end, notes it for the audit, and returns its final state. */
+/**
+ * Waits for the run to end, notes it for the audit, and returns its final state. That is `REFUSED` for a durable run
+ * that has failed because a plain handler had started it, which no repair can change.
+ */
 export async function awaitResult(user: Customer, runId: string): Promise<string> {
-  const { state } = await user.insist('result', runId);
+  const { state, detail } = await user.insist('result', runId);
   endedRuns.set(runId, user.path);
-  return state;
+  return detail.includes('was not durable') ? 'REFUSED' : state;
 }
 
 /** Plays the job's story for one of its runs. */
