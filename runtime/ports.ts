@@ -48,6 +48,9 @@ export interface Clock {
   wallUs(): number;
 }
 
+/** The token of the timer without delay that a node sets when it yields. The timers of actors have other tokens. */
+export const CONTINUE_TOKEN = 0;
+
 /** One-shot timers on the monotonic clock. When a timer expires, the host calls `ActorNode.timerFired(token)`. */
 export interface Timers {
   set(token: number, delayUs: number): void;

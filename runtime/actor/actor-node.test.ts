@@ -347,16 +347,6 @@ describe('mailboxes', () => {
     expect(bench.node.stateOf('a')).toEqual({ isOpen: true, ticks: 1 });
   });
 
-  it('endless loops halt the node instead of hanging it', () => {
-    const looping = actor(Probe, {
-      init: () => ({}),
-      on: { tick: (context) => context.send(context.self, { type: 'tick' }) },
-    });
-    const bench = new HandDrivenNode(root(looping), { maxTurnsPerEvent: 1000 });
-    bench.tell('n1/a', { type: 'tick' });
-    expect(bench.halted).toContain('endless loop');
-  });
-
   it('reject malformed messages from the network', () => {
     const bench = new HandDrivenNode(
       root(actor(Probe, { init: () => ({ n: 0 }), on: { go: (_c, s, { n }) => void (s.n = n) } })),

@@ -10,7 +10,7 @@ import { Lifecycle } from './lifecycle.js';
 import { LocalMail } from './local-mail.js';
 import type { Delivery, Letter } from './mailbox.js';
 import { Outputs } from './outputs.js';
-import type { NodePorts, WorkResult } from '../ports.js';
+import { CONTINUE_TOKEN, type NodePorts, type WorkResult } from '../ports.js';
 import type { NodeStorage, RecoveredStorage, StorageFactory, StorageWrite } from '../storage/storage.js';
 import { PendingTable } from './pending-table.js';
 import { Turn, type Isolation, type Making, type TurnHost } from './turn.js';
@@ -27,10 +27,10 @@ export interface ActorNodeOptions {
   /** Validate messages from other nodes against the receiver's message set. Enable this for a real network. */
   readonly checkIncoming?: boolean;
   /**
-   * The maximum number of handler calls (turns) for one event. Beyond this limit, the node assumes an endless loop and
-   * halts. Default 100,000.
+   * The node yields to its host after this many handler calls (turns) for one event. Default 1,000. With `Infinity` it
+   * never yields, and halts after 100,000.
    */
-  readonly maxTurnsPerEvent?: number;
+  readonly yieldsAfterTurns?: number;
   /**
    * The number of handler calls (turns) that the node made before this start. Hosts set it to keep step numbers
    * increasing across restarts. Default 0.
@@ -49,11 +49,18 @@ export interface ActorNodeOptions {
 }
 
 export type NodeStatus = 'opening' | 'up' | 'halted' | 'stopped';
+
+/** The default of `yieldsAfterTurns`. */
+export const YIELDS_AFTER_TURNS = 1000;
+/** Where a node cannot yield, it gives up on an exchange after this many turns. */
+const TURNS_WITHOUT_YIELD_MAX = 100_000;
+
 /**
  * A node: a set of actors that share a run queue and a write-ahead log, and that crash and restart together. The host
  * drives the node through `start`, `receive`, `timerFired`, `workDone`, `stop` and the disk callbacks. Each of these
- * calls runs actor handlers until the node is idle. All output goes through `NodePorts`. The node never blocks, and
- * does not know whether it is simulated.
+ * calls runs actor handlers until the node is idle or yields. To yield, it sets the timer `CONTINUE_TOKEN`, and leaves
+ * the remaining messages in their mailboxes. All output goes through `NodePorts`. The node never blocks, and does not
+ * know whether it is simulated.
  */
 export class ActorNode implements TurnHost {
   readonly node: NodeId;
@@ -79,6 +86,8 @@ export class ActorNode implements TurnHost {
   private incarnationLsn: Lsn = 0;
   private uniqueIds = 0;
   private isRunning = false;
+  /** True while the timer `CONTINUE_TOKEN` is set. */
+  private hasYielded = false;
 
   constructor(private readonly options: ActorNodeOptions) {
     this.node = options.node;
@@ -144,27 +153,32 @@ export class ActorNode implements TurnHost {
       return this.mail.lose('other-incarnation', envelope.to, envelope);
     }
     this.mail.route(envelope.to, envelope, 0, this.options.checkIncoming === true);
-    this.runUntilIdle();
+    this.runOrYield();
   }
 
   timerFired(token: number): void {
     if (this.status !== 'up') return;
-    this.pending.fire(token);
-    this.runUntilIdle();
+    if (token === CONTINUE_TOKEN) this.hasYielded = false;
+    else this.pending.fire(token);
+    this.runOrYield();
   }
 
   /** Called by the host when an external operation has finished. See `Context.startWork`. */
   workDone(workId: number, result: WorkResult): void {
     if (this.status !== 'up') return;
     this.pending.finishWork(workId, result);
-    this.runUntilIdle();
+    this.runOrYield();
   }
 
-  /** Stops all actors in reverse start order. Their final writes and messages still take effect. */
+  /**
+   * Stops all actors in reverse start order. Their final writes and messages still take effect. An exchange of local
+   * messages that is in progress gets up to 100,000 more turns first.
+   */
   stop(): void {
+    if (this.status === 'up') this.runTurns(TURNS_WITHOUT_YIELD_MAX);
     if (this.status === 'up') {
       this.lifecycle.stopRoots();
-      this.runUntilIdle();
+      this.runOrYield();
     }
     if (this.status !== 'halted') this.status = 'stopped';
   }
@@ -253,7 +267,7 @@ export class ActorNode implements TurnHost {
       if (cell.lastWriteLsn <= lsn) this.awaitingDurable.delete(cell);
       this.mail.deliver(cell, { kind: 'durable' });
     }
-    this.runUntilIdle();
+    this.runOrYield();
   }
 
   private halt(reason: string): void {
@@ -264,23 +278,37 @@ export class ActorNode implements TurnHost {
     this.ports.halted(reason);
   }
 
-  private runUntilIdle(): void {
-    // A port can call back into the node synchronously, while the loop below is already running further up the stack.
-    // That loop will also handle the newly queued messages, so do not start a second one.
+  /**
+   * Runs the turns of one event. After a yield, an event gives each ready actor only one turn. That keeps a burst of
+   * inputs from overflowing a mailbox, and from continuing the long exchange once for each input.
+   */
+  private runOrYield(): void {
+    // A port can call back into the node synchronously, while `runTurns` is further up the stack. Its loop will also
+    // handle the newly queued messages.
+    if (this.isRunning) return;
+    const { yieldsAfterTurns = YIELDS_AFTER_TURNS } = this.options;
+    const maxTurns = this.hasYielded ? Math.min(this.dispatcher.size, yieldsAfterTurns) : yieldsAfterTurns;
+    this.runTurns(Math.min(maxTurns, TURNS_WITHOUT_YIELD_MAX + 1));
+    if (this.dispatcher.size === 0 || this.hasYielded || this.status !== 'up') return;
+    if (maxTurns === Infinity)
+      return this.halt(`endless loop: more than ${TURNS_WITHOUT_YIELD_MAX} turns in one event`);
+    this.hasYielded = true;
+    this.ports.timers.set(CONTINUE_TOKEN, 0);
+  }
+
+  private runTurns(maxTurns: number): void {
     if (this.isRunning) return;
     this.isRunning = true;
-    const maxTurns = this.options.maxTurnsPerEvent ?? 100_000;
-    let turns = 0;
     try {
-      for (let cell = this.dispatcher.next(); cell !== undefined; cell = this.dispatcher.next()) {
+      for (let turns = 0; turns < maxTurns && this.status !== 'halted';) {
+        const cell = this.dispatcher.next();
+        if (cell === undefined) return;
         const letter = cell.mailbox.shift();
         if (letter === undefined || !cell.isAlive) continue;
         if (cell.mailbox.length > 0) this.dispatcher.markReady(cell);
         if (letter.kind === 'message' && !this.pending.claimTimer(cell, letter)) continue;
         this.runTurn(cell, letter);
-        if (this.status === 'halted') return;
-        if (++turns > maxTurns)
-          return this.halt(`endless loop: ${turns} turns in one event, the last one in ${cell.address}`);
+        turns++;
       }
     } finally {
       this.isRunning = false;
@@ -413,4 +441,9 @@ function lostDiskMessage(node: NodeId, incarnation: number, { from, toIncarnatio
 /** Like `node.waits()`, without one actor's timers. This is not a method, because `ActorNode` is a public class. */
 export function waitsExceptTimersOf(node: ActorNode | undefined, path: string | undefined): readonly string[] {
   return node?.['pending'].describe(path) ?? [];
+}
+
+/** The addresses of the actors that are waiting for a turn. */
+export function readyActorsOf(node: ActorNode): readonly AnyAddress[] {
+  return [...node['cells'].values()].flatMap((cell) => (cell.isReady ? cell.address : []));
 }

@@ -13,7 +13,9 @@ export interface StartSettings {
 }
 
 export interface Deployment
-  extends StartSettings, Pick<ActorNodeOptions, 'actors' | 'ports' | 'beforeTurn' | 'afterTurn' | 'making'> {
+  extends
+    StartSettings,
+    Pick<ActorNodeOptions, 'yieldsAfterTurns' | 'actors' | 'ports' | 'beforeTurn' | 'afterTurn' | 'making'> {
   /**
    * Checks whether the write-ahead log was lost or replaced, and returns an error message if so. `incarnation` is the
    * number of node starts that the log has recorded.

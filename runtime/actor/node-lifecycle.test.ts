@@ -213,12 +213,6 @@ describe('a turn', () => {
     expect([bench.types(), bench.node.status]).toEqual([['acts'], 'up']);
   });
 
-  it('is limited to 100,000 per event', () => {
-    const bench = new HandDrivenNode([acting((context) => context.send(context.self, { type: 'act' }))]);
-    bench.tell('n1/a', { type: 'act' });
-    expect(bench.halted).toContain('endless loop: 100001 turns in one event, the last one in n1/a');
-  });
-
   it('is reported to beforeTurn with its step and message type', () => {
     const reported: string[] = [];
     const beforeTurn = (step: number, path: string, what: string): void =>

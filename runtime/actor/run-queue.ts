@@ -18,6 +18,10 @@ export class Dispatcher {
 
   constructor(private readonly pick: PickPolicy) {}
 
+  get size(): number {
+    return this.ready.length - this.head;
+  }
+
   markReady(cell: ActorCell): void {
     if (cell.isReady) return;
     cell.isReady = true;
@@ -25,7 +29,7 @@ export class Dispatcher {
   }
 
   next(): ActorCell | undefined {
-    const count = this.ready.length - this.head;
+    const count = this.size;
     if (count === 0) return undefined;
     if (this.ready.length === 1) {
       const only = this.ready.pop();

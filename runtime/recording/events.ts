@@ -15,6 +15,8 @@ export interface IncarnationHeader extends StartSettings {
   /** Describes the application that the node ran. A replay uses this description to find the actor definitions. */
   readonly program: Plain;
   readonly zoneDataVersion: string;
+  /** Absent if the node never yielded, as in release 0.5.0. */
+  readonly yieldsAfterTurns?: number;
   /** The monotonic clock and the wall clock, read at the same moment. */
   readonly monotonicUs: number;
   readonly wallUs: number;
@@ -36,7 +38,7 @@ export type Input =
 export type ReadValue = number | string | undefined;
 export type Reading = ReadValue | { readonly thrown: string };
 
-/** An input, and everything that the node did until it was idle again. */
+/** An input, and everything that the node did until it was idle or yielded. */
 export interface RecordedEvent {
   readonly input: Input;
   /** The time of the event, on the node's monotonic clock. */

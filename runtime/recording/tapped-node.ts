@@ -72,7 +72,7 @@ export class TappedNode {
     });
   }
 
-  /** Runs the node until it is idle again. */
+  /** Runs the node until it is idle or yields. */
   take(input: Input): void {
     this.#enter(input);
     if (!this.isDigesting) return;

@@ -93,10 +93,18 @@ class Replay {
     private readonly untilStep: number,
     watcher: ReplayWatcher | undefined,
   ) {
-    const { node, isolation, stepsBefore, lamport, zoneDataVersion } = incarnation.header;
+    const { node, isolation, stepsBefore, lamport, zoneDataVersion, yieldsAfterTurns = Infinity } = incarnation.header;
     this.#step = stepsBefore;
     this.#node = new TappedNode(
-      { node, isolation, stepsBefore, lamport, actors, beforeTurn: (...turn) => this.#beforeTurn(...turn) },
+      {
+        node,
+        isolation,
+        stepsBefore,
+        lamport,
+        actors,
+        yieldsAfterTurns,
+        beforeTurn: (...turn) => this.#beforeTurn(...turn),
+      },
       {
         zoneDataVersion,
         read: () => this.#nextReading() as never,

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { ActorNode } from '../../actor/actor-node.js';
+import { YIELDS_AFTER_TURNS, type ActorNode } from '../../actor/actor-node.js';
 import type { Plain } from '../../schema/data.js';
 import type { Deployment, NodeEntrance } from '../../actor/deployed-node.js';
 import type { Envelope } from '../../actor/envelope.js';
@@ -82,7 +82,7 @@ export class Recorder implements NodeEntrance {
           ),
         ),
     });
-    const { node, isolation, stepsBefore, lamport, actors } = deployment;
+    const { node, isolation, stepsBefore, lamport, actors, yieldsAfterTurns = YIELDS_AFTER_TURNS } = deployment;
     const header: IncarnationHeader = {
       node,
       isolation,
@@ -91,6 +91,7 @@ export class Recorder implements NodeEntrance {
       actors: actors.map(({ definition: _, ...spec }) => spec),
       cluster: host.cluster,
       program,
+      yieldsAfterTurns,
       zoneDataVersion,
       monotonicUs: ports.clock.monotonicUs(),
       wallUs: ports.clock.wallUs(),

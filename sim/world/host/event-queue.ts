@@ -132,6 +132,17 @@ export class EventQueue {
     return found.sort((a, b) => a.order - b.order).map(({ slot }) => slot);
   }
 
+  /** Cancels the messages that `messagesAfter` finds, and returns them in that order. */
+  cancelMessagesAfter(
+    timeUs: number,
+    isMeant: (source: number) => boolean,
+  ): readonly { readonly payload: unknown; readonly sentAtUs: number }[] {
+    return this.messagesAfter(timeUs, isMeant).map((slot) => {
+      this.incarnations[slot] = CANCELLED;
+      return { payload: this.takePayload(slot), sentAtUs: this.sentAtUs[slot] ?? 0 };
+    });
+  }
+
   private siftUp(from: number, timeUs: number, order: number, slot: number): void {
     const { times, orders, slots } = this;
     let at = from;

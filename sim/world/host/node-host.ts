@@ -5,7 +5,7 @@ import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import { copyPlain, type Message, type Plain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
-import type { Disk, NodePorts } from '../../../runtime/ports.js';
+import { CONTINUE_TOKEN, type Disk, type NodePorts } from '../../../runtime/ports.js';
 import { randomStream } from '../../../runtime/random.js';
 import { writeAheadLog } from '../../../runtime/storage/index.js';
 import { NodeClock } from '../../clock/node-clock.js';
@@ -14,9 +14,9 @@ import { ActiveDiskFaults } from '../../faults/active-disk-faults.js';
 import { ActiveFaultPoints } from '../../faults/active-fault-points.js';
 import { drawFate, foldWord } from '../../fate.js';
 import type { NodePlan } from '../../scenario.js';
-import { lostRecord } from '../../trace/lost-record.js';
 import { actorPicker } from './actor-picks.js';
-import { listenedPorts, type NodePosition } from './effects.js';
+import { BusyInstant } from './busy-instant.js';
+import { listenedPorts } from './effects.js';
 import { ClosedPorts } from './closed-ports.js';
 import { DeadLetterCounter } from './dead-letter-counter.js';
 import * as event from './event-queue.js';
@@ -29,8 +29,6 @@ import { Pace } from './pace.js';
 import { changeClockRate } from './retime-timers.js';
 import { effectEnvelope, SimulatedWork, type OpenWork } from './simulated-work.js';
 import { ZeroDelays } from './zero-delays.js';
-
-const LOST_IN_FLIGHT = 0x6c6f7374;
 
 type PendingEffects = Pick<OpenWork, 'effects'> & Partial<OpenWork>;
 
@@ -56,6 +54,7 @@ export class NodeHost {
   readonly faultPoints: ActiveFaultPoints;
   private readonly storageChecker: StorageChecker;
   private readonly pace = new Pace();
+  private readonly busyInstant = new BusyInstant();
   private readonly zeroDelays = new ZeroDelays();
   /** The program for the node's next start. */
   program: string;
@@ -96,7 +95,7 @@ export class NodeHost {
     this.id = plan.id;
     this.clock = new NodeClock(world.epochUs);
     this.work = new SimulatedWork(() => world.seed + this.salt(), plan.id, world.scenario);
-    this.recorder = new NodeRecorder(world, index, plan.id, this.clock);
+    this.recorder = new NodeRecorder(world, index, plan.id, this.clock, this.busyInstant);
     this.outgoing = new Outgoing(world, index, this.clock, () => this.nextOrder(), this.deadLetters);
     this.program = plan.program;
     const diskKey = foldWord(world.seedHash, world.names.nodeHashes[index]!);
@@ -163,10 +162,11 @@ export class NodeHost {
     const { effects } = world.hooks;
     const actors = specs.map((spec) => this.bindToMachine(spec));
     const ports = this.machineHost?.embedding?.wrapPorts(this.ports()) ?? this.ports();
+    const position = { node: this.id, stepNow: () => this.place().step, nowUs: () => this.clock.nowUs };
     this.actorNode = new ActorNode({
       node: this.id,
       actors,
-      ports: effects === undefined ? ports : listenedPorts(ports, this.position(), effects),
+      ports: effects === undefined ? ports : listenedPorts(ports, position, effects),
       storage: this.storageChecker.watch(
         writeAheadLog(this.diskPort, world.storage, (point) => this.faultPoints.pass(point)),
       ),
@@ -256,15 +256,8 @@ export class NodeHost {
 
   /** Breaks the connections from the given nodes and drops their messages in flight. */
   loseInFlight(from: Uint8Array, by: string): void {
-    const { queue, clock, world, index } = this;
-    const { nowUs } = clock;
-    for (const slot of queue.messagesAfter(nowUs, (source) => from[source] === 1)) {
-      queue.incarnations[slot] = event.CANCELLED;
-      const envelope = queue.takePayload(slot) as Envelope;
-      world.chains.word(index, envelope.sequence ^ LOST_IN_FLIGHT);
-      const at = { node: this.id, step: this.step, atUs: nowUs };
-      world.trace?.add(nowUs, index, lostRecord(at, envelope, queue.sentAtUs[slot]!, by));
-    }
+    for (const lost of this.queue.cancelMessagesAfter(this.clock.nowUs, (source) => from[source] === 1))
+      this.recorder.loss(lost.payload as Envelope, this.step, lost.sentAtUs, by);
   }
 
   private runEvent(slot: number, order: number): void {
@@ -320,6 +313,12 @@ export class NodeHost {
     if (world.watches !== undefined) this.recorder.sighting(envelope);
     actorNode.receive(envelope);
   }
+
+  /** Unlike a timer of 0 ms, a yield never takes virtual time. */
+  private readonly continueTurns = (actorNode: ActorNode): void => {
+    this.haltReason ??= this.busyInstant.yielded(actorNode, this.clock.nowUs);
+    if (this.haltReason === undefined) actorNode.timerFired(CONTINUE_TOKEN);
+  };
 
   private finishWork(actorNode: ActorNode, workId: number): void {
     const result = this.work.finish(workId);
@@ -393,10 +392,6 @@ export class NodeHost {
     return { node: this.id, step: this.actorNode?.step ?? this.step, atUs: this.clock.nowUs };
   }
 
-  private position(): NodePosition {
-    return { node: this.id, stepNow: () => this.place().step, nowUs: () => this.clock.nowUs };
-  }
-
   private ports(): NodePorts {
     const { generation } = this;
     const { calendar, guard } = this.world.hooks;
@@ -404,12 +399,15 @@ export class NodeHost {
       clock: this.clock,
       timers: {
         set: (token, delayUs) =>
-          this.scheduleOwn(this.clock.untilUs(delayUs), event.EVENT_TIMER, generation, token, undefined),
+          token === CONTINUE_TOKEN
+            ? this.scheduleOwn(0, event.EVENT_CALL, generation, 0, this.continueTurns)
+            : this.scheduleOwn(this.clock.untilUs(delayUs), event.EVENT_TIMER, generation, token, undefined),
         cancel: (token) => void this.cancelledTimers.add(token),
       },
       network: {
         send: (envelope) => {
           this.storageChecker.sent(envelope.from, envelope.causeStep, envelope.stamp);
+          this.busyInstant.released++;
           this.outgoing.send(envelope);
         },
       },
@@ -469,6 +467,7 @@ export class NodeHost {
   }
 
   private observe(made: ObservedRecord): void {
+    this.busyInstant.released++;
     this.storageChecker.observed(made.actor, made.step);
     this.world.observe(this.index, this.recorder.observation(made));
   }

@@ -3,7 +3,11 @@ import type { Message, Plain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodeClock } from '../../clock/node-clock.js';
+import { lostRecord } from '../../trace/lost-record.js';
+import type { BusyInstant } from './busy-instant.js';
 import type { NodeWorld } from './node-world.js';
+
+const LOST_IN_FLIGHT = 0x6c6f7374;
 
 /** Lifecycle events that the simulator adds to a node's observations. */
 export type LifecycleObservation = {
@@ -17,6 +21,7 @@ export class NodeRecorder {
     private readonly index: number,
     private readonly id: NodeId,
     private readonly clock: NodeClock,
+    private readonly busyInstant: BusyInstant,
   ) {}
 
   event(kind: number, order: number, number: number, step: number): void {
@@ -53,6 +58,13 @@ export class NodeRecorder {
     world.trace.add(at.atUs, index, { kind: 'delivery', ...at, ...sent });
   }
 
+  /** Records a message in flight that the fault `by` has dropped. */
+  loss(envelope: Envelope, step: number, sentAtUs: number, by: string): void {
+    const at = this.at(step);
+    this.world.chains.word(this.index, envelope.sequence ^ LOST_IN_FLIGHT);
+    this.world.trace?.add(at.atUs, this.index, lostRecord(at, envelope, sentAtUs, by));
+  }
+
   /** Reports a delivered message to the faults that it may trigger. */
   sighting({ from, message }: Envelope): void {
     const { names, watches } = this.world;
@@ -69,7 +81,8 @@ export class NodeRecorder {
     const { world } = this;
     const at = this.at(step);
     const subject = `${actorPath}: ${what}`;
-    world.trace?.add(at.atUs, this.index, { kind: 'step', ...at, what: subject });
+    if (this.busyInstant.isTraced(step, at.atUs))
+      world.trace?.add(at.atUs, this.index, { kind: 'step', ...at, what: subject });
     world.beforeTurn?.(this.id, step);
     world.hooks.effects?.({ kind: 'turn', ...at, subject, value: null });
   }
