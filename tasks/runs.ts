@@ -1,5 +1,6 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import type { ExecutionState } from '../scheduler/index.js';
+import { abortingOnClose } from '../runtime/node/requests/signals.js';
 import type { Plain } from '../runtime/schema/data.js';
 import {
   fannedStepOf,
@@ -166,8 +167,13 @@ export class Runs {
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
   }
 
-  async *#logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
-    yield* (await import('./reporting/run-logs.js')).readRunLogs(this.client, this.clock, id, options);
+  #logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
+    const closed = new AbortController();
+    return abortingOnClose(this.#logLines(id, options, closed.signal), closed);
+  }
+
+  async *#logLines(id: string, options: LogOptions, closed: AbortSignal): AsyncGenerator<RunLogLine, void> {
+    yield* (await import('./reporting/run-logs.js')).readRunLogs(this.client, this.clock, id, options, closed);
   }
 
   async #retriedBy<Result>(id: string): Promise<Run<Result> | undefined> {

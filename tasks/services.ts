@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { abortingOnClose } from '../runtime/node/requests/signals.js';
 import { sleep as wait, type VirtualTime } from '../runtime/node/real-time.js';
 import { DEFAULT_TTL_MS, type ServiceInstance } from '../scheduler/requests/index.js';
 import { checkOf, keepRenewing, watchInstances } from '../service/client/service-instances.js';
@@ -114,10 +115,12 @@ export class Services {
       if (!(error instanceof SchedulerUnavailable)) throw error;
       return wait(WATCH_AGAIN_MS, undefined, { ref: false });
     };
-    return watchInstances(
+    const closed = new AbortController();
+    const changes = watchInstances(
       (unlike) => sendRequest(client, { type: 'instances', service, unlike }, 'instances').catch(pauseIfUnavailable),
-      signal === undefined ? this.#closing.signal : AbortSignal.any([signal, this.#closing.signal]),
+      AbortSignal.any([closed.signal, this.#closing.signal, ...(signal === undefined ? [] : [signal])]),
     );
+    return abortingOnClose(changes, closed);
   }
 
   /**

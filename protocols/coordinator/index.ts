@@ -1,8 +1,11 @@
 export {
+  CLUSTER_VERSION_KEY,
+  clusterVersionOf,
   COORDINATOR_ACTOR,
   type Coordinator,
   type CoordinatorCluster,
   type Farewell,
+  FIRST_REVISION_KEY,
   type Guarantees,
   watchClient,
 } from './coordinator.js';
@@ -21,12 +24,12 @@ export {
   type CoordinatorRequest,
   type WatchEvent,
 } from './messages.js';
-export { CLUSTER_VERSION_KEY, clusterVersionOf, FIRST_REVISION_KEY } from './cluster-version.js';
 export {
   compareType,
   coordinatorErrorType,
   findMultiVersionField,
   keyValueType,
+  ONE_PAGE,
   operationResultType,
   operationType,
   type Compare,

@@ -33,6 +33,7 @@ export const coordinatorRequests = messages('coordinator-request', {
    * Deduplication is bounded. Raft remembers the last 10,000 requests across all clients and applies an older duplicate
    * again. In the single-node lease store, an id of the form `<client>#<number>` declares that the client's numbers
    * increase. A duplicate that is too old to recognise then fails with `unknown` and is never applied again.
+   * `coordinatorClient` prevents late duplicates on every coordinator, with `requestIdAfter`.
    */
   txn: {
     requestId: t.string,

@@ -19,6 +19,12 @@ export const compareType = t.object({
 });
 export type Compare = Infer<typeof compareType>;
 
+/**
+ * As the `limit` of a range that has only bounds and a revision, this asks a multi-version store for as many entries as
+ * fit in a message. It is a limit and not a field, because release 0.5.0 rejects unknown fields.
+ */
+export const ONE_PAGE = Number.MAX_SAFE_INTEGER;
+
 /** Restricts a prefix to the keys with `from` <= key < `end`. */
 const boundFields = { from: t.optional(t.string), end: t.optional(t.string) };
 

@@ -3,6 +3,7 @@ import {
   coordinatorErrorType,
   operationResultType,
   operationType,
+  positionIn,
   storeUsageType,
   watchEventType,
 } from '../coordinator/index.js';
@@ -80,13 +81,14 @@ export const storeAnswers = messages('store-answer', {
   'store-watching': { session: t.string, round: t.int, leader: t.string, revision: t.int },
   /**
    * `isFull` means that the store has reached `maxStateBytes`. The store still accepts writes, but clients should not
-   * submit new work.
+   * submit new work. `position` is the last applied index of the store's log.
    */
   'store-executed': {
     requestId: t.string,
     outcome: outcomeType,
     isFull: t.optional(t.bool),
     usage: t.optional(storeUsageType),
+    position: t.optional(t.int),
   },
   'store-read-done': {
     readId: t.string,
@@ -134,3 +136,8 @@ export const storeAnswers = messages('store-answer', {
   'store-watch-failed': { session: t.string, watchId: t.string, error: coordinatorErrorType, detail: t.string },
 });
 export type StoreAnswer = MessageOf<typeof storeAnswers>;
+
+/** Only a request whose id has a position gets one back, because a member of release 0.5.0 rejects the field. */
+export function positionField(requestId: string, position: number): { position?: number } {
+  return positionIn(requestId) === undefined ? {} : { position };
+}

@@ -2,7 +2,7 @@ export { applyCommand, type Applied } from './apply.js';
 export { findCommandFault, findOperationsFault } from './operations/validation.js';
 export { findDuplicateKey } from './operations/duplicate-keys.js';
 export { outcomeType, storeCommandType, type Outcome, type StoreCommand, type Transaction } from './command.js';
-export { repeatedOutcome } from './requests.js';
+export { repeatedOutcome, unnumberedWindow } from './requests.js';
 export { forgetDeadline, leaseClockMs, rearm, setDeadline, type LeaseTimes } from './leases/deadlines.js';
 export { compactChanges, firstKeptRevision, recordChange } from './history/history.js';
 export { freezeEntries, readFrozenPage, thawEntries } from './snapshots/frozen-entries.js';

@@ -9,8 +9,8 @@ import type { ClientRequests, Store } from './store.js';
  *   clients. If outcomes up to number 40 have been evicted, a request numbered 40 or lower that has no stored outcome
  *   fails with `unknown`. A client with fewer than `resultsPerClient` requests in flight never sees this.
  * - Any other id: the last `unnumberedResults` outcomes in total.
- * A duplicate whose client or unnumbered outcome has been evicted is treated as new. Clients retry only for seconds,
- * which is well within these limits.
+ * A duplicate whose client or unnumbered outcome has been evicted is treated as new, unless its id has a position (see
+ * `isLate`).
  */
 export function repeatedOutcome(store: Store, requestId: string): Outcome | undefined {
   if (requestId === '') return undefined;
@@ -24,6 +24,13 @@ export function repeatedOutcome(store: Store, requestId: string): Outcome | unde
     'unknown',
     `requestId: results of "${client}" up to ${known.forgotten} are no longer stored; the request may have taken effect`,
   );
+}
+
+/** How many of the latest log entries the store is sure to remember the unnumbered requests of. */
+export function unnumberedWindow({ requests, limits }: Store): number {
+  // The unnumbered requests count as one client, so `maxClients` other clients can evict them all.
+  const kept = requests.clients.get('')?.results.size ?? 0;
+  return Math.max(kept, Math.min(limits.unnumberedResults, limits.maxClients - 1));
 }
 
 export function rememberOutcome(store: Store, requestId: string, outcome: Outcome): void {

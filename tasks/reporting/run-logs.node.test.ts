@@ -65,6 +65,9 @@ describe.each(BACKENDS)('%s', (_name, settings) => {
     const seen: string[] = [];
     for await (const { text } of run.logs({ follow: true })) {
       if (seen.push(text) > 1) continue;
+      const quiet = run.logs({ follow: true });
+      await quiet.next();
+      expect(await Promise.all([quiet.next(), quiet.return()])).toMatchObject([{ done: true }, { done: true }]);
       await run.cancel();
       await expect.poll(async () => (await linesOf(run)).length, { timeout: 30_000 }).toBe(2);
     }

@@ -36,12 +36,13 @@ export interface RunLogLine {
 
 const TAIL_MAX = 10_000;
 
-/** Implements `Run.logs`. */
+/** Implements `Run.logs`. It ends at the next poll once `closed` has aborted. */
 export async function* readRunLogs(
   client: () => Connection,
   clock: Clock,
   runId: string,
   options: LogOptions,
+  closed: AbortSignal,
 ): AsyncGenerator<RunLogLine, void> {
   requireKnown(options, { follow: true, attempt: true, step: true, tail: true, onGap: true });
   const { follow, attempt, step, tail, onGap } = options;
@@ -56,6 +57,7 @@ export async function* readRunLogs(
   const reportedMembers = new Set<string>();
   const pages = logPages((next) => client().readLogs(next), query, follow === true ? wait : undefined);
   for await (const { lines, unreachable } of pages) {
+    if (closed.aborted) return;
     isFound = true;
     for (const member of unreachable) {
       if (!reportedMembers.has(member)) onGap?.({ member });

@@ -52,6 +52,8 @@ export interface CoordinatorState extends Exchange {
   readonly stands: Map<string, LocalCandidate>;
   /** Responses by `requestId` since the last restart, oldest first, for deduplication. */
   readonly answered: Map<string, CoordinatorAnswer>;
+  /** Transactions up to and including this revision may be missing from `answered`. */
+  forgottenRevision: number;
 }
 
 export type CoordinatorContext = Context<GossipCoordinatorMessage>;
@@ -75,6 +77,7 @@ export function newCoordinator(params: CoordinatorParams, cells: ReadonlyMap<str
     compactedRevision: replica.revision,
     stands: new Map(),
     answered: new Map(),
+    forgottenRevision: replica.revision,
   };
 }
 

@@ -2,6 +2,9 @@ import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import {
   findMultiVersionField,
+  isLate,
+  LATE_REQUEST,
+  positionIn,
   type Compare,
   type CoordinatorAnswer,
   type Operation,
@@ -81,8 +84,11 @@ export function replyAndCache(
   answer: CoordinatorAnswer,
 ): void {
   state.answered.set(requestId, answer);
-  const oldest = state.answered.keys().next();
-  if (state.answered.size > ANSWERS_KEPT && oldest.done !== true) state.answered.delete(oldest.value);
+  for (const [oldestId, oldest] of state.answered) {
+    if (state.answered.size <= ANSWERS_KEPT) break;
+    state.answered.delete(oldestId);
+    if (oldest.type === 'txn-done') state.forgottenRevision = oldest.revision;
+  }
   reply(context, answer);
 }
 
@@ -109,6 +115,9 @@ function validateRequest(
   { requestId, compare, then, else: otherwise }: Received<'txn'>,
 ): Failure | undefined {
   const invalid = (detail: string): Failure => ({ type: 'failed', requestId, error: 'invalid', detail });
+  // A revision serves as the position: a forgotten request that made no revision had no effect.
+  if (isLate(positionIn(requestId), state.forgottenRevision))
+    return { type: 'failed', requestId, error: 'unavailable', detail: LATE_REQUEST };
   if (compare.length + then.length + otherwise.length > OPERATIONS_MAX) {
     return invalid(`txn: more than ${OPERATIONS_MAX} compares and operations; split it`);
   }

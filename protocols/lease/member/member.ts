@@ -40,7 +40,7 @@ import { proclaim, readLeader, handleLeaderRead, handleProclaimOutcome } from '.
 import { listLeases, readTimeToLive, replyToLeaseQuery, type LeaseReading } from './lease-requests.js';
 import { readMembers, handleRegistration, handleMembersRead, handleMemberEvents, watchMembers } from './membership.js';
 import { memberOptions } from './options.js';
-import { retryIfUnknown, retryDue, sendAgain, takePending } from './requests.js';
+import { outcomeOfAllCopies, retryIfUnknown, retryDue, sendAgain, takePending } from './requests.js';
 import { followRedirection, leadingServer, recordResponse, recordWatchAck, spreadWatches } from './servers.js';
 import {
   startSession,
@@ -244,13 +244,17 @@ function handleExecuted(
   executed: Extract<StoreAnswer, { type: 'store-executed' }>,
 ): void {
   const { requestId, outcome } = executed;
+  member.storePosition = executed.position ?? member.storePosition;
   const pending = takePending(member, requestId);
   if (pending === undefined || retryIfUnknown(context, member, pending, outcome)) return;
   const { continuation } = pending;
   switch (continuation.for) {
     case 'client':
       if (!handleProclaimOutcome(context, continuation, outcome))
-        handleChangeOutcome(context, member, continuation, executed);
+        handleChangeOutcome(context, member, continuation, {
+          ...executed,
+          outcome: outcomeOfAllCopies(pending, outcome),
+        });
       return;
     case 'session':
       return handleSessionGrant(context, member, pending, outcome);

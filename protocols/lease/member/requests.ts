@@ -1,4 +1,5 @@
 import { assert } from '../../../runtime/assert.js';
+import { LATE_REQUEST } from '../../coordinator/index.js';
 import type { Outcome, StoreCommand } from '../../store/index.js';
 import type { StoreRequest } from '../messages.js';
 import { addresseeOf, rotateIfSilent } from './servers.js';
@@ -92,7 +93,14 @@ export function sendAgain(context: MemberContext, member: Member): void {
   for (const pending of member.pending.values()) {
     context.send(addresseeOf(member, pending.request), pending.request);
     pending.lastSentMs = context.nowMs();
+    pending.wasRedirected = true;
   }
+}
+
+/** The store has refused one copy of a late request. If there were other copies, one of them may have taken effect. */
+export function outcomeOfAllCopies({ attempts, wasRedirected }: Pending, outcome: Outcome): Outcome {
+  const isLate = outcome.kind === 'failed' && outcome.detail === LATE_REQUEST;
+  return isLate && (attempts > 1 || wasRedirected === true) ? { ...outcome, error: 'unknown' } : outcome;
 }
 
 function armRetry(context: MemberContext, member: Member, atMs: number): void {

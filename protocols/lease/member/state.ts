@@ -37,6 +37,8 @@ export interface Member {
   name: string;
   /** The counter for ids of requests, watches and candidacies. */
   counter: number;
+  /** The position that the store last reported, for `coordinatorClient`. Null until it has reported one. */
+  storePosition: number | null;
   /** In-flight requests, by id. */
   readonly pending: Map<string, Pending>;
   retryAtMs: number | undefined;
@@ -122,6 +124,8 @@ export interface Pending {
   nextSendMs: number;
   retryAfterMs: number;
   attempts: number;
+  /** Set once a redirect has sent another copy, which does not count in `attempts`. */
+  wasRedirected?: true;
   /** When the request times out, or undefined if it never does. */
   readonly giveUpMs: number | undefined;
 }
@@ -203,6 +207,7 @@ export function newMember(
     members,
     name: '',
     counter: 0,
+    storePosition: null,
     pending: new Map(),
     retryAtMs: undefined,
     session: { phase: 'none' },

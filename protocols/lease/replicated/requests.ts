@@ -1,7 +1,8 @@
 import type { ReplyTo } from '../../../runtime/actor/context.js';
+import { LATE_REQUEST } from '../../coordinator/index.js';
 import { keepAlive, processDueLeases, propose, query, type QueryAnswer } from '../../replicated-store/index.js';
 import { findCommandFault, timeLeftMs, type Outcome, type StoreCommand } from '../../store/index.js';
-import type { StoreAnswer } from '../messages.js';
+import { positionField, type StoreAnswer } from '../messages.js';
 import type { StoreObservation } from '../observations.js';
 import { observeApplied } from '../server/observing.js';
 import { findReadFault } from '../server/reading.js';
@@ -54,7 +55,8 @@ export function afterExecute(
     context.observe(repeated);
     if (kind === 'txn' && outcome.kind === 'txn-done') observeAgain(context, requestId, outcome, index);
   }
-  answer(context, replyTo, { type: 'store-executed', requestId, outcome, ...sizeFields(server.usage) });
+  const position = positionField(requestId, server.applied);
+  answer(context, replyTo, { type: 'store-executed', requestId, outcome, ...sizeFields(server.usage), ...position });
 }
 
 /**
@@ -73,7 +75,7 @@ function observeAgain(
 }
 
 /**
- * Handles a failed Raft proposal. Unless the proposal was invalid, the caller is redirected to the leader and retries
+ * Handles a failed Raft proposal. Unless the proposal was invalid or late, the caller is redirected to the leader and retries
  * with the same id.
  */
 export function executeFailed(
@@ -83,8 +85,10 @@ export function executeFailed(
   error: string,
   detail: string,
 ): void {
-  if (error === 'invalid') answerExecuted(context, replyTo, requestId, failedAs(detail));
-  else redirectToLeader(context, server, replyTo);
+  if (error === 'invalid') return answerExecuted(context, replyTo, requestId, failedAs(detail));
+  if (detail !== LATE_REQUEST) return redirectToLeader(context, server, replyTo);
+  const outcome: Outcome = { kind: 'failed', error: 'unavailable', detail };
+  answer(context, replyTo, { type: 'store-executed', requestId, outcome, ...positionField(requestId, server.applied) });
 }
 
 /** Handles a read. Any server can serve a read once it has applied the log up to the leader's read index. */

@@ -1,5 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import type { Context } from '../../../runtime/actor/context.js';
+import { isLate, LATE_REQUEST, positionIn } from '../../coordinator/index.js';
 import {
   applyCommand,
   checkpointLeases,
@@ -8,6 +9,7 @@ import {
   plainSizeBytes,
   repeatedOutcome,
   setDeadline,
+  unnumberedWindow,
   type LeaseCheckpoint,
   type Outcome,
   type StoreCommand,
@@ -33,6 +35,9 @@ export function execute(context: Context<ServerMessage>, server: LeaseServer, co
   }
   const problem = findCommandFault(command, server.store.limits);
   if (problem !== undefined) return { kind: 'failed', error: 'invalid', detail: problem };
+  const forgottenUpTo = context.storage.lastIndex() - unnumberedWindow(server.store);
+  if (isLate(positionIn(requestId), forgottenUpTo))
+    return { kind: 'failed', error: 'unavailable', detail: LATE_REQUEST };
   append(context, server, command);
   // A watch whose keys have not changed still points at an old revision, and would fail as `compacted`. Move all
   // watches up to the current revision before compacting.

@@ -13,7 +13,7 @@ import {
   type StoreCommand,
   type StoreLimits,
 } from '../../store/index.js';
-import type { StoreAnswer, StoreRequest } from '../messages.js';
+import { positionField, type StoreAnswer, type StoreRequest } from '../messages.js';
 import { execute, observeOpening } from './commands.js';
 import {
   onCheckpointTimer,
@@ -60,7 +60,8 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
       const usage = usageOf(server);
       const revision = revisionToCompact(server.store, usage.maxBytes);
       if (revision !== undefined) execute(context, server, { kind: 'compact', requestId: '', revision });
-      context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...sizeFields(usage) });
+      const position = positionField(requestId, context.storage.lastIndex());
+      context.reply<StoreAnswer>({ type: 'store-executed', requestId, outcome, ...sizeFields(usage), ...position });
     },
     'store-read'(context, server, message) {
       processDueLeases(context, server);

@@ -1,11 +1,14 @@
 // The behaviour that does not depend on the coordinator. One lease node is enough, and starts without an election.
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { Readable } from 'node:stream';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RequestError, type RunningNode } from '../../../runtime/node/index.js';
 import { writeProject } from '../../../sim/process/simulate.fixture.js';
+import { positionIn, UNKNOWN_POSITION } from '../../coordinator/index.js';
 import { BACKENDS } from './backends.fixture.js';
-import { Holder, startCluster, type Cluster } from './cluster.fixture.js';
+import { failCoordinator, Holder, startCluster, type Cluster } from './cluster.fixture.js';
 import { coordinatorClient, type CoordinatorClient } from './index.js';
 
 describe('a client', () => {
@@ -21,11 +24,13 @@ describe('a client', () => {
   });
   afterEach(() => cluster.stop());
 
-  /** Passes every reply of the coordinator through `change`. */
+  /** Passes every reply of the coordinator through `change`, except those that only report the store's position. */
   function intercept(change: (type: string, reply: unknown) => unknown): void {
     const ask = node.ask.bind(node) as (...args: unknown[]) => Promise<unknown>;
-    const changed = async (to: string, message: { type: string }, options: unknown) =>
-      change(message.type, await ask(to, message, options));
+    const changed = async (to: string, message: { type: string; requestId?: string }, options: unknown) => {
+      const reply = await ask(to, message, options);
+      return positionIn(message.requestId ?? '') === UNKNOWN_POSITION ? reply : change(message.type, reply);
+    };
     vi.spyOn(node, 'ask').mockImplementation(changed as never);
   }
   const loseReply = () => Promise.reject(new RequestError('timeout', 'the reply was lost', true));
@@ -153,6 +158,60 @@ describe('a client', () => {
     await expect(quiet.next()).rejects.toMatchObject({ code: 'aborted' });
   });
 
+  it.each([undefined, new Error('the reader has left')])('closes a quiet watch with its stream: %s', async (error) => {
+    const stream = Readable.from(client.watch('k/')).resume();
+    await expect.poll(watchCount).toBe(1);
+    await once(stream.destroy(error), 'close').catch(() => undefined);
+    await expect.poll(watchCount).toBe(0);
+  });
+
+  it('closes a watch that has not started, which then delays no write', async () => {
+    intercept((type, reply) => (type === 'read' ? loseReply() : reply));
+    const events = client.watch('k/');
+    const next = events.next();
+    await events.return();
+    expect(await next).toMatchObject({ done: true });
+    await client.put('k/a', 1);
+  });
+
+  it('makes concurrent writes wait, and refuses those that have waited too long without sending them', async () => {
+    const { promise: released, resolve: release } = Promise.withResolvers();
+    intercept((_type, reply) => released.then(() => reply));
+    const patient = Array.from({ length: 300 }, (_, n) => client.put('k', n, { timeoutMs: 120_000 }));
+    const refused = [{ timeoutMs: 20 }, { signal: AbortSignal.timeout(1) }].map((options) =>
+      client.put('refused', 1, options).catch(({ code, mayHaveHappened }) => [code, mayHaveHappened]),
+    );
+    setTimeout(release, 200);
+    expect(await Promise.all(refused)).toEqual([
+      ['unavailable', false],
+      ['aborted', false],
+    ]);
+    await Promise.all(patient);
+    expect((await client.list('')).entries).toContainEqual(expect.objectContaining({ key: 'k', version: 300 }));
+    expect(await client.get('refused')).toBeUndefined();
+  });
+
+  it.each([false, true])('lists pages at one revision (compacted meanwhile: %s)', async (isCompacted) => {
+    await client.put('k/0', 'x'.repeat(500_000));
+    const keys = Array.from({ length: 2500 }, (_, n) => `k/1${String(n).padStart(4, '0')}`);
+    for (let first = 0; first < keys.length; first += 100) {
+      const then = keys
+        .slice(first, first + 100)
+        .map((key) => ({ kind: 'put', key, value: key.repeat(120), leaseId: '' }));
+      await node.ask('coordinator', { type: 'txn', requestId: `t${first}`, compare: [], then, else: [] });
+    }
+    let reads = 0;
+    intercept(async (type, reply) => {
+      if (type !== 'read' || ++reads > 1) return reply;
+      const revision = await client.delete('k/12499');
+      if (isCompacted) await node.ask('coordinator', { type: 'compact', requestId: 'c', revision });
+      return reply;
+    });
+    const { entries } = await client.list('k/', { timeoutMs: 120_000 });
+    expect(reads).toBe(isCompacted ? 4 : 2);
+    expect(entries.map(({ key }) => key)).toEqual(['k/0', ...keys.slice(0, isCompacted ? -1 : undefined)]);
+  });
+
   it('refuses invalid arguments', async () => {
     const calls = [
       () => client.lock(7 as never, () => 1),
@@ -168,6 +227,29 @@ describe('a client', () => {
     ];
     for (const call of calls) await expect(call()).rejects.toMatchObject({ code: 'invalid', mayHaveHappened: false });
   });
+});
+
+it('does not repeat a write that gossip has forgotten', async () => {
+  const cluster = await startCluster(BACKENDS[3], 1);
+  onTestFinished(() => cluster.stop());
+  const [node] = cluster.nodes;
+  const client = coordinatorClient(node);
+  const ask = node.ask.bind(node);
+  const forgetting = [
+    () => Promise.all(Array.from({ length: 1024 }, () => client.delete('other'))),
+    () => failCoordinator(node),
+  ];
+  for (const forget of forgetting) {
+    vi.spyOn(node, 'ask').mockImplementationOnce(async (...request) => {
+      await ask(...request);
+      await client.put('k', 'later');
+      await forget();
+      throw new RequestError('timeout', 'the reply was lost', true);
+    });
+    const late = client.put('k', 'earlier', { timeoutMs: 120_000 });
+    await expect(late).rejects.toMatchObject({ code: 'unavailable', mayHaveHappened: true });
+    expect(await client.get('k')).toMatchObject({ value: 'later' });
+  }
 });
 
 it('the program in the manual prints its output and exits by itself', () => {

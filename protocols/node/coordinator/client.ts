@@ -5,19 +5,22 @@ import {
   type Operation,
   type WatchEvent,
 } from '../../coordinator/index.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { toPlain, type Plain, type PlainInput } from '../../../runtime/schema/data.js';
 import { checkOptions, REQUEST_OPTIONS } from '../../../runtime/node/requests/options.js';
-import { retry } from '../../../runtime/node/requests/retry.js';
+import { InFlightLimit } from '../../../runtime/node/requests/in-flight-limit.js';
+import { writeOnce, type Write } from '../write-once.js';
 import type { Claim, Held, HoldOptions, Right } from './claim.js';
 import { CoordinationError } from './coordination-error.js';
 import { winElection } from './election.js';
 import { Holders } from './hold.js';
 import { acquireLock } from './lock.js';
-import { ask, askOnce, checkString, interruptionOf, newRequestId, readKey, readPrefix } from './requests.js';
-import { LinkedController } from '../../../runtime/node/requests/signals.js';
+import { ask, askOnce, checkString, hasRemoteStore, interruptionOf, readKey, readPrefix } from './requests.js';
+import { StorePosition } from './store-position.js';
+import { abortingOnClose, LinkedController } from '../../../runtime/node/requests/signals.js';
 import { eventsFrom, type WatchOptions } from './watch.js';
 
 /** The options of `put` and `delete`. */
@@ -40,7 +43,7 @@ export interface CoordinatorClient {
    */
   lead<T>(election: string, work: (held: Held) => T | PromiseLike<T>, options?: HoldOptions): Promise<T>;
   /**
-   * Yields each change under the prefix once, in order. It ends when the loop is left or the node stops. The watch sees
+   * Yields each change under the prefix once, in order. It ends on `return()`, as when the loop is left, or when the node stops. The watch sees
    * this client's later writes, and all writes that start after `started` has resolved.
    */
   watch(
@@ -63,6 +66,9 @@ export interface CoordinatorClient {
 /** The queues of locks and elections are under this prefix. */
 const OWN_PREFIX = 'coordinator-client/';
 
+/** A lease member accepts 256 requests. Some must stay free for locks and for the node's actors. */
+const REMOTE_CALLS_IN_FLIGHT_MAX = 192;
+
 const clients = new WeakMap<RunningNode, CoordinatorClient>();
 
 /**
@@ -76,6 +82,9 @@ export function coordinatorClient(node: RunningNode): CoordinatorClient {
 class Client implements CoordinatorClient {
   readonly #node: RunningNode;
   readonly #holders: Holders;
+  readonly #position: StorePosition;
+  /** The requests of locks and watches do not wait here, because a late renewal would lose a lock. */
+  readonly #limit: InFlightLimit;
   /** The reads that find the first revision of new watches. */
   readonly #watchStarts = new Set<Promise<number>>();
   /** The cached result of `#canLock`. */
@@ -89,6 +98,8 @@ class Client implements CoordinatorClient {
     }
     this.#node = node;
     this.#holders = new Holders(node);
+    this.#position = new StorePosition(node);
+    this.#limit = new InFlightLimit(hasRemoteStore(node) ? REMOTE_CALLS_IN_FLIGHT_MAX : undefined);
   }
 
   readonly lock: CoordinatorClient['lock'] = async (name, work, options = {}) => {
@@ -121,23 +132,26 @@ class Client implements CoordinatorClient {
     if (fromRevision !== undefined && !(Number.isSafeInteger(fromRevision) && fromRevision > 0)) {
       throw new RequestError('invalid', `fromRevision must be a positive integer, got ${String(fromRevision)}`, false);
     }
-    const start = Promise.resolve(fromRevision ?? this.#nextRevision(signal));
+    const closed = new AbortController();
+    const start = Promise.resolve(fromRevision ?? this.#nextRevision(signal, closed.signal));
     const started = start.then(() => undefined);
     // The loop reports a failure too, so nobody has to await this promise.
     started.catch(() => undefined);
-    return Object.assign(this.#events(prefix, start, signal), { started });
+    return Object.assign(abortingOnClose(this.#events(prefix, start, signal, closed.signal), closed), { started });
   };
 
   readonly get: CoordinatorClient['get'] = async (key, options = {}) => {
     checkString('key', key);
     checkOptions('get', options, REQUEST_OPTIONS);
-    return (await readKey(this.#node, key, options)).entries[0];
+    const call = { what: `get ${JSON.stringify(key)}`, bytes: 0 };
+    return (await this.#limit.run(call, options, (timed) => readKey(this.#node, key, timed))).entries[0];
   };
 
   readonly list: CoordinatorClient['list'] = async (prefix, options = {}) => {
     checkString('prefix', prefix);
     checkOptions('list', options, REQUEST_OPTIONS);
-    return readPrefix(this.#node, prefix, options);
+    const call = { what: `list ${JSON.stringify(prefix)}`, bytes: 0 };
+    return this.#limit.run(call, options, (timed) => readPrefix(this.#node, prefix, timed));
   };
 
   readonly put: CoordinatorClient['put'] = async (key, value, options = {}) => {
@@ -149,36 +163,33 @@ class Client implements CoordinatorClient {
 
   readonly delete: CoordinatorClient['delete'] = (key, options = {}) => this.#write({ kind: 'delete', key }, options);
 
-  /**
-   * Sends one operation as a transaction whose comparisons are the guard. Every retry has the same request id, so the
-   * store can drop duplicates. Returns the store's revision after the write.
-   */
+  /** Sends one operation as a transaction whose comparisons are the guard. Returns the revision after the write. */
   async #write(operation: Extract<Operation, { kind: 'put' | 'delete' }>, options: WriteOptions): Promise<number> {
     checkString('key', operation.key);
     const what = `${operation.kind} ${JSON.stringify(operation.key)}`;
     checkOptions(what, options, ['guard', ...REQUEST_OPTIONS]);
     const { guard: compare = [] } = options;
-    const txn = { type: 'txn', requestId: newRequestId(), compare, then: [operation], else: [] } as const;
+    const txn = { type: 'txn', compare, then: [operation], else: [] } as const;
     const earlierWatches = new Set(this.#watchStarts);
-    let mayHaveHappened = false;
-    const { succeeded, revision } = await retry(what, options, (attempt) => {
-      // A write could overtake the read that starts a watch, and the watch would miss it.
-      const isWatchStarting = !earlierWatches.isDisjointFrom(this.#watchStarts);
-      if (isWatchStarting && attempt.signal?.aborted !== true) {
-        throw new RequestError('unavailable', 'the store has not responded to an earlier watch()', false);
-      }
-      return askOnce(this.#node, txn, attempt).catch((error: unknown) => {
-        mayHaveHappened ||= error instanceof RequestError && error.mayHaveHappened;
-        throw error;
-      });
+    const write: Write<string, { readonly succeeded: boolean; readonly revision: number }> = {
+      prepare: (attempt) => {
+        // A write could overtake the read that starts a watch, and the watch would miss it.
+        const isWatchStarting = !earlierWatches.isDisjointFrom(this.#watchStarts);
+        if (isWatchStarting && attempt.signal?.aborted !== true) {
+          throw new RequestError('unavailable', 'the store has not responded to an earlier watch()', false);
+        }
+        return this.#position.newRequestId(attempt);
+      },
+      send: (requestId, attempt) => askOnce(this.#node, { requestId, ...txn }, attempt),
+    };
+    const call = { what, bytes: estimatedBytes(operation) };
+    const { succeeded, revision } = await this.#limit.run(call, options, async (timed) => {
+      const reply = await writeOnce(what, timed, write);
+      this.#position.markFresh();
+      return reply;
     });
     if (succeeded) return revision;
-    // The store remembers only recent request ids, so an earlier attempt may have succeeded.
-    throw new CoordinationError(
-      'guard-failed',
-      `${what} was refused, because its guard does not hold`,
-      mayHaveHappened,
-    );
+    throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, false);
   }
 
   /**
@@ -198,22 +209,28 @@ class Client implements CoordinatorClient {
   }
 
   /** The revision after the store's current one. The read is only for the revision, so any key will do. */
-  #nextRevision(signal: AbortSignal | undefined): Promise<number> {
-    const start = readKey(this.#node, OWN_PREFIX, { signal, timeoutMs: Infinity }).then(({ revision }) => revision + 1);
-    const forget = (): boolean => this.#watchStarts.delete(start);
+  #nextRevision(signal: AbortSignal | undefined, closed: AbortSignal): Promise<number> {
+    const wanted = new LinkedController(signal, closed);
+    const waiting = { signal: wanted.signal, timeoutMs: Infinity };
+    const start = readKey(this.#node, OWN_PREFIX, waiting).then(({ revision }) => revision + 1);
+    const forget = (): void => {
+      this.#watchStarts.delete(start);
+      wanted.unlink();
+    };
     this.#watchStarts.add(start);
     start.then(forget, forget);
     return start;
   }
 
-  /** The generator behind `watch`. It returns when the node stops, and throws when the caller's signal aborts. */
+  /** The generator behind `watch`. It returns when it is closed or the node stops, and throws when the caller's signal aborts. */
   async *#events(
     prefix: string,
     fromRevision: Promise<number>,
     signal: AbortSignal | undefined,
+    closed: AbortSignal,
   ): AsyncGenerator<WatchEvent, void> {
     const node = this.#node;
-    const wanted = new LinkedController(signal, node.signal);
+    const wanted = new LinkedController(signal, node.signal, closed);
     try {
       yield* eventsFrom(node, prefix, await fromRevision, wanted.signal);
     } catch (error) {

@@ -194,6 +194,15 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
       expect(await client.lead('reaper', () => 'again')).toBe('again');
     }));
 
+  test(
+    'lists more than fits in a message',
+    async () => {
+      for (let n = 0; n < 18; n++) await a.put(`large/${n}`, '\u20ac'.repeat(170_000), PATIENT);
+      expect((await c.list('large/', PATIENT)).entries).toHaveLength(18);
+    },
+    backend.stores === 1,
+  );
+
   test('everything ends when the node stops', async () => {
     const leader = new Holder((work) => b.lead('last', work));
     const { signal } = await leader.started;

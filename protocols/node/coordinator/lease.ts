@@ -26,6 +26,7 @@ export async function keepLease(claim: Claim): Promise<string> {
   let renewedMs = performance.now();
   const extend = deadlineKeeper(claim);
   extend(renewedMs);
+  // If a late retry grants a second lease, the first has no keys, and expires.
   const { leaseId } = await ask(node, what, { type: 'lease-grant', requestId: newRequestId(), ttlMs }, claim.waiting);
   claim.onRelease(() => {
     const revoke = { type: 'lease-revoke', requestId: newRequestId(), leaseId } as const;

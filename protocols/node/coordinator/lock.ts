@@ -17,6 +17,7 @@ export async function acquireLock(claim: Claim, prefix: string): Promise<Right> 
   const { node, what, waiting, signal, ttlMs } = claim;
   const leaseId = await keepLease(claim);
   const key = prefix + leaseId;
+  // A late retry needs no guard: it leaves the key's create revision as it is, or fails because the lease has ended.
   const put = { kind: 'put', key, value: node.node, leaseId } as const;
   const txn = { type: 'txn', requestId: newRequestId(), compare: [], then: [put], else: [] } as const;
   await ask(node, what, txn, waiting).catch((error: unknown) => {

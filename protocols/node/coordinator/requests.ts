@@ -1,12 +1,13 @@
 import {
   COORDINATOR_ACTOR,
+  ONE_PAGE,
   type CoordinatorAnswer,
   type CoordinatorRequest,
   type KeyValue,
 } from '../../coordinator/index.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
-import { FinalRequestError, retry, retryRead } from '../../../runtime/node/requests/retry.js';
+import { FinalRequestError, retry, retryRead, type RetryOptions } from '../../../runtime/node/requests/retry.js';
 
 type Replies = {
   txn: 'txn-done';
@@ -44,7 +45,7 @@ export async function ask<R extends Request>(
   node: RunningNode,
   what: string,
   request: R,
-  options: RequestOptions,
+  options: RetryOptions,
 ): Promise<ReplyTo<R>> {
   return (request.type === 'read' ? retryRead : retry)(what, options, (attempt) => askOnce(node, request, attempt));
 }
@@ -54,16 +55,35 @@ export function isLeaseGone(error: unknown): boolean {
   return error instanceof RequestError && (error.cause as Partial<Failure> | undefined)?.error === 'lease-not-found';
 }
 
-export async function readKey(node: RunningNode, key: string, options: RequestOptions): Promise<Listing> {
+export async function readKey(node: RunningNode, key: string, options: RetryOptions): Promise<Listing> {
   const read = { type: 'read', operations: [{ kind: 'get', key }] } as const;
   const { revision, results } = await ask(node, `get ${JSON.stringify(key)}`, read, options);
   return { revision, entries: results.flatMap((result) => (result.kind === 'get' ? (result.found ?? []) : [])) };
 }
 
-export async function readPrefix(node: RunningNode, prefix: string, options: RequestOptions): Promise<Listing> {
-  const read = { type: 'read', operations: [{ kind: 'range', prefix, limit: 0 }] } as const;
-  const { revision, results } = await ask(node, `list ${JSON.stringify(prefix)}`, read, options);
-  return { revision, entries: results.flatMap((result) => (result.kind === 'range' ? result.found : [])) };
+/** Reads a prefix at one revision. A remote store sends it in pages, because the size of a message is limited. */
+export async function readPrefix(node: RunningNode, prefix: string, options: RetryOptions): Promise<Listing> {
+  const timed = { startedMs: performance.now(), ...options };
+  const first = { kind: 'range', prefix, limit: hasRemoteStore(node) ? ONE_PAGE : 0 } as const;
+  let earlier: { readonly revision: number; readonly entries: KeyValue[] } | undefined;
+  for (;;) {
+    const range = earlier ? { ...first, revision: earlier.revision, from: `${earlier.entries.at(-1)?.key}\0` } : first;
+    const reply = await ask(node, `list ${JSON.stringify(prefix)}`, { type: 'read', operations: [range] }, timed);
+    const [page] = reply.results;
+    if (page?.kind === 'range') {
+      earlier ??= { revision: reply.revision, entries: [] };
+      for (const entry of page.found) earlier.entries.push(entry);
+      if (!page.more) return earlier;
+    } else {
+      // The store has compacted the revision of the first page, so the listing starts again.
+      earlier = undefined;
+    }
+  }
+}
+
+/** Whether the coordinator is a lease member, which sends its requests to a store instead of keeping a replica. */
+export function hasRemoteStore(node: RunningNode): boolean {
+  return node.stateOf(COORDINATOR_ACTOR, (state: object) => 'storePosition' in state) ?? false;
 }
 
 export function newRequestId(): string {

@@ -55,7 +55,8 @@ async function cluster(ids, parameters = {}, founders = ids.length) {
 }
 
 /** A client whose requests go through `ask`. */
-const clientWith = (node, ask) => raftClient({ signal: node.signal, stateOf: node.stateOf.bind(node), ask }, counter);
+const clientWith = (node, ask) =>
+  raftClient({ node: node.node, signal: node.signal, stateOf: node.stateOf.bind(node), ask }, counter);
 
 const THREE = ['n1', 'n2', 'n3'];
 const startAll = async (start) => Promise.all(THREE.map((id) => start(id)));
@@ -136,15 +137,21 @@ describe('a call', () => {
       await Promise.all(Array.from({ length: 10_000 }, () => group.keep(null, PATIENT)));
       return { type: 'propose-failed', error: 'unknown', detail: 'lost' };
     };
-    const controller = new AbortController();
-    const abortAfterRetry = (...request) =>
-      isFirst ? ask(...request) : ask(...request).finally(() => controller.abort());
-    const lossy = clientWith(node, abortAfterRetry);
-    await expect(lossy.add(1, { ...PATIENT, signal: controller.signal })).rejects.toMatchObject(
-      failure('aborted', true),
-    );
+    await expect(clientWith(node, ask).add(1, PATIENT)).rejects.toMatchObject(failure('unavailable', true));
     expect(await group.total()).toBe(1);
   });
+});
+
+it('makes concurrent calls wait, and refuses those that have waited too long without sending them', async () => {
+  const { node, group } = await startOne();
+  await group.total(undefined, PATIENT);
+  const { promise: released, resolve: release } = Promise.withResolvers();
+  const slow = clientWith(node, (...request) => released.then(() => node.ask(...request)));
+  const patient = Array.from({ length: 1100 }, () => slow.add(1, PATIENT));
+  setTimeout(release, 200);
+  await expect(slow.add(1, { timeoutMs: 20 })).rejects.toMatchObject(failure('unavailable', false, 'was not sent'));
+  expect(await Promise.all(patient)).toEqual(patient.map((_, index) => index + 1));
+  expect(await group.total()).toBe(1100);
 });
 
 it('drops old large results, and still does not run their commands again', async () => {

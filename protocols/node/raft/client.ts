@@ -5,10 +5,14 @@ import type { CommandContext } from '../../raft/state-machine/definition.js';
 import { decode, encode, type Call, type Outcome } from '../../raft/state-machine/requests.js';
 import type { TypedMachine } from '../../raft/state-machine/state-machine.js';
 import { replicaOfMember } from '../../raft/state-machine/upgrade.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
+import { InFlightLimit } from '../../../runtime/node/requests/in-flight-limit.js';
 import { checkOptions, REQUEST_OPTIONS } from '../../../runtime/node/requests/options.js';
 import { retry, retryRead, withoutEffect, type AttemptOptions } from '../../../runtime/node/requests/retry.js';
+import { writeOnce, type Write } from '../write-once.js';
 import { streamNotices } from './notices.js';
 
 /** The options of a command. */
@@ -88,7 +92,8 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
     throw new TypeError(
       `node ${node.node} has no stateMachine named ${name}; add raftMember(machine, …) to its actors`,
     );
-  const member = new Member(node, name);
+  const byName = getOrInsert(membersByNode, node, () => new Map());
+  const member = getOrInsert(byName, name, () => new Member(node, name));
   const methodsOf = (functions: unknown, kind: 'command' | 'query'): object =>
     Object.fromEntries(Object.keys(functions as object).map((call) => [call, member[kind].bind(member, call)]));
   const group: GroupMethods<unknown> = {
@@ -106,10 +111,15 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
 
 const REQUEST_ID_LENGTH_MAX = 200;
 
+/** The clients of one member share its limit of calls in flight. */
+const membersByNode = new WeakMap<RunningNode, Map<string, Member>>();
+
 type Reply = RaftMessageOf<'proposed' | 'propose-failed' | 'read-done' | 'read-failed'>;
 
 /** Sends requests to the Raft actor on one node. */
 class Member {
+  readonly #limit = new InFlightLimit();
+
   constructor(
     private readonly node: RunningNode,
     private readonly actor: string,
@@ -129,25 +139,28 @@ class Member {
       throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
-    // `after` is the last applied index when the command is first sent. The group remembers only recent request ids, so
-    // it refuses a command whose `after` is too old to rule out a duplicate. Once a try may have taken effect, `after`
-    // must therefore stay the same.
-    let after = 0;
-    const outcome = await retry(name, options, (attempt, mayHaveHappened) => {
-      if (!mayHaveHappened) after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
-      return this.#ask({ type: 'propose', requestId, command: { after, ...call } }, attempt);
-    });
+    const write: Write<RaftMessage, Outcome> = {
+      prepare: () => {
+        const after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
+        return { type: 'propose', requestId, command: { after, ...call } };
+      },
+      send: (request, attempt) => this.#ask(request, attempt),
+    };
+    const size = { what: name, bytes: estimatedBytes(call) };
+    const outcome = await this.#limit.run(size, options, (timed) => writeOnce(name, timed, write));
     return resultOf(outcome, 'command');
   }
 
   async query(name: string, input: unknown, options: RequestOptions = {}): Promise<unknown> {
     checkOptions(name, options, REQUEST_OPTIONS);
     const query = callOf(name, input);
-    const outcome = await retryRead(name, options, async (attempt) => {
+    const send = async (attempt: AttemptOptions): Promise<Outcome> => {
       const read = await this.#ask({ type: 'read', query }, attempt);
       if (read.notReady !== undefined) throw new RequestError('unavailable', read.notReady, false);
       return read;
-    });
+    };
+    const size = { what: name, bytes: estimatedBytes(query) };
+    const outcome = await this.#limit.run(size, options, (timed) => retryRead(name, timed, send));
     return resultOf(outcome, 'query');
   }
 

@@ -1,14 +1,21 @@
 import { assert } from '../../../runtime/assert.js';
-import type { KeyValue, Operation, OperationResult, Sort } from '../../coordinator/index.js';
+import { ONE_PAGE, type KeyValue, type Operation, type OperationResult, type Sort } from '../../coordinator/index.js';
 import { failed, type Outcome } from '../command.js';
 import { countEntriesWithin, entriesWithin, entriesWithNewest, entryOf } from '../data/entries.js';
 import { comparePlain } from '../../../runtime/schema/plain-value.js';
 import type { Span } from '../data/sorted-keys.js';
+import { bytesOfEntry } from '../size.js';
 import type { Store } from '../store.js';
 import { entriesAt, versionAt } from '../history/versions.js';
 
 export type ReadOperation = Extract<Operation, { kind: 'get' | 'range' }>;
 type Range = Extract<Operation, { kind: 'range' }>;
+
+/** The estimate can be a third of the encoded size, and a message may have 8 MiB. */
+const PAGE_BYTES_MAX = 2 * 1024 * 1024;
+/** The field names and revisions of an entry in a message. */
+const BYTES_PER_ENTRY = 100;
+const KEYS_PER_SCAN = 1024;
 
 /** Runs one validated read operation whose revision is available. */
 export function readOne(store: Store, operation: ReadOperation): OperationResult {
@@ -17,8 +24,11 @@ export function readOne(store: Store, operation: ReadOperation): OperationResult
     const found = revision === 0 ? entryOf(store, key) : versionAt(store, key, revision);
     return { kind: 'get', found: found === undefined ? null : keysOnly === true ? withoutValue(found) : found };
   }
-  const isPlain = operation.sort === undefined && !isFiltered(operation) && (operation.revision ?? 0) === 0;
-  return isPlain ? readPresent(store, operation) : readSelected(store, operation);
+  const isInKeyOrder = operation.sort === undefined && !isFiltered(operation);
+  if (isInKeyOrder && operation.limit === ONE_PAGE && !isCounted(operation)) return readPage(store, operation);
+  return isInKeyOrder && (operation.revision ?? 0) === 0
+    ? readPresent(store, operation)
+    : readSelected(store, operation);
 }
 
 export function spanOf({ prefix, from, end }: Pick<Range, 'prefix' | 'from' | 'end'>): Span {
@@ -42,6 +52,23 @@ function readPresent(store: Store, range: Range): OperationResult {
   const more = limit > 0 && found.length > limit;
   if (more) found.length = limit;
   return { kind: 'range', found: found.map((entry) => shown(range, entry)), more, ...counted };
+}
+
+/** Reads at least one entry, and as many as fit in a message. It scans little more of the range than it returns. */
+function readPage(store: Store, range: Range): OperationResult {
+  const revision = range.revision || store.revision;
+  const found: KeyValue[] = [];
+  let bytes = 0;
+  for (let span = spanOf(range); ;) {
+    const end = entriesWithin(store, span, KEYS_PER_SCAN + 1)[KEYS_PER_SCAN]?.key;
+    for (const entry of entriesAt(store, end === undefined ? span : { ...span, end }, revision)) {
+      bytes += BYTES_PER_ENTRY + bytesOfEntry(entry);
+      if (bytes > PAGE_BYTES_MAX && found.length > 0) return { kind: 'range', found, more: true };
+      found.push(shown(range, entry));
+    }
+    if (end === undefined) return { kind: 'range', found, more: false };
+    span = { ...span, from: end };
+  }
 }
 
 function isCounted(range: Range): boolean {

@@ -7,6 +7,12 @@ export interface AttemptOptions {
   readonly signal: AbortSignal | undefined;
 }
 
+/** The options of `retry`. */
+export interface RetryOptions extends RequestOptions {
+  /** When the timeout started, by `performance.now()`. Default: now. */
+  readonly startedMs?: number;
+}
+
 /** A failure that every further attempt would repeat. `retry` throws it immediately, whatever its code. */
 export class FinalRequestError extends RequestError {}
 
@@ -23,12 +29,12 @@ const ATTEMPT_MAX_MS = 5000;
  */
 export async function retry<T>(
   what: string,
-  options: RequestOptions,
+  options: RetryOptions,
   attempt: (options: AttemptOptions, mayHaveHappened: boolean) => Promise<T>,
 ): Promise<T> {
-  const { signal } = options;
+  const { signal, startedMs = performance.now() } = options;
   const timeoutMs = timeoutMsOf(options);
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = startedMs + timeoutMs;
   const leftMs = (): number => Math.max(0, Math.ceil(deadlineMs - performance.now()));
   let mayHaveHappened = false;
   for (let backoffMs = FIRST_BACKOFF_MS; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MAX_MS)) {
@@ -56,7 +62,7 @@ export async function retry<T>(
 /** Like `retry`, for a request that changes nothing. Its error never has `mayHaveHappened`. */
 export function retryRead<T>(
   what: string,
-  options: RequestOptions,
+  options: RetryOptions,
   attempt: (options: AttemptOptions) => Promise<T>,
 ): Promise<T> {
   return retry(what, options, (given) => attempt(given).catch(withoutEffect));

@@ -56,3 +56,20 @@ export function repeat(everyMs: number, signal: AbortSignal, callback: () => voi
   const timer = setInterval(callback, everyMs);
   signal.addEventListener('abort', () => clearInterval(timer), { once: true });
 }
+
+/**
+ * Makes `return` and `throw` abort `closed` first. A generator handles them only after its pending `next`, so one that
+ * waits for a change must end on that signal.
+ */
+export function abortingOnClose<T>(items: AsyncGenerator<T, void>, closed: AbortController): AsyncGenerator<T, void> {
+  const [finish, fail] = [items.return.bind(items), items.throw.bind(items)];
+  items.return = (value) => {
+    closed.abort();
+    return finish(value);
+  };
+  items.throw = (error) => {
+    closed.abort();
+    return fail(error);
+  };
+  return items;
+}
