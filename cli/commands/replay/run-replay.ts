@@ -19,7 +19,7 @@ import { exportEvents, fileOfExport } from './export.js';
 import type { ReplayFlags } from './flags.js';
 import { reportDifference, reportFingerprint, reportRun, reportVerdict, reportViolation } from './report.js';
 import { reportState } from './state.js';
-import { storyOfReplay } from './story.js';
+import { storyOfReplay, storyStepsMax } from './story.js';
 import type { ReplayVerdict } from '../../../sim/saved-run/verdict.js';
 import { failOnProcessExit } from '../../runs/unfinished-guard.js';
 import { UsageError } from '../../../terminal/usage-error.js';
@@ -79,6 +79,10 @@ async function runOnce(what: string, flags: ReplayFlags, output: Output): Promis
   const story = hasStory
     ? await fromEventLoop(() => storyOfReplay(placed, replay, first, options, limits.timeoutMs))
     : undefined;
+  if (hasStory && first.result.verdict === 'failed' && first.result.steps > storyStepsMax())
+    output.note(
+      `the events that led to the violation are shown only up to ${storyStepsMax()} steps; use \`orrery explain\`, which minimises the run first`,
+    );
   const { state } = flags;
   if (state === undefined)
     reportRun(output, replay.scenario.name, first, {

@@ -2,7 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, it } from 'vitest';
+import v8 from 'node:v8';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runHere, type EndedCommand } from '../../../dist/cli/command-line.fixture.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -32,6 +33,20 @@ describe('orrery replay of a failing run', () => {
     const document = JSON.parse(readFileSync(join(folder, 'run.json'), 'utf8')) as Record<string, unknown[]>;
     expect(document['trace']!.length).toBeGreaterThan(100);
     expect(document['story']!.length).toBeLessThanOrEqual(20);
+  });
+
+  it('shows the trace instead if the heap is too small to record every turn', async () => {
+    const small = { ...v8.getHeapStatistics(), heap_size_limit: 48 * 2 ** 20 + 50_000 };
+    const statistics = vi.spyOn(v8, 'getHeapStatistics').mockReturnValue(small);
+    vi.stubEnv('NODE_OPTIONS', '');
+    onTestFinished(() => {
+      statistics.mockRestore();
+      vi.unstubAllEnvs();
+    });
+    const { code, stdout, stderr } = await replay(61);
+    expect(code).toBe(1);
+    expect(stdout).not.toContain('what led to it');
+    expect(stderr).toContain('shown only up to 10 steps');
   });
 
   it('shows the end of the trace if nothing failed', async () => {

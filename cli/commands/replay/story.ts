@@ -1,3 +1,4 @@
+import { heapLimitBytes } from '../../../runtime/node/heap-limits.js';
 import { recordedCause } from '../../../sim/artifact/artifact.js';
 import { explainRun, type Story } from '../../../sim/explanation/index.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from '../../../sim/placement/placed-run.js';
@@ -6,14 +7,18 @@ import { endedWithin } from '../explain/deadline.js';
 import type { RunSpec } from '../../../sim/scenario.js';
 import type { SavedRun } from '../../../sim/saved-run/saved-run.js';
 
-/**
- * The causes of a failure are traced only if the run has at most this many steps. Longer runs must be minimised first.
- */
 const STEPS_MAX = 200_000;
+/** The heap that the traces and the recorded turns need for each step, with room to spare. */
+const STEP_BYTES = 5_000;
+
+/** The causes of a failure are traced only if the run has at most this many steps. Longer runs must be minimised first. */
+export function storyStepsMax(): number {
+  return Math.min(STEPS_MAX, Math.floor(heapLimitBytes() / STEP_BYTES));
+}
 
 /**
- * Repeats a simulation run to find the causes of its first violation. Returns undefined if nothing failed or the repeat
- * behaves differently.
+ * Repeats a simulation run to find the causes of its first violation. Returns undefined if nothing failed, the run is
+ * too long, or the repeat behaves differently.
  */
 export function storyOfReplay(
   placed: PlacedRun,
@@ -23,7 +28,7 @@ export function storyOfReplay(
   timeoutMs: number,
 ): Story | undefined {
   const [target] = result.violations;
-  if (target === undefined || escapes.length > 0 || result.steps > STEPS_MAX) return undefined;
+  if (target === undefined || escapes.length > 0 || result.steps > storyStepsMax()) return undefined;
   const { setup, plan, fingerprint } = result;
   const traced = explainRun(
     placed.scenario,
