@@ -195,7 +195,7 @@ const layers = [
     'sim-edge',
     'The edge of the simulator imports the runtime core, its calendar, heap limits and readText, the simulator, node:* and libraries.',
     { path: simEdge, pathNot: test },
-    [coreOf('runtime'), '^runtime/node/(calendar|heap-limits|read-text)\\.ts$', '^sim/', ...anyLibrary],
+    [coreOf('runtime'), '^runtime/node/(calendar|heap/heap-limits|read-text)\\.ts$', '^sim/', ...anyLibrary],
     { builtins: true },
   ),
   {

@@ -20,7 +20,7 @@ import { DiskError, type Disk, type DiskDone } from '../ports.js';
 import { assertFileName, isFileName } from '../storage/format/file-names.js';
 import { lockDirectory } from './directory/lock.js';
 import { nextTick } from './real-time.js';
-import { checkHeap } from './directory/heap-check.js';
+import { checkHeap } from './heap/heap-check.js';
 import { IS_WINDOWS, move, openDirectory, SYNC_FLAGS, throwUnlessUnsyncable } from './platform.js';
 
 const openFile = promisify(open);

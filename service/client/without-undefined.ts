@@ -1,7 +1,7 @@
 import { PLAIN_DEPTH_MAX } from '../../runtime/schema/data.js';
 
 /**
- * Drops undefined fields recursively, as JSON does. Cycles, sparse arrays and overly deep values are left for validation to report.
+ * Drops undefined fields recursively, as JSON does. Cycles, long sparse arrays and overly deep values are left for validation to report.
  */
 export function withoutUndefined<T>(value: T): T {
   return typeof value === 'object' ? (copyOf(value, new Map(), PLAIN_DEPTH_MAX) as T) : value;
@@ -12,12 +12,19 @@ function copyOf(value: unknown, copies: Map<unknown, unknown>, depthLeft: number
   if (copies.has(value)) return copies.get(value);
   copies.set(value, value);
   const inner = (part: unknown): unknown => copyOf(part, copies, depthLeft - 1);
-  if (Array.isArray(value)) copies.set(value, Object.keys(value).length < value.length ? value : value.map(inner));
+  if (Array.isArray(value)) copies.set(value, isLongAndSparse(value) ? value : value.map(inner));
   else if (isOrdinaryObject(value)) {
     const fields = Object.entries(value).filter(([, field]) => field !== undefined);
     copies.set(value, Object.fromEntries(fields.map(([name, field]) => [name, inner(field)])));
   }
   return copies.get(value);
+}
+
+const SHORT_LENGTH_MAX = 100_000;
+
+/** `map` visits every hole, which takes minutes for the longest arrays. */
+function isLongAndSparse(items: readonly unknown[]): boolean {
+  return items.length > SHORT_LENGTH_MAX && Object.keys(items).length < items.length;
 }
 
 /** True for a plain object, even one from another realm, such as the JSON that `fetch` parses under jest. */

@@ -19,7 +19,7 @@ import {
   type Node as YamlNode,
 } from 'yaml';
 import { assert } from '../../runtime/assert.js';
-import { heapLimitBytes } from '../../runtime/node/heap-limits.js';
+import { heapLimitBytes } from '../../runtime/node/heap/heap-limits.js';
 import { findLostDigits } from '../../runtime/parsing/decimal.js';
 import type { DefinitionFault, Position, SourceEntry, SourceNode } from '../../scheduler/task-files/index.js';
 import { mayHoldSecret, quoted } from './secrets.js';

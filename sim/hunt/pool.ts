@@ -1,5 +1,5 @@
 import { Piscina } from 'piscina';
-import { ThreadHeapLimit } from '../../runtime/node/heap-limits.js';
+import { ThreadHeapLimit } from '../../runtime/node/heap/heap-limits.js';
 import { RunPosition, type Position } from '../placement/run-position.js';
 import type { RunResult } from '../run.js';
 import type { ScenarioReference } from '../scenario.js';

@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { ThreadHeapLimit } from '../../runtime/node/heap-limits.js';
+import { ThreadHeapLimit } from '../../runtime/node/heap/heap-limits.js';
 import { NO_NODE, RunPosition } from './run-position.js';
 import type { ThreadResponse, ThreadRequest } from './thread-messages.js';
 

@@ -1,4 +1,4 @@
-import { heapLimitBytes } from '../../../runtime/node/heap-limits.js';
+import { heapLimitBytes } from '../../../runtime/node/heap/heap-limits.js';
 import { recordedCause } from '../../../sim/artifact/artifact.js';
 import { explainRun, type Story } from '../../../sim/explanation/index.js';
 import type { GuardedResult, PlacedOptions, PlacedRun } from '../../../sim/placement/placed-run.js';

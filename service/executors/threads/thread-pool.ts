@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { ThreadHeapLimit } from '../../../runtime/node/heap-limits.js';
+import { ThreadHeapLimit } from '../../../runtime/node/heap/heap-limits.js';
 import { PLAIN_DEPTH_MAX } from '../../../runtime/schema/data.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import type { AttemptResult, StoredValue } from '../../../scheduler/model/index.js';

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import type { ResourceLimits } from 'node:worker_threads';
 import type * as Library from 'piscina';
 import type { Piscina } from 'piscina';
-import { ThreadHeapLimit } from '../../../runtime/node/heap-limits.js';
+import { ThreadHeapLimit } from '../../../runtime/node/heap/heap-limits.js';
 import { performance } from '../../../runtime/node/real-time.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 import { findPackageFile, missingFilesMessage } from '../../packaging/package-files.js';

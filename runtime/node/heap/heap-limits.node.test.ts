@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
-const dist = (path: string): string => JSON.stringify(new URL(`../../dist/${path}`, import.meta.url).href);
+const dist = (path: string): string => JSON.stringify(new URL(`../../../dist/${path}`, import.meta.url).href);
 
 /** Runs a script in a new process, and returns what it prints as JSON. */
 function resultOf(script: string, NODE_OPTIONS: string, ...flags: string[]): unknown {
@@ -15,7 +15,7 @@ it.each([
   ['', ['--max-old-space-size-percentage=30']],
 ])('a heap limit holds with the flags %j %j, and other threads keep the flags', (NODE_OPTIONS, flags) => {
   const script = `
-    const { ThreadHeapLimit } = await import(${dist('runtime/node/heap-limits.js')});
+    const { ThreadHeapLimit } = await import(${dist('runtime/node/heap/heap-limits.js')});
     const report = 'require("worker_threads").parentPort.postMessage(require("v8").getHeapStatistics().heap_size_limit)';
     const heapMb = async (resourceLimits) =>
       (await events.once(new worker_threads.Worker(report, { eval: true, resourceLimits }), 'message'))[0] / 2 ** 20;

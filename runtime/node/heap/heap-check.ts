@@ -2,7 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import v8 from 'node:v8';
 import vm from 'node:vm';
-import { heapLimitBytes } from '../heap-limits.js';
+import { heapLimitBytes } from './heap-limits.js';
 
 /*
  * Recovery decodes the checkpoint and the log into the heap, and V8 aborts a process whose heap is full. The files'
