@@ -35,7 +35,7 @@ const ORDER = {
     races/access trace usage guard world minimise exploration artifact races/search explanation races/cause recording index loading process
     races/bull-queues races/footprints database|races/changes placement user-index races/cause-of-failure races/operations hunt saved-run`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks
-    isolation fs timing tracing tracer builtins net http http2 crypto threads obstacles loader warm-code builtin-table simulated-process machine
+    isolation fs timing tracing tracer builtins net http http2 crypto threads obstacles kernel-node loader warm-code builtin-table simulated-process machine
     shared-blocks search-cache node-process inline-client`,
 };
 /** These parts describe the input and the result of a whole run, so they may import types from later parts. */
@@ -192,9 +192,16 @@ const layers = [
     [coreOf('runtime'), coreOf('sim'), ...propsLibraries],
   ),
   only(
+    'sim-kernel-node',
+    'The startNode of a simulated process shares its asks, clients and work with the real one.',
+    { path: '^sim/process/kernel-node/', pathNot: test },
+    ['^runtime/', '^sim/'],
+    { builtins: true },
+  ),
+  only(
     'sim-edge',
     'The edge of the simulator imports the runtime core, its calendar, heap limits and readText, the simulator, node:* and libraries.',
-    { path: simEdge, pathNot: test },
+    { path: simEdge, pathNot: [test, '^sim/process/kernel-node/'] },
     [coreOf('runtime'), '^runtime/node/(calendar|heap/heap-limits|read-text)\\.ts$', '^sim/', ...anyLibrary],
     { builtins: true },
   ),

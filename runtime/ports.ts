@@ -27,7 +27,7 @@ export interface NodePorts {
    */
   diagnose?(failure: { readonly actor: string; readonly step: number; readonly error: unknown }): void;
   /** Reports a problem that an actor can continue with. Like `diagnose`, it must not affect behaviour. */
-  warn?(warning: { readonly actor: string; readonly warning: string }): void;
+  warn?(warning: { readonly actor: string; readonly warning: string }, isBug: boolean): void;
   /** Reports a message that could not be delivered. `ActorNode.deadLetterCounts` has the totals. */
   deadLetter?(letter: DeadLetter): void;
   /**

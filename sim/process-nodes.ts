@@ -1,8 +1,16 @@
-import type { NodeId } from '../runtime/actor/address.js';
+import { addressOf, localEdgeOf, nodeOf, type AnyAddress, type NodeId } from '../runtime/actor/address.js';
 import type { AnyActorDefinition } from '../runtime/actor/actor.js';
 import { copyPlain } from '../runtime/schema/data.js';
 import type { Scenario } from './scenario.js';
 import type { NodePlan, Setup } from './setup.js';
+
+/** The name of the actor that runs a node's process. A node has at most one process. */
+export const PROCESS_ACTOR = 'process';
+
+/** Traces and explanations show the local clients of a node's process as that process. */
+export function shownAddress(node: NodeId, address: AnyAddress): AnyAddress {
+  return nodeOf(address) === localEdgeOf(node) ? addressOf(node, PROCESS_ACTOR) : address;
+}
 
 export type DatabaseKind = 'postgres' | 'redis';
 

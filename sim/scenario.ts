@@ -138,7 +138,7 @@ export interface Scenario {
   readonly abstractState?: (setup: Setup) => StateAbstraction;
   /**
    * Allows actors to throw and be restarted by their supervisors, for example to test supervision. By default, a
-   * handler that throws fails the run. A failed assertion always fails the run.
+   * handler that throws fails the run, and so do Raft replicas that differ. A failed assertion always fails the run.
    */
   readonly toleratesActorFailures?: boolean;
   /**

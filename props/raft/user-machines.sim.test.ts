@@ -32,7 +32,7 @@ function retry(context, id) {
 }
 
 /** Runs the commands on three members under faults. Returns the results in log order, and the members' final states. */
-function replicate({ seed, commands, programs, parameters, scripted = () => [], healMs = 5000 }) {
+function replicate({ seed, commands, programs, parameters, scripted = () => [], healMs = 5000, differs = false }) {
   const results = [];
   const replicas = [];
   const restores = new Set();
@@ -50,6 +50,7 @@ function replicate({ seed, commands, programs, parameters, scripted = () => [], 
       workload: [...calls(500), ...calls(4000)],
     }),
     faultMs: 4000,
+    toleratesActorFailures: differs,
     healMs,
     faults: { faults: ['crash', 'partition', 'pause'], scripted },
     properties: {
@@ -65,7 +66,8 @@ function replicate({ seed, commands, programs, parameters, scripted = () => [], 
       },
     },
   });
-  expect(runInline(definition, { seed }, {}).violations).toEqual([]);
+  const { violations, failures = [] } = runInline(definition, { seed }, {});
+  expect([...violations, ...failures.filter(({ property }) => property !== 'actor-warning')]).toEqual([]);
   expect(results).toHaveLength(2 * commands.length);
   return { results: results.toSorted((left, right) => left.index - right.index), replicas, restores };
 }
@@ -193,7 +195,7 @@ it('members whose commands are not deterministic end with one state that has eve
     let calls = 0;
     const first = stateMachine({ init: () => [], commands: { add: (state, id) => state.push([id, calls++]) } });
     const parameters = { compactAfterEntries: 3 + (seed % 20), keepEntries: seed % 3, maxCommandBytes: 500 };
-    const { results, replicas } = replicate({ seed, commands, programs: { first }, parameters });
+    const { results, replicas } = replicate({ seed, commands, programs: { first }, parameters, differs: true });
     expect(replicas[0].data.map(([id]) => id)).toEqual([...new Set(results.map(({ id }) => id))]);
     for (const { data } of replicas) expect(data, `seed ${seed}`).toEqual(replicas[0].data);
   }
@@ -211,6 +213,7 @@ it('members that differ only at the end of a large Map are repaired, under fault
     // A comparison runs once a minute, and samples two fifths of this state.
     const parameters = { heartbeatMs: 100, electionTimeoutMs: { min: 400, max: 800 } };
     const { replicas } = replicate({
+      differs: true,
       seed,
       commands,
       programs: { first },

@@ -1,4 +1,4 @@
-import { warn } from '../../runtime/actor/turn.js';
+import { warnOfBug } from '../../runtime/actor/turn.js';
 import { nearest } from '../../runtime/parsing/did-you-mean.js';
 import {
   copyPlain,
@@ -71,7 +71,7 @@ export function summaryOf({ context, state, machine }: MachineTurn): Plain {
   if (isOwnMachine(machine)) return machine.summary?.(state.replica.machine) ?? null;
   const summary = attempt('summary', () => machine.summary?.(state.replica.machine));
   if (summary.ok) return summary.value;
-  warn(context, 'summary', `subscribers get null as the summary: ${summary.reason}`);
+  warnOfBug(context, 'summary', `subscribers get null as the summary: ${summary.reason}`);
   return null;
 }
 
@@ -105,7 +105,11 @@ function storable<T>(value: T, path: string): T {
 function plainOrNull({ context }: MachineTurn, value: unknown, name: 'result' | 'notice'): Plain {
   const converted = toPlain(value, name);
   if (converted.ok) return converted.value;
-  warn(context, name, `apply() returned a ${name} that cannot be sent, so null is sent instead: ${converted.reason}`);
+  warnOfBug(
+    context,
+    name,
+    `apply() returned a ${name} that cannot be sent, so null is sent instead: ${converted.reason}`,
+  );
   return null;
 }
 

@@ -43,7 +43,7 @@ export class Lifecycle {
 
   constructor(private readonly host: LifecycleHost) {}
 
-  startRoots(specs: readonly ActorSpec[], recovered: ReadonlyMap<string, Durable> | undefined): void {
+  startRoots(specs: readonly ActorSpec[], recovered: Pick<ReadonlyMap<string, Durable>, 'get'> | undefined): void {
     const fault = validateActors(this.host.node, specs);
     if (fault !== undefined) return this.host.escalate(fault);
     for (const spec of specs) {
@@ -61,6 +61,12 @@ export class Lifecycle {
       this.roots.push(cell);
       this.initialise(cell, recovered?.get(spec.name));
     }
+  }
+
+  /** Starts new roots from their stored data. The earlier roots keep running, but no longer stop or restart with them. */
+  replaceRoots(specs: readonly ActorSpec[]): void {
+    this.roots.length = 0;
+    this.startRoots(specs, { get: (path) => this.host.imageOf(path) });
   }
 
   spawnChild(parent: ActorCell, name: string, definition: AnyActorDefinition, params: Plain): void {
@@ -93,6 +99,17 @@ export class Lifecycle {
 
   stopRoots(): void {
     for (const root of [...this.roots].reverse()) this.terminate(root, 'stopped');
+  }
+
+  /** Removes the roots and their descendants without calling any handler. */
+  dropRoots(): void {
+    const cells = this.roots.splice(0);
+    for (const cell of cells) {
+      cells.push(...cell.children.values());
+      cell.isAlive = false;
+      this.host.pending.forgetAll(cell);
+      this.host.cells.delete(cell.address);
+    }
   }
 
   watch(watcher: ActorCell, address: AnyAddress): void {

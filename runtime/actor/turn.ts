@@ -315,12 +315,12 @@ export class Turn implements Context<Message>, ActorStorage {
     const version = versionOf(definition);
     if (version > 1) this.write({ kind: 'put', actor, cell: SAVED_VERSION, value: version });
   }
-  [WARN](kind: string, warning: string): void {
+  [WARN](kind: string, warning: string, isBug: boolean): void {
     const actor = this.current().path;
     const key = `${kind} ${actor}`;
     if (this.warned.has(key) || this.warned.size >= WARNINGS_MAX) return;
     this.warned.add(key);
-    this.host.ports.warn?.({ actor, warning });
+    this.host.ports.warn?.({ actor, warning }, isBug);
   }
   observe(observation: Observation): void {
     this[OBSERVE](observation, false);
@@ -446,7 +446,12 @@ function assertDelay(what: string, delayMs: number): void {
  * warning does not affect a simulated run or its fingerprint.
  */
 export function warn(context: object, kind: string, warning: string): void {
-  (context as { [WARN]?(kind: string, warning: string): void })[WARN]?.(kind, warning);
+  (context as Partial<Turn>)[WARN]?.(kind, warning, false);
+}
+
+/** Like `warn`, for a problem that proves a bug in the user's code. It fails a simulated run. */
+export function warnOfBug(context: object, kind: string, warning: string): void {
+  (context as Partial<Turn>)[WARN]?.(kind, warning, true);
 }
 
 /**

@@ -32,9 +32,16 @@ export interface VirtualTime {
 
 const virtualTimes = new AsyncLocalStorage<VirtualTime | undefined>();
 
+let timeOfProcess: (() => VirtualTime | undefined) | undefined;
+
 /** The virtual clock of the running code. Undefined in real time. */
 export function virtualTime(): VirtualTime | undefined {
-  return virtualTimes.getStore();
+  return virtualTimes.getStore() ?? timeOfProcess?.();
+}
+
+/** Simulated processes share this module. `timeOf` returns the clock of the one that is running, if any. */
+export function followProcesses(timeOf: () => VirtualTime | undefined): void {
+  timeOfProcess = timeOf;
 }
 
 /** Calls `code` on the clock `time`, or in real time if `time` is undefined. */

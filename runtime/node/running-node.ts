@@ -7,6 +7,9 @@ import type { RequestOptions } from './request-error.js';
 import type { TransportCounters } from './transport/events.js';
 import type { TlsOptions } from './transport/security.js';
 
+/** A stopping node waits this long for the writes that its last messages depend on. */
+export const STOP_GRACE_MS = 2000;
+
 /** A handle to a node that runs in this process, returned by `startNode`. */
 export interface RunningNode {
   readonly node: NodeId;

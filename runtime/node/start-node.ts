@@ -33,7 +33,7 @@ import { seededStreams } from './randomness.js';
 import { performance, queueMicrotask, setTimeout, waitUntil } from './real-time.js';
 import type { Recorder } from './recording/recorder.js';
 import { RequestError, type RequestOptions } from './request-error.js';
-import type { RunningNode } from './running-node.js';
+import { STOP_GRACE_MS, type RunningNode } from './running-node.js';
 import { NodeSetupError } from './setup-error.js';
 import { FIRST_VERSION, StoredVersion } from './stored-version.js';
 import { SystemTimers } from './timers.js';
@@ -88,7 +88,6 @@ async function releaseAll(releases: Release[]): Promise<void> {
   for (let release = releases.pop(); release !== undefined; release = releases.pop()) await release();
 }
 
-const STOP_GRACE_MS = 2000;
 const STOP_POLL_MS = 5;
 
 class NodeHost implements RunningNode {

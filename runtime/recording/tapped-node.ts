@@ -189,7 +189,7 @@ export class TappedNode {
         if (this.isDigesting) this.#finish(this.#effects, 'effects', failure.actor);
         this.tap.output((outside) => outside.diagnose?.(failure));
       },
-      warn: (warning) => this.tap.output((outside) => outside.warn?.(warning)),
+      warn: (...warning) => this.tap.output((outside) => outside.warn?.(...warning)),
       deadLetter: (letter) => this.#output(letter.reason, (outside) => outside.deadLetter?.(letter)),
       halted: (reason) => this.#output('halted', (outside) => outside.halted(reason)),
     };

@@ -5,7 +5,7 @@ import type { CrashKind } from '../disk/index.js';
 import type { DatabaseFault } from '../faults/world-control.js';
 import type { Callback } from '../process/event-loop.js';
 import { SimulatedMachine } from '../process/machine.js';
-import { PROCESS_ACTOR } from '../process/messages.js';
+import { PROCESS_ACTOR } from '../process-nodes.js';
 import { ANY_V6 } from '../process/addresses.js';
 import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';

@@ -1,7 +1,7 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
-import { PROCESS_ACTOR, ProcessMessages } from '../process/messages.js';
-import type { DatabaseKind } from '../process-nodes.js';
+import { ProcessMessages } from '../process/messages.js';
+import { PROCESS_ACTOR, type DatabaseKind } from '../process-nodes.js';
 import type { MachineActorDefinition, MachineHost } from '../world/host/machine.js';
 import type { Searcher } from '../world/inputs/searched-run.js';
 import { initStep, isRecord, type InitCommand } from './init-steps.js';

@@ -129,3 +129,8 @@ export function threadGuard(): ThreadGuard {
   }
   return installed;
 }
+
+/** For simulated APIs, which replace the patched ones. Throws if the guard is on and an actor's handler is running. */
+export function tripGuard(what: string, instead: string): void {
+  installed?.trip(what, instead);
+}

@@ -4,9 +4,11 @@ const FILE_SCHEME = /^file:\/\/(\/(?=[A-Za-z]:))?/;
 
 export const UNKNOWN_PLACE = 'unknown location';
 
-/** Whether a stack frame belongs to the guard or to Node's internals. */
+/** Whether a stack frame belongs to the guard, to a simulated Node.js API or to Node's internals. */
 function isOurs(line: string): boolean {
-  return /[\\/]sim[\\/]guard[\\/]/.test(line) || line.includes('node:') || line.includes('native');
+  return (
+    /[\\/]sim[\\/](guard|process|world[\\/]host)[\\/]/.test(line) || line.includes('node:') || line.includes('native')
+  );
 }
 
 /**

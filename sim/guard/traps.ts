@@ -7,19 +7,13 @@ import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 import { performance } from 'node:perf_hooks';
 import timers from 'node:timers';
+import { CLOCK, IDENTITY, IO, QUEUE, RANDOM, TIMER } from './remedies.js';
 
 /**
  * Called whenever a patched function runs. Throws if an actor's handler is running. `instead` names the deterministic
  * alternative.
  */
 export type Trip = (what: string, instead: string) => void;
-
-const CLOCK = 'use context.nowMs() or context.wallMs()';
-const TIMER = 'use context.setTimer()';
-const RANDOM = 'use context.random(purpose)';
-const IDENTITY = 'use context.uniqueId()';
-const IO = 'use context.startWork() or context.storage';
-const QUEUE = 'send a message to context.self';
 
 type AnyFunction = (...args: unknown[]) => unknown;
 

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { addressOf, type NodeId } from '../../runtime/actor/address.js';
 import type { MachineHost } from '../world/host/machine.js';
-import { PROCESS_ACTOR } from './messages.js';
+import { PROCESS_ACTOR } from '../process-nodes.js';
 
 export const LOOPBACK_V4 = '127.0.0.1';
 export const LOOPBACK_V6 = '::1';

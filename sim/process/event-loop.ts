@@ -1,5 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
+import { tripGuard } from '../guard/guard.js';
+import { IO, TIMER } from '../guard/remedies.js';
 
 /** Keeps a process running while it is open and referenced, like one of libuv's handles. */
 export class Handle {
@@ -101,6 +103,7 @@ export class CallbackQueue {
   }
 
   protected add(callback: Callback): string {
+    tripGuard(callback.cause, callback.phase === 'timers' ? TIMER : IO);
     this.cancel(callback);
     // Callbacks with the same due time are ordered by key.
     const key = (this.sequence++).toString(36).padStart(8, '0');

@@ -22,6 +22,8 @@ import type {
 import { CallbackQueue, type EventLoop } from './event-loop.js';
 import { ProcessMessages, type ProcessParams } from './messages.js';
 import { requireWorkingHooks } from './host/thread-control.js';
+import { GuestHistory, Guests } from './kernel-node/guests.js';
+import { sharedPackages } from './kernel-node/packages.js';
 import { requireWorkingDrain } from './microtasks.js';
 import { Network } from './net/network.js';
 import type { Device, Ending, OperatingSystem } from './process.js';
@@ -141,6 +143,11 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   narrate(record: Observation): void {
     this.context?.narrate(record);
+  }
+
+  whenUnblocked(emit: () => void): void {
+    if (this.blockedUs === 0) emit();
+    else this.loop.after(0, 'output', emit);
   }
 
   /** Starts the process when the node comes up. A client waits first, so that the servers are listening. */
@@ -297,9 +304,17 @@ export class SimulatedMachine implements Machine, OperatingSystem {
         ...(isStuck === true && { isStuck }),
       });
     for (const device of this.devices.values()) device.processEnded?.();
-    if (failure !== undefined && (isFatal || !params.restart))
+    const isExpected = params.restart || this.device(GuestHistory).hasHalted;
+    if (failure !== undefined && (isFatal || !isExpected))
       this.host.fail(failure.property, failure.text, failure.place);
-    else if (params.restart && code !== 0) this.loop.after(RESTART_DELAY_US, 'restart', () => this.start(params));
+    else if (params.restart && code !== 0) this.loop.after(RESTART_DELAY_US, 'restart', () => this.restart(params));
+  }
+
+  /** A process's actors need a new incarnation, so their whole node restarts with the process. */
+  private restart(params: ProcessParams): void {
+    const { host } = this;
+    if (this.device(GuestHistory).hasGuests) host.callActors(0, () => host.reboot());
+    else this.start(params);
   }
 
   private flush(): void {
@@ -341,6 +356,7 @@ export function bindTo(host: MachineHost): AnyActorDefinition {
   requireWorkingDrain();
   requireWorkingHooks();
   const machine = (host.machine ??= new SimulatedMachine(host)) as SimulatedMachine;
+  const guests = (host.embedding = new Guests(machine, sharedPackages));
   const segment = (context: ProcessContext, _state: null, message: TcpSegment): void =>
     machine.receiveSegment(context, message);
   const on: Handlers<null, MessageOf<typeof ProcessMessages>> = {
@@ -348,6 +364,7 @@ export function bindTo(host: MachineHost): AnyActorDefinition {
     system: (context) => machine.fire(context, 'system'),
     signal: (context, _state, { signal }) => machine.receive(context, () => machine.process?.receiveSignal(signal)),
     message: (context, _state, { value }) => machine.receive(context, () => machine.receiveMessage(value)),
+    'from-actors': (context) => machine.receive(context, () => guests.inbox.passOldest()),
     'tcp-syn': segment,
     'tcp-syn-ack': segment,
     'tcp-data': segment,

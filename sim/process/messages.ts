@@ -1,9 +1,6 @@
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
 import { TcpSegments } from '../network/tcp-segments.js';
 
-/** The name of the actor that runs a node's process. A node has at most one process. */
-export const PROCESS_ACTOR = 'process';
-
 const Inputs = messages('process', {
   signal: { signal: t.string },
   message: { value: t.plain },
@@ -20,6 +17,8 @@ const Timers = messages('process', {
   callback: {},
   /** Runs the operating system's next callback, such as a retransmission or the restart of the process. */
   system: {},
+  /** Passes the oldest waiting output of the node's actors to the process. */
+  'from-actors': {},
 });
 
 export const ProcessMessages = combineMessages('process', Inputs, Timers, TcpSegments);

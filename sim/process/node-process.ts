@@ -1,7 +1,8 @@
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { MachineActorDefinition } from '../world/host/machine.js';
 import type { Searcher } from '../world/inputs/searched-run.js';
-import { PROCESS_ACTOR, ProcessMessages, type ProcessParams } from './messages.js';
+import { PROCESS_ACTOR } from '../process-nodes.js';
+import { ProcessMessages, type ProcessParams } from './messages.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 
 /** The options of `nodeProcess`. */

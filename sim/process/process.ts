@@ -24,6 +24,8 @@ export interface Device {
 
 export interface OperatingSystem {
   readonly host: MachineHost;
+  /** The main thread of the node's process. Undefined while none is running. */
+  readonly process: Process | undefined;
   /** The system's own callbacks. They outlive the process, but a crash of the node drops them. */
   readonly loop: CallbackQueue;
   /** The monotonic clock. It restarts with the node. */
@@ -54,6 +56,8 @@ export interface OperatingSystem {
   report(activity: Activity): void;
   /** Records a detail of the current step for explanations. */
   narrate(record: Observation): void;
+  /** Calls `emit` immediately or, if the process has blocked in this turn, once the node's clock has caught up. */
+  whenUnblocked(emit: () => void): void;
 }
 
 export interface Ending {
@@ -151,6 +155,14 @@ export interface Process {
    * The function sees the `AsyncLocalStorage` values of `resource`. It must not be called from inside the process.
    */
   run(cause: string, callback: () => void, resource?: AsyncResource): void;
+  /**
+   * Installs the process's globals without starting a callback, for actors whose handlers the process has defined.
+   * Returns the function that restores the host's globals.
+   * @param narrate Records what the handlers print.
+   */
+  lendGlobals(narrate: (record: Observation) => void): () => void;
+  /** Whether `lendGlobals` is in effect. */
+  readonly isLent: boolean;
   /** Calls a function, and treats an error that it throws as an uncaught exception. */
   attempt(callback: () => void): void;
   /** Writes to standard output or standard error. */

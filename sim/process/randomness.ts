@@ -2,6 +2,8 @@ import { webcrypto } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import type { Process } from './process.js';
 import { invalidType } from './host/host-modules.js';
+import { tripGuard } from '../guard/guard.js';
+import { RANDOM } from '../guard/remedies.js';
 
 type Fillable = ArrayBufferView | ArrayBuffer;
 
@@ -30,6 +32,7 @@ export class Randomness {
     const elementBytes = (target as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT ?? 1;
     const end = count === undefined ? bytes.length : (offset + count) * elementBytes;
     if (!(offset >= 0 && offset * elementBytes <= end && end <= bytes.length)) throw outOfRange('size + offset');
+    tripGuard('drawing random bytes', RANDOM);
     let word = 0;
     for (let i = offset * elementBytes, left = 0; i < end; i++, left--, word >>>= 8) {
       if (left === 0) [word, left] = [this.forCrypto.uint32(), 4];
@@ -75,6 +78,7 @@ function formatUuid(bytes: Buffer, version: 4 | 7): string {
 
 /** A number from 0 up to, but not including, 1, with 53 random bits. */
 function fractionOf(random: Random): number {
+  tripGuard('drawing a random number', RANDOM);
   return ((random.uint32() >>> 11) * WORD_RANGE + random.uint32()) / (0x20_0000 * WORD_RANGE);
 }
 

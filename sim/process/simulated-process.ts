@@ -5,6 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { inspect, types } from 'node:util';
 import type { Observation } from '../../runtime/actor/observation.js';
 import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
+import { tripGuard } from '../guard/guard.js';
+import { CLOCK } from '../guard/remedies.js';
 import { createBuiltin, globalReplacements, prepareThread } from './builtin-table.js';
 import { SIGNALS } from './builtins/os.js';
 import { ProcessObject } from './builtins/process-object.js';
@@ -69,6 +71,7 @@ export class SimulatedProcess implements Process {
   private readonly releases: (() => void)[] = [];
   private ending: Ending | undefined;
   private isInCallback = false;
+  private narrateForActor: ((record: Observation) => void) | undefined;
   private callbackCount = 0;
   private clockReadings = 0;
 
@@ -157,6 +160,21 @@ export class SimulatedProcess implements Process {
     main.onEnded(main.ending);
   }
 
+  get isLent(): boolean {
+    return this.narrateForActor !== undefined;
+  }
+
+  lendGlobals(narrate: (record: Observation) => void): () => void {
+    this.narrateForActor = narrate;
+    this.tracer.start('actor', undefined);
+    this.globals.enter();
+    return () => {
+      this.narrateForActor = undefined;
+      this.globals.leave();
+      this.shared.takeChanges();
+    };
+  }
+
   attempt(callback: () => void): void {
     if (!this.isAlive) return;
     try {
@@ -207,6 +225,7 @@ export class SimulatedProcess implements Process {
 
   print(stream: 'stdout' | 'stderr', text: string): void {
     if (this.obstacles.hasUse) return;
+    if (this.narrateForActor !== undefined) return this.narrateForActor({ type: 'process-output', stream, text });
     if (this.isAlive && this.thread !== undefined) return this.thread.print(stream, text);
     if (!this.isAlive || !this.system.isNarrated) return;
     const shown = this.local(StackTraces).forReport(text);
@@ -240,6 +259,11 @@ export class SimulatedProcess implements Process {
     this.ending = ending;
     this.isAlive = false;
     if (this.thread !== undefined) this.onEnded(ending);
+    // No callback is running that would report the ending.
+    if (this.isLent) {
+      const { property = 'process-failed', text = "an actor's handler ended the process" } = ending.failure ?? {};
+      this.system.host.fail(property, text);
+    }
   }
 
   dispose(): void {
@@ -357,6 +381,7 @@ export class SimulatedProcess implements Process {
   }
 
   private observe(observation: Observation): void {
+    tripGuard('observe()', 'use context.observe()');
     if (!this.isAlive || this.obstacles.hasUse) return;
     const fields = Object.entries(observation ?? {}).filter(([, value]) => value !== undefined);
     const defined = Object.fromEntries(fields) as Observation;
@@ -368,6 +393,7 @@ export class SimulatedProcess implements Process {
   }
 
   private readClock(): void {
+    tripGuard('reading the clock', CLOCK);
     if (++this.clockReadings > FREE_CLOCK_READINGS && this.isAlive) this.system.block(1);
   }
 

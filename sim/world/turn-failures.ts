@@ -1,3 +1,4 @@
+import { AssertionFailure } from '../../runtime/assert.js';
 import type { Violation } from '../properties/property.js';
 import type { TurnFailure } from '../run.js';
 
@@ -6,6 +7,11 @@ import type { TurnFailure } from '../run.js';
  * within one window of virtual time.
  */
 export const FAILURES_KEPT = 20;
+
+export function describeThrown(error: unknown): Pick<TurnFailure, 'isAssertion' | 'text'> {
+  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  return { isAssertion: error instanceof AssertionFailure, text };
+}
 
 /** Whether a failure is a bug even if the scenario tolerates actor failures. */
 export function isNeverTolerated({ actor, isAssertion }: TurnFailure): boolean {

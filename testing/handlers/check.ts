@@ -4,7 +4,7 @@ import type { Attempt } from '../../scheduler/index.js';
 import { reasonOf, rootRunIdOf, type StoredValue } from '../../scheduler/model/index.js';
 import { isError } from '../../service/process/error-secrets.js';
 import { decodeValue } from '../../service/values/decode.js';
-import { PROCESS_ACTOR } from '../../sim/process/messages.js';
+import { PROCESS_ACTOR } from '../../sim/process-nodes.js';
 import type { DatabaseQuery, Monitor } from '../../sim/properties/property.js';
 import { handlerObservation, type RunEnded } from './observations.js';
 

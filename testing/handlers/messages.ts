@@ -30,10 +30,6 @@ export const SubmissionReplies = messages('submission', {
 });
 export type SubmissionReply = MessageOf<typeof SubmissionReplies>;
 
-const Own = messages('application', {
-  /** Passes the oldest queued output of the node's actors to the process. */
-  'from-actors': {},
-  'start-client': {},
-});
+const Own = messages('application', { 'start-client': {} });
 
 export const ApplicationMessages = combineMessages('application', ProcessMessages, Submissions, Own);

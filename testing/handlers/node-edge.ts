@@ -1,13 +1,13 @@
 import type { AnyActorDefinition, Handlers } from '../../runtime/actor/actor.js';
-import { addressOf, localEdgeOf, nodeOf } from '../../runtime/actor/address.js';
+import { localEdgeOf, nodeOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
-import { SCHEMA_VERSION, type Envelope } from '../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { NodePorts } from '../../runtime/ports.js';
 import type { MessageOf } from '../../runtime/schema/schema.js';
 import { isTerminal, schedulerObservation, type WorkInput } from '../../scheduler/index.js';
+import { Inbox } from '../../sim/process/kernel-node/inbox.js';
 import type { SimulatedMachine } from '../../sim/process/machine.js';
-import { PROCESS_ACTOR } from '../../sim/process/messages.js';
+import { PROCESS_ACTOR } from '../../sim/process-nodes.js';
 import type { Embedding, MachineHost } from '../../sim/world/host/machine.js';
 import { SimulatedLibrary } from './library.js';
 import { ApplicationMessages, READY_MS, type SubmitRun } from './messages.js';
@@ -43,7 +43,9 @@ const LIBRARY_READS: ReadonlySet<string> = new Set([
 class NodeEdge implements Embedding {
   readonly packages = new Map([['orrery/tasks', (): object => this.#loadLibrary()]]);
   readonly #machine: SimulatedMachine;
-  readonly #queue: { readonly cause: string; readonly output: ActorOutput }[] = [];
+  readonly #inbox: Inbox;
+  /** The outputs from before the application has started its scheduler. */
+  readonly #early: { readonly cause: string; readonly output: ActorOutput }[] = [];
   #library: SimulatedLibrary | undefined;
   #scheduler: SimulatedHost | undefined;
 
@@ -53,6 +55,7 @@ class NodeEdge implements Embedding {
     private readonly restarts: boolean,
   ) {
     this.#machine = host.machine as SimulatedMachine;
+    this.#inbox = new Inbox(this.#machine);
   }
 
   /**
@@ -95,12 +98,8 @@ class NodeEdge implements Embedding {
     };
   }
 
-  /** Handles `from-actors`: passes the oldest queued output to the application's scheduler. */
   passOutput(context: ApplicationContext): void {
-    this.#machine.receive(context, () => {
-      const { cause, output } = this.#queue.shift()!;
-      this.#machine.process?.run(cause, () => this.#scheduler?.receive(output));
-    });
+    this.#machine.receive(context, () => this.#inbox.passOldest());
   }
 
   submit(context: ApplicationContext, request: SubmitRun): void {
@@ -118,33 +117,14 @@ class NodeEdge implements Embedding {
 
   #attach(scheduler: SimulatedHost): void {
     this.#scheduler = scheduler;
-    this.#queue.forEach(() => this.#wake());
+    for (const { cause, output } of this.#early.splice(0)) this.#post(cause, output);
   }
 
   /** Queues an output. `cause` labels the process's turn that will handle it. */
   #post(cause: string, output: ActorOutput): void {
-    this.#queue.push({ cause, output });
-    if (this.#scheduler !== undefined) this.#wake();
-  }
-
-  /** The process can only run in a turn of its actor, so the actor gets one message for each queued output. */
-  #wake(): void {
-    const { node } = this.host;
-    const envelope: Envelope = {
-      from: addressOf(localEdgeOf(node), 'edge'),
-      to: addressOf(node, PROCESS_ACTOR),
-      incarnation: 1,
-      toIncarnation: 0,
-      sequence: 0,
-      causeStep: 0,
-      lamport: 0,
-      traceparent: '',
-      schemaVersion: SCHEMA_VERSION,
-      correlation: 0,
-      stamp: 0,
-      message: { type: 'from-actors' },
-    };
-    this.host.callActors(0, (actors) => actors.receive(envelope));
+    const scheduler = this.#scheduler;
+    if (scheduler === undefined) this.#early.push({ cause, output });
+    else this.#inbox.post(cause, () => scheduler.receive(output));
   }
 
   /**

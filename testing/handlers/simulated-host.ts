@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { LocalClients } from '../../runtime/node/local-clients.js';
-import { inVirtualTime, sleep, type VirtualTime, type VirtualTimer } from '../../runtime/node/real-time.js';
+import { inVirtualTime, sleep, type VirtualTime } from '../../runtime/node/real-time.js';
 import { checkedResult, noWork } from '../../runtime/node/work.js';
 import type { WorkPort, WorkResult } from '../../runtime/ports.js';
 import { SCHEDULER_ACTOR, schedulerObservation, type SchedulerRequest } from '../../scheduler/index.js';
@@ -16,6 +16,7 @@ import { schedulerPart } from '../../service/node/scheduler-part.js';
 import { closedBefore } from '../../tasks/connection.js';
 import type { NodeClient, SchedulerHost } from '../../tasks/embedded/host.js';
 import { submissionIds } from '../../tasks/requests.js';
+import { timeOf } from '../../sim/process/kernel-node/process-time.js';
 import type { Process } from '../../sim/process/process.js';
 import { HandlerCalls } from './handler-calls.js';
 import { RELAY_ACTOR } from './relay.js';
@@ -215,18 +216,4 @@ async function askNode(node: RunningNode, client: SchedulerClient, request: Cont
  */
 function withoutStackFrames(result: WorkResult): WorkResult {
   return result.ok ? result : { ...result, error: result.error.replace(/\n +at .*/g, '') };
-}
-
-/** All simulated processes share one copy of the library, so each must pass in its own clock and timers. */
-function timeOf(process: Process): VirtualTime {
-  const timers = process.builtin<typeof globalThis>('timers');
-  const cancellable = (timer: object, clear: (timer: never) => void): VirtualTimer =>
-    Object.assign(timer, { cancel: () => clear(timer as never) }) as VirtualTimer;
-  return {
-    monotonicMs: () => process.uptimeUs() / 1000,
-    wallMs: () => Math.floor(process.wallUs() / 1000),
-    setTimeout: (callback, delayMs) => cancellable(timers.setTimeout(callback, delayMs), timers.clearTimeout),
-    setInterval: (callback, delayMs) => cancellable(timers.setInterval(callback, delayMs), timers.clearInterval),
-    setImmediate: (callback) => cancellable(timers.setImmediate(callback), timers.clearImmediate),
-  };
 }

@@ -2,7 +2,7 @@ import { actor, type Actor } from '../../runtime/actor/actor.js';
 import { addressOf } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
-import { PROCESS_ACTOR } from '../../sim/process/messages.js';
+import { PROCESS_ACTOR } from '../../sim/process-nodes.js';
 import { SubmissionReplies, Submissions, type SubmitRun } from './messages.js';
 import type { HandlerObservation } from './observations.js';
 

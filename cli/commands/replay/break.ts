@@ -6,8 +6,7 @@ import { prepareRun } from '../../../sim/world/inputs/prepared-run.js';
 import { readStepAddress } from '../../../sim/world/inputs/step-address.js';
 import type { Output } from '../../../terminal/output.js';
 import { pauseAtNextLine } from '../../../sim/process/host/thread-control.js';
-import { processNodes } from '../../../sim/process-nodes.js';
-import { PROCESS_ACTOR } from '../../../sim/process/messages.js';
+import { PROCESS_ACTOR, processNodes } from '../../../sim/process-nodes.js';
 
 /**
  * To set a breakpoint on a function, the inspector needs an expression that evaluates to that function. The message

@@ -1,9 +1,9 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import { PROCESS_ACTOR } from '../../../sim/process-nodes.js';
 import {
   isBetweenProcesses,
   nodesWithProcess,
   processStepsOf,
-  PROCESS_PATH,
 } from '../../../sim/explanation/process/process-steps.js';
 import { stepSummary } from '../../../sim/explanation/process/step-lines.js';
 import type { RunResult, TraceRecord } from '../../../sim/run.js';
@@ -44,7 +44,7 @@ export function readableTrace({ trace = [], narration = [] }: RunResult): readon
   const [steps, nodes] = [processStepsOf(narration), nodesWithProcess(narration)];
   return trace.flatMap((record): readonly TraceRecord[] => {
     if (record.kind === 'delivery' && isBetweenProcesses(record, nodes)) return [];
-    if (record.kind !== 'step' || !nodes.has(record.node) || !record.what.startsWith(`${PROCESS_PATH}: `))
+    if (record.kind !== 'step' || !nodes.has(record.node) || !record.what.startsWith(`${PROCESS_ACTOR}: `))
       return [record];
     const step = steps.get(`${record.node}:${record.step}`);
     return step === undefined ? [] : [{ ...record, what: stepSummary(step) }];

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { changesBetween, stateAtStep, type ActorStateAtStep } from '../../../sim/explanation/index.js';
 import type { PlacedRun } from '../../../sim/placement/placed-run.js';
-import { PROCESS_ACTOR } from '../../../sim/process/messages.js';
+import { PROCESS_ACTOR } from '../../../sim/process-nodes.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { RunSpec } from '../../../sim/scenario.js';
 import { formatMs } from '../../../sim/trace/trace-lines.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { warn } from '../../../runtime/actor/turn.js';
+import { warnOfBug } from '../../../runtime/actor/turn.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { lastIndex } from '../log/log.js';
 import type { RaftTurn } from '../state.js';
@@ -81,6 +81,6 @@ export function compareHashes(
     const warning =
       `the states of ${state.self} and ${peer} differ at log index ${index}, so all members get the state of the leader ${state.self}. ` +
       `Probably a query changes the state, or a command uses a value from outside it; check ${suspects.join(', ') || 'them all'}`;
-    warn(context, `differs-${named.size}`, warning);
+    warnOfBug(context, `differs-${named.size}`, warning);
   }
 }

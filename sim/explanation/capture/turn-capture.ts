@@ -2,6 +2,7 @@ import { nodeOf, type AnyAddress } from '../../../runtime/actor/address.js';
 import { copyPlain, type Message } from '../../../runtime/schema/data.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { RunResult, TraceRecord } from '../../run.js';
+import { shownAddress } from '../../process-nodes.js';
 import { copyState } from '../../properties/copy-state.js';
 import type { Scenario } from '../../scenario.js';
 import type { Effect } from '../../world/host/effects.js';
@@ -55,7 +56,16 @@ export class TurnCapture implements TurnWatcher {
     const message = handled.kind === 'message' ? copyPlain(handled.message) : undefined;
     const { kind, cause } = this.causes.of(context, handled);
     const type = message?.type ?? handled.kind;
-    this.turn = { ...place, kind, type, from: context.sender, message, cause, sent: [], isDone: false };
+    this.turn = {
+      ...place,
+      kind,
+      type,
+      from: shownAddress(place.node, context.sender),
+      message,
+      cause,
+      sent: [],
+      isDone: false,
+    };
     this.turns.set(place.step, this.turn);
   }
 
@@ -70,7 +80,7 @@ export class TurnCapture implements TurnWatcher {
   methods(context: AnyContext): Partial<AnyContext> {
     const sends = (to: AnyAddress, message: Message): void => {
       const copy = copyPlain(message);
-      this.turn?.sent.push({ to, message: copy });
+      this.turn?.sent.push({ to: shownAddress(context.node, to), message: copy });
       if (nodeOf(to) === context.node) this.causes.sent(context.self, to, copy, this.stepNow());
     };
     return {

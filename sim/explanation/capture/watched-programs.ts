@@ -1,8 +1,8 @@
-import type { AnyActorDefinition, Signals } from '../../../runtime/actor/actor.js';
+import type { ActorSpec, AnyActorDefinition, Signals } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import type { Scenario } from '../../scenario.js';
-import { needsMachine, type MachineHost } from '../../world/host/machine.js';
+import { needsMachine, type MachineActorDefinition, type MachineHost } from '../../world/host/machine.js';
 
 export type AnyContext = Context<Message>;
 
@@ -31,8 +31,7 @@ export function watchedPrograms(programs: Scenario['programs'], watcher: TurnWat
   return Object.fromEntries(
     Object.entries(programs).map(([name, program]) => [
       name,
-      (node, params) =>
-        program(node, params).map((spec) => ({ ...spec, definition: watched.definition(spec.definition) })),
+      (node, params) => program(node, params).map(watched.spec),
     ]),
   );
 }
@@ -46,7 +45,12 @@ class WatchedActors {
 
   constructor(private readonly watcher: TurnWatcher) {}
 
-  definition(original: AnyActorDefinition): AnyActorDefinition {
+  readonly spec = (original: ActorSpec): ActorSpec => ({
+    ...original,
+    definition: this.definition(original.definition),
+  });
+
+  private definition(original: AnyActorDefinition): AnyActorDefinition {
     const known = this.known.get(original);
     if (known !== undefined) return known;
     const { on, signals, start } = original;
@@ -72,10 +76,15 @@ class WatchedActors {
       ...(signals === undefined ? {} : { signals: signalHandlers }),
       // If the actor has no `start` handler, do not add one, because calling it would add a step to the run.
       ...(start === undefined ? {} : { start: this.handler(original, start, () => ({ kind: 'start' })) }),
-      ...(needsMachine(original) ? { bindTo: (host: MachineHost) => this.definition(original.bindTo(host)) } : {}),
+      ...(needsMachine(original) ? { bindTo: (host: MachineHost) => this.bind(original, host) } : {}),
     };
     this.known.set(original, watched);
     return watched;
+  }
+
+  private bind(original: MachineActorDefinition, host: MachineHost): AnyActorDefinition {
+    host.watchActor = this.spec;
+    return this.definition(original.bindTo(host));
   }
 
   private handler(owner: object, handler: AnyHandler, handled: (...rest: unknown[]) => Handled): AnyHandler {

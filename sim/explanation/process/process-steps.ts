@@ -1,4 +1,5 @@
 import { actorPathOf, nodeOf, type AnyAddress, type NodeId } from '../../../runtime/actor/address.js';
+import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import { AccessRecorder } from '../../races/access/recorder.js';
@@ -41,12 +42,9 @@ export interface Note {
 /** The steps of all processes in a run. A step in which a process did nothing to show is left out. */
 export type ProcessSteps = ReadonlyMap<StepAddress, ProcessStep>;
 
-/** The name of the actor that runs a node's process. */
-export const PROCESS_PATH = 'process';
-
 /** Whether a traced run has steps of an actor that is named like a process. If so, repeat the run with `narrate`. */
 export function hasProcessSteps({ trace = [] }: RunResult): boolean {
-  return trace.some((record) => record.kind === 'step' && record.what.startsWith(`${PROCESS_PATH}: `));
+  return trace.some((record) => record.kind === 'step' && record.what.startsWith(`${PROCESS_ACTOR}: `));
 }
 
 export function nodesWithProcess(narration: readonly ObservedRecord[]): ReadonlySet<NodeId> {
@@ -60,7 +58,7 @@ export function isBetweenProcesses(
   { from, to }: { from: AnyAddress; to: AnyAddress },
   nodes: ReadonlySet<NodeId>,
 ): boolean {
-  return [from, to].every((address) => nodes.has(nodeOf(address)) && actorPathOf(address) === PROCESS_PATH);
+  return [from, to].every((address) => nodes.has(nodeOf(address)) && actorPathOf(address) === PROCESS_ACTOR);
 }
 
 /** Reads the records of a run that had `narrate` set. The result is in trace order. */
@@ -68,7 +66,7 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
   const steps = new Map<StepAddress, ProcessStep>();
   const traffic = new Traffic();
   for (const { node, step: number, atUs, actor, observation } of narration) {
-    if (actor !== PROCESS_PATH) continue;
+    if (actor !== PROCESS_ACTOR) continue;
     const address = `${node}:${number}`;
     const step = steps.get(address) ?? {
       step: address,

@@ -1,4 +1,5 @@
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
+import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Violation } from '../../properties/property.js';
@@ -9,7 +10,7 @@ import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from './subjects.js';
 import type { Suspect } from '../state/suspects.js';
 import { actorAddressOf, type Turn } from '../capture/turn.js';
-import { nodesWithProcess, PROCESS_PATH, processStepsOf, type ProcessSteps } from '../process/process-steps.js';
+import { nodesWithProcess, processStepsOf, type ProcessSteps } from '../process/process-steps.js';
 import { append } from '../../../runtime/collections/lists.js';
 
 /** The results of analysing a violation, which are used to choose the events that explain it. */
@@ -102,7 +103,7 @@ export class Failure {
   }
 
   isOfProcess({ node, actor }: Turn): boolean {
-    return actor === PROCESS_PATH && this.processNodes.has(node);
+    return actor === PROCESS_ACTOR && this.processNodes.has(node);
   }
 
   observed({ step }: Turn): readonly Observation[] {

@@ -13,7 +13,16 @@ export function outputStream(process: Process, name: 'stdout' | 'stderr'): Writa
       done();
     },
   });
-  return Object.assign(stream, { fd: name === 'stdout' ? 1 : 2 });
+  const write = stream.write.bind(stream) as (...args: unknown[]) => boolean;
+  return Object.assign(stream, {
+    fd: name === 'stdout' ? 1 : 2,
+    write(chunk: string | Buffer, ...rest: unknown[]): boolean {
+      if (!process.isLent) return write(chunk, ...rest);
+      // A stream schedules a tick after each write, which an actor's handler must not do.
+      process.print(name, chunk.toString());
+      return true;
+    },
+  });
 }
 
 /** The process's `console`. The real console behind it is created on first use, because that is slow. */

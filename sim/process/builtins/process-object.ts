@@ -12,6 +12,8 @@ import { createEnvironment } from './environment.js';
 import { createReport } from './report.js';
 import { requireFunction } from '../host/host-modules.js';
 import { SIGNALS } from './os.js';
+import { tripGuard } from '../../guard/guard.js';
+import { QUEUE } from '../../guard/remedies.js';
 
 type Handler = (...args: unknown[]) => void;
 
@@ -38,6 +40,7 @@ export class ProcessObject extends EventEmitter {
     Object.assign(this, describe(process), clocks(process), lifecycle(process, this), {
       nextTick: (callback: Handler, ...args: unknown[]): void => {
         requireFunction('callback', callback);
+        tripGuard('process.nextTick()', QUEUE);
         // An error that escaped from a tick would corrupt Node's record of the current async context.
         queueTick(() => process.attempt(() => callback(...args)));
       },
@@ -85,6 +88,7 @@ export class ProcessObject extends EventEmitter {
 export function microtaskQueue(process: Process): (callback: () => void) => void {
   return (callback) => {
     requireFunction('callback', callback);
+    tripGuard('queueMicrotask()', QUEUE);
     if (process.thread?.hasOwnPromiseQueue === true) void Promise.resolve().then(() => process.attempt(callback));
     else hostQueueMicrotask(() => process.attempt(callback));
   };

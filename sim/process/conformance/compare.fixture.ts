@@ -1,6 +1,7 @@
 // Runs the same program on real Node and in the simulator, so that a test can compare what the two runs print.
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
+import type { Scenario } from '../../scenario.js';
 import { processScenario, simulate, writeProject } from '../simulate.fixture.js';
 
 export interface Outcome {
@@ -13,12 +14,19 @@ export interface Outcome {
 export type Program = string | Readonly<Record<string, string>>;
 
 /** The program must not depend on timing. On real Node it may use only loopback and its working directory. */
-export async function runBothWays(program: Program, seed = 1): Promise<{ real: Outcome; simulated: Outcome }> {
+export async function runBothWays(
+  program: Program,
+  seed = 1,
+  fields: Partial<Scenario> = {},
+): Promise<{ real: Outcome; simulated: Outcome }> {
   const files = typeof program === 'string' ? { 'main.mjs': program } : program;
   const folder = writeProject(files);
   const main = Object.keys(files)[0]!;
   // The simulation goes first, because the real run may change the folder.
-  const { lines, observations, result, violation } = await simulate(processScenario(folder, { n1: main }), { seed });
+  const { lines, observations, result, violation } = await simulate(
+    { ...processScenario(folder, { n1: main }), ...fields },
+    { seed },
+  );
   const exited = observations.find(({ type }) => type === 'process-exited');
   const isRefused = violation !== undefined && result.violations[0]!.property !== 'process-failed';
   const exit = isRefused ? violation : ((exited?.['signal'] ?? exited?.['code']) as Outcome['exit']);

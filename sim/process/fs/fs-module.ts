@@ -3,6 +3,8 @@ import { Blob, type Buffer } from 'node:buffer';
 import hostFs from 'node:fs';
 import { promisify } from 'node:util';
 import { refusedFunction, requireFunction, type Exports } from '../host/host-modules.js';
+import { tripGuard } from '../../guard/guard.js';
+import { IO } from '../../guard/remedies.js';
 import type { Process } from '../process.js';
 import { toOptions, toPath } from './arguments.js';
 import { Dir } from './dir.js';
@@ -124,6 +126,7 @@ export function changeDirectory(process: Process, folder: unknown): void {
 
 function synchronous(process: Process, name: string, operation: Operation): (...args: unknown[]) => unknown {
   return (...args) => {
+    tripGuard('using a file', IO);
     const result = runSync(process, operation(process.local(SystemCalls), ...args));
     return TRANSFERS.has(name) ? Object.values(result as object)[0] : result;
   };

@@ -6,7 +6,7 @@ import type { ConnectionFault } from '../../faults/world-control.js';
 import { effectEnvelope } from '../../world/host/simulated-work.js';
 import type { LocalhostAttempt } from '../../world/host/machine.js';
 import type { Callback } from '../event-loop.js';
-import { PROCESS_ACTOR } from '../messages.js';
+import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { Device, OperatingSystem, Process } from '../process.js';
 import { Connection, type Syn } from './connection.js';
 import { ANY_V4, ANY_V6, isLoopback, isV6 } from '../addresses.js';

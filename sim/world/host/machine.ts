@@ -1,6 +1,7 @@
 import type { ActorSpec, AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
+import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
 import type { Message } from '../../../runtime/schema/data.js';
@@ -164,8 +165,14 @@ export interface MachineHost {
   fail(property: string, text: string, place?: string): void;
   /** Turns off the nondeterminism guard for the rest of the current turn. */
   suspendGuard(): void;
-  /** Set by `bindTo` if the process hosts the node's other actors, as an application with a `Scheduler` does. */
+  /** Set by `bindTo`, unless the node runs a database. */
   embedding?: Embedding;
+  /** Set by a tool that watches the turns of actors, so that it also sees the actors that a process starts. */
+  watchActor?: (spec: ActorSpec) => ActorSpec;
+  /** The node's actor runtime. Call it only while the node is up. */
+  actors(): ActorNode;
+  /** Delivers a message to an actor of this node, outside of any turn. A crash drops it. */
+  deliver(envelope: Envelope): void;
   /** Calls the node's actor runtime after a delay, outside of any turn. A crash drops the call. */
   callActors(delayUs: number, call: (actors: ActorNode) => void): void;
   /** Crashes the node and starts it again immediately. Call it only from `callActors`. */
@@ -178,6 +185,10 @@ export interface Embedding {
   wrapPorts(ports: NodePorts): NodePorts;
   /** The packages that the process gets instead of loading them. Each function is called at the first import. */
   readonly packages: ReadonlyMap<string, () => object>;
+  /** Returns true if it has taken a message from outside the node, so that no actor gets it. */
+  intercept?(envelope: Envelope): boolean;
+  /** Called each time the node has handled an event. */
+  afterEvent?(): void;
 }
 
 /** The definition of an actor that needs a machine. The simulator runs the definition that `bindTo` returns. */

@@ -1,7 +1,7 @@
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { ActorNode, waitsExceptTimersOf } from '../../../runtime/actor/actor-node.js';
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
-import { assert, AssertionFailure } from '../../../runtime/assert.js';
+import { assert, AssertionFailure, required } from '../../../runtime/assert.js';
 import { copyPlain, type Message, type Plain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
@@ -14,6 +14,7 @@ import { ActiveDiskFaults } from '../../faults/active-disk-faults.js';
 import { ActiveFaultPoints } from '../../faults/active-fault-points.js';
 import { drawFate, foldWord } from '../../fate.js';
 import type { NodePlan } from '../../scenario.js';
+import { describeThrown } from '../turn-failures.js';
 import { actorPicker } from './actor-picks.js';
 import { BusyInstant } from './busy-instant.js';
 import { listenedPorts } from './effects.js';
@@ -24,13 +25,11 @@ import { EventQueue, orderOf } from './event-queue.js';
 import { needsMachine, type MachineHost } from './machine.js';
 import { NodeRecorder, type LifecycleObservation } from './node-recorder.js';
 import { machineFacts, type NodeWorld } from './node-world.js';
-import { Outgoing } from './outgoing.js';
+import { Outgoing, type PendingEffects } from './outgoing.js';
 import { Pace } from './pace.js';
 import { changeClockRate } from './retime-timers.js';
-import { effectEnvelope, SimulatedWork, type OpenWork } from './simulated-work.js';
+import { SimulatedWork } from './simulated-work.js';
 import { ZeroDelays } from './zero-delays.js';
-
-type PendingEffects = Pick<OpenWork, 'effects'> & Partial<OpenWork>;
 
 /**
  * Hosts one simulated node: its event queue, disk and clocks, which survive crashes, and its current incarnation if it
@@ -72,7 +71,6 @@ export class NodeHost {
   private leastIncarnation = 1;
   private haltReason: string | undefined;
   private eventsInWindow = 0;
-  private effectSequence = 0;
   private readonly cancelledTimers = new Set<number>();
   /**
    * Only used with the `tamper.order` test hook, which changes the sort key of queued messages. Maps each changed key
@@ -268,7 +266,7 @@ export class NodeHost {
     const sentAtUs = queue.sentAtUs[slot]!;
     const payload = queue.takePayload(slot);
     if (generation !== event.ANY_INCARNATION && generation !== this.generation) return;
-    if (kind === event.EVENT_EFFECTS) return this.sendEffects(payload as PendingEffects);
+    if (kind === event.EVENT_EFFECTS) return this.outgoing.sendEffects(payload as PendingEffects, this.step);
     const { actorNode } = this;
     if (kind === event.EVENT_MESSAGE)
       this.world.hooks.onArrival?.(payload as Envelope, sentAtUs, this.clock.nowUs, this.isUp);
@@ -291,7 +289,8 @@ export class NodeHost {
   private enter(actorNode: ActorNode, kind: number, number: number, sentAtUs: number, payload: unknown): void {
     switch (kind) {
       case event.EVENT_MESSAGE:
-        this.deliverTo(actorNode, payload as Envelope, sentAtUs);
+        if (this.machineHost?.embedding?.intercept?.(payload as Envelope) !== true)
+          this.deliverTo(actorNode, payload as Envelope, sentAtUs);
         break;
       case event.EVENT_TIMER:
         actorNode.timerFired(number);
@@ -332,6 +331,7 @@ export class NodeHost {
   private afterEntry(): void {
     const { actorNode } = this;
     if (actorNode === undefined) return;
+    this.machineHost?.embedding?.afterEvent?.();
     this.step = actorNode.step;
     if (this.step > this.world.maxStepsPerNode) this.haltReason ??= `more than ${this.world.maxStepsPerNode} steps`;
     if (this.haltReason !== undefined) this.halt(this.haltReason);
@@ -350,9 +350,10 @@ export class NodeHost {
     this.isPaused = false;
     this.haltReason = undefined;
     this.closedPorts.hasCrashedProcess = kind === 'process';
-    this.cancelledTimers.clear();
     this.work.endIncarnation();
     this.machineHost?.machine?.crash(kind);
+    // The end of a process cancels the timers of its actors, and the next incarnation uses the same tokens.
+    this.cancelledTimers.clear();
     this.disk.crash(kind);
     this.disk.reboot();
   }
@@ -375,6 +376,11 @@ export class NodeHost {
       fail: (property, text, place = '') =>
         world.diagnose({ ...this.place(), actor: spec.name, isAssertion: true, property, text, place }),
       suspendGuard: () => world.hooks.guard?.leave(),
+      actors: () => required(this.actorNode, 'the actors of a node that is up'),
+      deliver: (envelope) => {
+        const sentAtUs = this.clock.nowUs;
+        this.machineHost?.callActors(0, (actors) => this.deliverTo(actors, envelope, sentAtUs));
+      },
       callActors: (delayUs, call) => this.scheduleOwn(delayUs, event.EVENT_CALL, this.generation, 0, call),
       reboot: () => {
         this.crash('process');
@@ -425,6 +431,9 @@ export class NodeHost {
         ? { narrate: (record) => this.recorder.narration(record) }
         : {}),
       diagnose: ({ actor, step, error }) => this.diagnose(actor, step, error),
+      warn: ({ actor, warning: text }, isBug) => {
+        if (isBug) this.world.diagnose({ ...this.place(), actor, isAssertion: false, property: 'actor-warning', text });
+      },
       deadLetter: (letter) => this.deadLetters.add(letter),
       // The node's code is still running, so the halt is deferred until the current call returns.
       halted: (reason) => void (this.haltReason ??= reason),
@@ -432,9 +441,7 @@ export class NodeHost {
   }
 
   private diagnose(actor: string, step: number, error: unknown): void {
-    const isAssertion = error instanceof AssertionFailure;
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.world.diagnose({ node: this.id, actor, step, atUs: this.clock.nowUs, isAssertion, text });
+    this.world.diagnose({ ...this.place(), actor, step, ...describeThrown(error) });
   }
 
   private nextOrder(): number {
@@ -457,13 +464,6 @@ export class NodeHost {
     // Order matters: an operation's side effects must be sent before the node learns that the operation has finished.
     if (work.effects.length > 0) this.scheduleOwn(work.durationUs, event.EVENT_EFFECTS, event.ANY_INCARNATION, 0, work);
     this.scheduleOwn(work.durationUs, event.EVENT_WORK, this.generation, workId, undefined);
-  }
-
-  private sendEffects(work: PendingEffects): void {
-    if (work.isCancelled === true && work.survivesCancel !== true) return;
-    for (const { to, message } of work.effects) {
-      this.outgoing.send(effectEnvelope(this.id, ++this.effectSequence, this.step, to, message));
-    }
   }
 
   private observe(made: ObservedRecord): void {

@@ -5,6 +5,7 @@ import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodeClock } from '../../clock/node-clock.js';
 import { lostRecord } from '../../trace/lost-record.js';
 import type { BusyInstant } from './busy-instant.js';
+import { shownAddress } from '../../process-nodes.js';
 import type { NodeWorld } from './node-world.js';
 
 const LOST_IN_FLIGHT = 0x6c6f7374;
@@ -54,7 +55,7 @@ export class NodeRecorder {
     if (world.trace === undefined) return;
     const { from, to, message, causeStep, sequence } = envelope;
     const at = this.at(step);
-    const sent = { from, to, type: message.type, causeStep, sentAtUs, sequence };
+    const sent = { from: shownAddress(this.id, from), to, type: message.type, causeStep, sentAtUs, sequence };
     world.trace.add(at.atUs, index, { kind: 'delivery', ...at, ...sent });
   }
 

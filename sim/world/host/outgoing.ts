@@ -1,3 +1,4 @@
+import { required } from '../../../runtime/assert.js';
 import { copyPlain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { NodeClock } from '../../clock/node-clock.js';
@@ -5,11 +6,15 @@ import { KEPT } from '../../network/links.js';
 import { lostRecord } from '../../trace/lost-record.js';
 import type { DeadLetterCounter } from './dead-letter-counter.js';
 import type { NodeWorld } from './node-world.js';
+import { effectEnvelope, type OpenWork } from './simulated-work.js';
+
+export type PendingEffects = Pick<OpenWork, 'effects'> & Partial<OpenWork>;
 
 /** Sends a node's messages. Each message's link decides whether and when it arrives. */
 export class Outgoing {
   /** The number of messages sent, by type id and then by receiver. */
   private readonly sentCounts: Uint32Array[] = [];
+  private effectSequence = 0;
 
   constructor(
     private readonly world: NodeWorld,
@@ -46,6 +51,14 @@ export class Outgoing {
     else if (latencyUs === KEPT) links.keep(this.nextOrder(), clock.nowUs, this.owned(envelope));
     else this.recordLost(envelope, links.lostBy);
     if (copyCount > 0) this.sendCopies(to, envelope);
+  }
+
+  /** Sends the side effects of an operation, which need no actor. */
+  sendEffects(work: PendingEffects, step: number): void {
+    if (work.isCancelled === true && work.survivesCancel !== true) return;
+    const node = required(this.world.names.nodes[this.index], "the sender's id");
+    for (const { to, message } of work.effects)
+      this.send(effectEnvelope(node, ++this.effectSequence, step, to, message));
   }
 
   private sendCopies(to: number, envelope: Envelope): void {

@@ -1,12 +1,8 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import { PROCESS_ACTOR } from '../../../sim/process-nodes.js';
 import { TurnCapture } from '../../../sim/explanation/index.js';
 import type { Turn } from '../../../sim/explanation/capture/turn.js';
-import {
-  nodesWithProcess,
-  PROCESS_PATH,
-  processStepsOf,
-  type ProcessStep,
-} from '../../../sim/explanation/process/process-steps.js';
+import { nodesWithProcess, processStepsOf, type ProcessStep } from '../../../sim/explanation/process/process-steps.js';
 import { stepSummary } from '../../../sim/explanation/process/step-lines.js';
 import type { ExecuteRun } from '../../../sim/explanation/what-if/no-return.js';
 import type { RunCase } from '../../../sim/minimise/index.js';
@@ -39,7 +35,7 @@ export function withRecordedSteps(run: ShownRun, scenario: Scenario, runCase: Ru
   for (const turn of capture.turns.values()) {
     const occurrence = messages.occurrenceAt(turn.node, Number(turn.step.slice(turn.node.length + 1)));
     const process = processSteps.get(turn.step);
-    const isOfProcess = turn.actor === PROCESS_PATH && nodes.has(turn.node);
+    const isOfProcess = turn.actor === PROCESS_ACTOR && nodes.has(turn.node);
     steps[turn.step] = {
       occurrence,
       cause: causeOf(turn, process),

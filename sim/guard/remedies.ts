@@ -1,0 +1,7 @@
+// What an actor's handler should use instead of each source of nondeterminism.
+export const CLOCK = 'use context.nowMs() or context.wallMs()';
+export const TIMER = 'use context.setTimer()';
+export const RANDOM = 'use context.random(purpose)';
+export const IDENTITY = 'use context.uniqueId()';
+export const IO = 'use context.startWork() or context.storage';
+export const QUEUE = 'send a message to context.self';

@@ -1,0 +1,261 @@
+import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { actorPathOf, addressOf, localEdgeOf, nodeOf, type NodeId } from '../../../runtime/actor/address.js';
+import type { DeadLetter } from '../../../runtime/actor/dead-letter.js';
+import type { Envelope } from '../../../runtime/actor/envelope.js';
+import { dropGuests, startGuests, stopGuests } from '../../../runtime/actor/guests.js';
+import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
+import { required } from '../../../runtime/assert.js';
+import { DeadLetterNotices } from '../../../runtime/node/dead-letter-notices.js';
+import type { NodeEvent } from '../../../runtime/node/node-options.js';
+import type { Calendar, NodePorts, WorkPort } from '../../../runtime/ports.js';
+import type { Embedding } from '../../world/host/machine.js';
+import { onHost } from '../globals.js';
+import { PROCESS_ACTOR } from '../../process-nodes.js';
+import type { Device, OperatingSystem, Process } from '../process.js';
+import { Inbox, type Origin } from './inbox.js';
+import { isKeepAlive, Peers } from './peers.js';
+
+/** The process's side of its node. Every method is called in a turn of the process. */
+export interface GuestListener {
+  readonly work: WorkPort;
+  /** Gets a message for a local client, or the reply to an `ask`. */
+  take(envelope: Envelope): void;
+  lost(letter: DeadLetter): void;
+  /** Undefined if the program does not listen, because each observation would cost a turn. */
+  readonly observed: ((record: ObservedRecord) => void) | undefined;
+  report(event: NodeEvent): void;
+  halted(reason: string): void;
+}
+
+/** What a node remembers of its earlier processes. */
+export class GuestHistory implements Device {
+  /** Whether a process has imported `orrery/node`. */
+  expectsGuests = false;
+  /** Whether a process has called `startNode` since the node came up. */
+  hasGuests = false;
+  /** Whether the guests have halted. The process is then expected to exit with an error. */
+  hasHalted = false;
+  dataDirectory: string | undefined;
+
+  crash(): void {
+    this.hasGuests = this.hasHalted = false;
+  }
+}
+
+/** After its actors have halted, the process has this long to react. Then its node goes down. */
+const HALT_GRACE_US = 1000;
+
+/**
+ * Runs the actors that a process passes to `startNode` on the simulator's kernel, for one incarnation of the node.
+ * Their messages for peers go over the simulated network, and their other outputs go to the process.
+ */
+export class Guests implements Embedding {
+  readonly packages: Embedding['packages'];
+  readonly inbox: Inbox;
+  readonly peers: Peers;
+  #ports: NodePorts | undefined;
+  /** The guests' process, while they run. */
+  #running: Process | undefined;
+  #listener: GuestListener | undefined;
+  #roots: ReadonlySet<string> = new Set();
+  /** Set while the process's globals are installed for its actors. */
+  #restoreGlobals: (() => void) | undefined;
+  #actorInTurn = '';
+  /** Set from a halt until the end of that event, when the runtime is off the stack and the guests can be removed. */
+  #isHalting = false;
+  /** The nodes that are not peers, and for which a dropped message has been reported. */
+  readonly #strangers = new Set<NodeId>();
+  readonly #deadLetters = new DeadLetterNotices((event) => this.#report(event));
+
+  constructor(
+    private readonly system: OperatingSystem,
+    packagesFor: (system: OperatingSystem, guests: Guests) => Embedding['packages'],
+  ) {
+    this.inbox = new Inbox(system);
+    this.peers = new Peers(system);
+    this.packages = packagesFor(system, this);
+  }
+
+  /** Call it in a turn of the process. The guests end when the process does. */
+  start(process: Process, specs: readonly ActorSpec[], listener: GuestListener): void {
+    const { host } = this.system;
+    const actors = host.actors();
+    this.#roots = new Set(specs.map(({ name }) => name));
+    this.#listener = listener;
+    this.#running = process;
+    this.system.device(GuestHistory).hasGuests = true;
+    process.onDispose(() => {
+      this.#returnGlobals();
+      if (this.#running !== undefined) dropGuests(actors);
+      this.#running = undefined;
+    });
+    startGuests(
+      actors,
+      specs.map((spec) => host.watchActor?.(spec) ?? spec),
+    );
+    this.peers.keepAlive(() => this.#running !== undefined);
+  }
+
+  /** Calls the guests' `stopping` handlers after this turn, and then `stopped` in the process. */
+  stop(stopped: () => void): void {
+    this.system.host.callActors(0, (actors) => {
+      if (this.#running !== undefined) stopGuests(actors);
+      this.#running = undefined;
+      this.inbox.post('the node has stopped', stopped);
+    });
+  }
+
+  /** Sends a message of the process to an actor on this node or on a peer. */
+  send(envelope: Envelope): void {
+    const { host } = this.system;
+    const sent = { ...envelope, causeStep: host.step() };
+    this.system.whenUnblocked(() => {
+      if (nodeOf(sent.to) === host.node) host.deliver(sent);
+      else required(this.#ports, "the node's ports").network.send(sent);
+    });
+  }
+
+  /** Records what a guest's handler prints. */
+  #narrate(observation: Observation): void {
+    const { node, incarnation, step, lamport } = this.system.host.actors();
+    this.#ports?.narrate?.({ node, incarnation, step, atUs: 0, actor: this.#actorInTurn, lamport, observation });
+  }
+
+  wrapPorts(ports: NodePorts): NodePorts {
+    this.#ports = ports;
+    const work = (cause: string, call: (port: WorkPort) => void): void => this.#post(cause, ({ work }) => call(work));
+    return {
+      ...ports,
+      calendar: onHostCalendar(ports.calendar),
+      guard: {
+        enter: (node, actor, step) => {
+          this.#startTurn(actor);
+          ports.guard?.enter(node, actor, step);
+        },
+        leave: () => ports.guard?.leave(),
+      },
+      network: { send: (envelope) => this.#route(envelope, ports) },
+      work: {
+        start: (id, kind, input) =>
+          this.#listener
+            ? work(`${kind} work`, (port) => port.start(id, kind, input))
+            : ports.work.start(id, kind, input),
+        cancel: (id) => (this.#listener ? work('work is cancelled', (port) => port.cancel(id)) : ports.work.cancel(id)),
+        abort: (id) => (this.#listener ? work('work is aborted', (port) => port.abort?.(id)) : ports.work.abort?.(id)),
+      },
+      observe: (record) => {
+        ports.observe(record);
+        if (this.#listener?.observed !== undefined && this.#isGuest(record.actor))
+          this.#post(`observed ${record.observation.type}`, ({ observed }) => observed?.(record));
+      },
+      diagnose: (failure) => {
+        ports.diagnose?.(failure);
+        if (this.#isGuest(failure.actor)) this.#report({ type: 'actor-failed', ...failure });
+      },
+      warn: (warning, isBug) => {
+        ports.warn?.(warning, isBug);
+        this.#report({ type: 'actor-warning', ...warning });
+      },
+      deadLetter: (letter) => {
+        if (this.#isProcessClient(letter.from)) return this.#post('dead letter', (listener) => listener.lost(letter));
+        ports.deadLetter?.(letter);
+        if (this.#running !== undefined) this.#deadLetters.note(letter);
+      },
+      halted: (reason) => (this.#running === undefined ? ports.halted(reason) : this.#halt(reason, ports)),
+    };
+  }
+
+  /** Takes the replies to the process's asks, and the messages that the real transport would not deliver. */
+  intercept(envelope: Envelope): boolean {
+    const { host } = this.system;
+    const isForProcess = actorPathOf(envelope.to) === PROCESS_ACTOR;
+    const isKept = isKeepAlive(envelope, host.node);
+    if (isForProcess && !isKept) return false;
+    const sender = nodeOf(envelope.from);
+    const isAdmitted = this.#running !== undefined && (this.peers.has(sender) || !host.nodes.includes(sender));
+    if (isAdmitted) this.peers.noteReceived(envelope);
+    if (isKept) return true;
+    if (isAdmitted && this.#isProcessClient(envelope.to)) this.#passToProcess(envelope);
+    else if (isAdmitted || !this.system.device(GuestHistory).expectsGuests || this.#isResident(envelope)) return false;
+    else this.#ports?.deadLetter?.({ reason: 'not-up', detail: '', ...envelope });
+    return true;
+  }
+
+  afterEvent(): void {
+    this.#returnGlobals();
+    if (this.#isHalting) dropGuests(this.system.host.actors());
+    this.#isHalting = false;
+  }
+
+  /** A guest sees its process's globals, such as `process.env`. They stay installed until the process or the simulator runs. */
+  #startTurn(actor: string): void {
+    this.#actorInTurn = actor;
+    if (this.#running !== undefined && this.#isGuest(actor))
+      this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
+    else this.#returnGlobals();
+  }
+
+  #route(envelope: Envelope, ports: NodePorts): void {
+    if (!this.#isGuest(actorPathOf(envelope.from))) return ports.network.send(envelope);
+    const peer = nodeOf(envelope.to);
+    const { host } = this.system;
+    if (peer === localEdgeOf(host.node)) return this.#passToProcess(envelope);
+    if (!this.peers.has(peer) && host.nodes.includes(peer)) {
+      if (this.#strangers.has(peer)) return;
+      this.#strangers.add(peer);
+      return this.#report({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
+    }
+    this.peers.noteSent(envelope);
+    ports.network.send(envelope);
+  }
+
+  #passToProcess(envelope: Envelope): void {
+    this.#post(`${envelope.message.type} from ${envelope.from}`, (listener) => listener.take(envelope), envelope);
+  }
+
+  #report(event: NodeEvent): void {
+    this.#post(event.type, (listener) => listener.report(event));
+  }
+
+  #post(cause: string, call: (listener: GuestListener) => void, origin?: Origin): void {
+    const listener = this.#listener;
+    if (listener !== undefined) this.inbox.post(cause, () => call(listener), origin);
+  }
+
+  #halt(reason: string, ports: NodePorts): void {
+    this.#running = undefined;
+    this.#isHalting = this.system.device(GuestHistory).hasHalted = true;
+    this.#post('the node has halted', (listener) => listener.halted(reason));
+    this.system.host.callActors(HALT_GRACE_US, () => ports.halted(reason));
+  }
+
+  #returnGlobals(): void {
+    this.#restoreGlobals?.();
+    this.#restoreGlobals = undefined;
+  }
+
+  #isGuest(actorPath: string): boolean {
+    return this.#roots.size > 0 && this.#roots.has(actorPath.split('/', 1)[0] ?? '');
+  }
+
+  /** Whether a message is for an actor that the scenario has put on this node. */
+  #isResident({ to }: Envelope): boolean {
+    const path = actorPathOf(to);
+    return !this.#isGuest(path) && this.system.host.actors().actorPaths().includes(path);
+  }
+
+  /** Whether an address belongs to a local client or to `RunningNode.ask`. */
+  #isProcessClient(address: string): boolean {
+    const { node } = this.system.host;
+    return nodeOf(address) === localEdgeOf(node) || address.startsWith(addressOf(node, '$ask-'));
+  }
+}
+
+/** The calendar keeps its formats for all runs, so it must not use a process's `Intl`. */
+function onHostCalendar(calendar: Calendar): Calendar {
+  return {
+    zoneDataVersion: calendar.zoneDataVersion,
+    nextTick: (...asked) => onHost(() => calendar.nextTick(...asked)),
+    findFault: (...asked) => onHost(() => calendar.findFault(...asked)),
+  };
+}

@@ -1,0 +1,59 @@
+import { addressOf, nodeOf, type NodeId } from '../../../runtime/actor/address.js';
+import type { Envelope } from '../../../runtime/actor/envelope.js';
+import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
+import { PROCESS_ACTOR } from '../../process-nodes.js';
+import type { OperatingSystem } from '../process.js';
+
+const KEEP_ALIVE = { type: 'keep-alive' };
+const KEEP_ALIVE_US = DEFAULT_LIMITS.keepAliveMs * 1000;
+const SILENCE_US = KEEP_ALIVE_US * DEFAULT_LIMITS.maxSilentKeepAlives;
+
+export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
+  return message.type === KEEP_ALIVE.type && to === addressOf(node, PROCESS_ACTOR);
+}
+
+/** The simulated network has no connections. A peer counts as connected while its messages or keep-alives arrive. */
+export class Peers {
+  #ids: ReadonlySet<NodeId> = new Set();
+  /** In the time of the run. */
+  readonly #heardUs = new Map<NodeId, number>();
+  readonly #sentSinceKeepAlive = new Set<NodeId>();
+
+  constructor(private readonly system: OperatingSystem) {}
+
+  /** Call it in a turn of the process. */
+  set(ids: readonly NodeId[]): void {
+    this.#ids = new Set(ids);
+  }
+
+  has(peer: NodeId): boolean {
+    return this.#ids.has(peer);
+  }
+
+  isConnectedTo(peer: NodeId): boolean {
+    return this.has(peer) && this.#nowUs - (this.#heardUs.get(peer) ?? -Infinity) < SILENCE_US;
+  }
+
+  noteReceived({ from }: Envelope): void {
+    this.#heardUs.set(nodeOf(from), this.#nowUs);
+  }
+
+  noteSent({ to }: Envelope): void {
+    this.#sentSinceKeepAlive.add(nodeOf(to));
+  }
+
+  /** Sends keep-alives to the peers that get no other messages, for as long as `isUp` returns true. */
+  keepAlive(isUp: () => boolean): void {
+    if (!isUp()) return;
+    const { host, loop } = this.system;
+    for (const peer of this.#ids) {
+      if (!this.#sentSinceKeepAlive.delete(peer) && host.nodes.includes(peer))
+        host.send(addressOf(peer, PROCESS_ACTOR), KEEP_ALIVE);
+    }
+    loop.after(KEEP_ALIVE_US, KEEP_ALIVE.type, () => this.keepAlive(isUp));
+  }
+
+  get #nowUs(): number {
+    return this.system.host.timeAfterUs(0);
+  }
+}
