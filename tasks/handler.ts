@@ -5,6 +5,8 @@ import {
   handlerOptionsType,
   hasOptionsOf,
   isChildRunId,
+  isUndoId,
+  jsonLength,
   missingOptions,
   missingOrder,
   namespaceOf,
@@ -12,10 +14,10 @@ import {
   OF_OTHER_WORK,
   optionsOf,
   validateLimitCount,
+  withPlaceholders,
   WORKFLOW_SUFFIX,
   type HandlerOptions,
   type Shard,
-  type StoredValue,
   type WorkInput,
 } from '../scheduler/model/index.js';
 import { HANDLER, STRIPPED, WORK } from '../service/executors/function/context-keys.js';
@@ -28,14 +30,17 @@ import { thrownText } from '../service/process/user-code.js';
 import { PermanentFailure } from './errors.js';
 import {
   copyOf,
+  inputIdOf,
   inputOfWork,
   invalidInput,
   isRepeatable,
   parseInput,
   parserOf,
   settledInput,
+  strippedInput,
   VARIES,
   VARIES_BETWEEN_STEPS,
+  withRecordedDefaults,
 } from './input.js';
 import type { SubmittingClient } from './requests.js';
 import { definitionOf, type TaskOptions } from './task-options.js';
@@ -48,7 +53,7 @@ import { definitionOf, type TaskOptions } from './task-options.js';
  * - `stepsBefore` is set only for a step of a workflow, and `failure` only for an `onFailure` notification.
  * - `nominalMs` is the due time of a scheduled run, and otherwise 0.
  *
- * They set `context[STRIPPED]` to the input without the fields that the schema strips. The finished run stores that.
+ * They set `context[STRIPPED]` to the input with a placeholder for each field that the schema strips.
  */
 
 /** Tells a handler about its attempt. `Checkpoint` is the type of the values that the handler passes to `progress`. */
@@ -265,31 +270,39 @@ function isWellFormed(options: HandlerOptions): boolean {
   return handlerOptionsType.check(options, 'options') === undefined;
 }
 
-/** Wraps a function so that it receives the schema's output. */
-export function parsingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
+/** A step's record must keep its room for the input and for the results of earlier steps. */
+const DEFAULTS_LENGTH = 65_536;
+
+/** Wraps a function so that it receives the schema's output. `name` is that of the schema's task or workflow. */
+export function parsingInput(name: string, schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
   if (schema === undefined) return work;
   return async (input, context) => {
     const run = context[WORK];
-    const stored = inputOfWork(run);
-    // Only a run with its own stored input can be amended. A step shares its workflow's input, and the input of a
-    // failure notification is not stored.
-    const isAmendable = run?.options !== undefined && (run.stepsBefore ?? run.failure) === undefined;
-    // A run with `idempotencyKey` has taken over the key of the run that it retries.
-    const reason = whyNoDefaultMayBeDrawn(run);
-    if (reason !== undefined && !(await isRepeatable(() => parseInput(schema, copyOf(input), stored))))
-      throw new PermanentFailure(reason);
-    const isKeyNew = context.attempt === 1 && run?.idempotencyKey === undefined;
-    const parsed = isAmendable
-      ? await pinnedOutput(schema, stored, isKeyNew, context)
-      : await parseInput(schema, input, stored);
+    const parse = (): ReturnType<typeof parseInput> => parseInput(schema, copyOf(input), inputOfWork(run));
+    const inputId = (): string => inputIdOf(name, input, context.executionId);
+    const recorded = run?.defaults?.find((drawn) => drawn.inputId === inputId());
+    const reason = recorded === undefined ? whyNoDefaultMayBeDrawn(run) : undefined;
+    if (reason !== undefined && !(await isRepeatable(parse))) throw new PermanentFailure(reason);
+    const isAmendable = run?.options !== undefined;
+    // A step shares its workflow's input, and the input of a failure notification is not stored.
+    const hasOwnInput = isAmendable && (run.stepsBefore ?? run.failure) === undefined;
+    const parsed = await (hasOwnInput ? pinnedOutput(schema, run, context) : parse());
     if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
-    return work(parsed.value as never, context);
+    if (hasOwnInput) return work(parsed.value as never, context);
+    // Store the defaults beside the input before the first call, so that every attempt gets the same ones.
+    const { output, drawn } = withRecordedDefaults(input, parsed.value, recorded);
+    if (isAmendable && drawn && jsonLength(drawn) <= DEFAULTS_LENGTH)
+      throw amending({ defaults: { ...drawn, inputId: inputId() } });
+    return work(output as never, context);
   };
 }
 
-/** A step has nowhere to store a default, and the default of a retried child is stored with the earlier run. */
+/**
+ * Steps that start concurrently cannot agree on a random default, and that of a retried child is stored with the
+ * earlier run. A compensation may draw one, because refusing it would leave the effect of its step in place.
+ */
 function whyNoDefaultMayBeDrawn(run: WorkInput | undefined): string | undefined {
-  if (run?.stepsBefore !== undefined) return VARIES_BETWEEN_STEPS;
+  if (run?.stepsBefore !== undefined) return isUndoId(run.executionId) ? undefined : VARIES_BETWEEN_STEPS;
   if (run?.idempotencyKey === undefined || !isChildRunId(run.idempotencyKey)) return undefined;
   return 'schema: has a random default, which would differ from the one in the earlier run of this child; check the effects of that run, and name its call in repeat';
 }
@@ -303,10 +316,12 @@ function whyNoDefaultMayBeDrawn(run: WorkInput | undefined): string | undefined 
  */
 async function pinnedOutput(
   schema: StandardSchemaV1,
-  stored: StoredValue,
-  isKeyNew: boolean,
+  run: WorkInput,
   context: FunctionContext,
 ): Promise<StandardSchemaV1.Result<unknown>> {
+  const stored = inputOfWork(run);
+  // A run with `idempotencyKey` has taken over the key of the run that it retries.
+  const isKeyNew = context.attempt === 1 && run.idempotencyKey === undefined;
   const minimal = await settledInput(parserOf(schema), stored, 'drop');
   if (minimal.issues !== undefined) return minimal;
   // The usual case: the stored input already gives a fixed output, and has nothing to strip.
@@ -317,21 +332,13 @@ async function pinnedOutput(
   const { pinned, output } = settled;
   if (pinned === undefined && !isKeyNew) throw new PermanentFailure(VARIES);
   if (pinned !== undefined && pinned !== stored) throw amending({ input: pinned });
-  context[STRIPPED] = minimal.pinned;
+  context[STRIPPED] = minimal.pinned && withPlaceholders(minimal.pinned, stored);
   return { value: output };
 }
 
 /** Wraps a durable function or a step, so that its finished run does not keep the fields that the schema strips. */
 export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
   if (schema === undefined) return work;
-  const strip = async (context: FunctionContext): Promise<void> => {
-    if (context[WORK]?.options === undefined) return;
-    const stored = inputOfWork(context[WORK]);
-    // The function has done its work, so a schema that throws must not change the outcome.
-    const settled = await settledInput(parserOf(schema), stored, 'drop').catch(() => undefined);
-    if (settled !== undefined && settled.issues === undefined && settled.stripped !== stored)
-      context[STRIPPED] = settled.stripped;
-  };
   return async (input, context) => {
     let isUnfinished = false;
     try {
@@ -342,15 +349,21 @@ export function strippingInput(schema: StandardSchemaV1 | undefined, work: TaskF
       isUnfinished = 'seen' in (ClassifiedFailure.resultIn(error)?.durable ?? {});
       throw error;
     } finally {
-      if (!isUnfinished) await strip(context);
+      const run = context[WORK];
+      if (!isUnfinished && run?.options !== undefined)
+        context[STRIPPED] = await strippedInput(schema, inputOfWork(run));
     }
   };
 }
 
 /** Like `parsingInput`, for a handler. A handler can also be a step of a workflow, whose input is not amended. */
-export function withHandlerSchema(schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
+export function withHandlerSchema(
+  name: string,
+  schema: StandardSchemaV1 | undefined,
+  work: TaskFunction,
+): TaskFunction {
   if (schema === undefined) return work;
-  const parsing = parsingInput(schema, work);
+  const parsing = parsingInput(name, schema, work);
   const asStep = strippingInput(schema, parsing);
   return (input, context) => (context[WORK]?.stepsBefore === undefined ? parsing : asStep)(input, context);
 }

@@ -1,9 +1,19 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
-import { ABSENT_INPUT, LIMITS, storedValue, type StoredValue, type WorkInput } from '../scheduler/model/index.js';
+import {
+  ABSENT_INPUT,
+  expandedValue,
+  LIMITS,
+  PLACEHOLDER,
+  placeholdersIn,
+  storedValue,
+  withPlaceholders,
+  type StoredValue,
+  type WorkInput,
+} from '../scheduler/model/index.js';
 import { decodeValue } from '../service/values/decode.js';
 import { encodeValue, pathOf, UnstorableValue, type EncodeOptions } from '../service/values/encode.js';
 import { PermanentFailure, TaskRejected } from './errors.js';
-import { plainEqual } from '../runtime/schema/plain-value.js';
+import { fingerprintOf, plainEqual } from '../runtime/schema/plain-value.js';
 
 /** An option that validates the input of a task or workflow, and determines the input's TypeScript type. */
 export interface SchemaOption<Schema extends StandardSchemaV1> {
@@ -97,12 +107,37 @@ export function invalidInput(issues: readonly StandardSchemaV1.Issue[]): Permane
   return new PermanentFailure(describe(issues), { cause: issues });
 }
 
+const WAS_REMOVED =
+  'was removed when the run ended, because the schema did not have this field then; retry this run with the whole input, after a forced cancellation if it is paused';
+
+/** Parses the decoded input. It is invalid if the schema reads a field of which only the placeholder is left. */
+export async function parseInput(
+  schema: StandardSchemaV1,
+  input: unknown,
+  stored: StoredValue,
+): Promise<StandardSchemaV1.Result<unknown>> {
+  const parsed = await parseAsGiven(schema, input, stored);
+  const removed = placeholdersIn(expandedValue(stored).value);
+  if (removed.length === 0) return parsed;
+  const isRead = (path: Path): boolean =>
+    parsed.issues?.some((issue) => keysOf(issue).join() === path.join()) ?? hasPart(parsed, ['value', ...path]);
+  const read = removed.filter(isRead);
+  // A transform may have moved the field.
+  const isMoved = parsed.issues === undefined && JSON.stringify(storedOrNull(parsed.value)).includes(PLACEHOLDER);
+  const needed = read.length === 0 && isMoved ? removed : read;
+  return needed.length === 0 ? parsed : { issues: needed.map((path) => ({ path, message: WAS_REMOVED })) };
+}
+
+function hasPart(value: unknown, path: Path): boolean {
+  return path.reduce((outer, name): unknown => Reflect.get(Object(outer), name), value) !== undefined;
+}
+
 /**
- * Parses the decoded input. A schema should accept the stored form of every input that it accepted as given. But
+ * A schema should accept the stored form of every input that it accepted as given. But
  * storing turns undefined into null, and drops undefined fields: `{ note: undefined }` comes back as `{}`. So if the
  * schema rejects the input, this puts those fields back, or tries the other of null and undefined.
  */
-export async function parseInput(
+async function parseAsGiven(
   schema: StandardSchemaV1,
   input: unknown,
   { value, types }: StoredValue,
@@ -123,11 +158,12 @@ function hasUndefinedField(types: StoredValue['types']): boolean {
     : types === ABSENT_INPUT.types;
 }
 
+function keysOf({ path = [] }: StandardSchemaV1.Issue): PropertyKey[] {
+  return Array.from(path, (segment) => (typeof segment === 'object' ? segment.key : segment));
+}
+
 function describe(issues: readonly StandardSchemaV1.Issue[]): string {
-  const shown = issues.slice(0, ISSUES_SHOWN).map(({ path = [], message }) => {
-    const keys = Array.from(path, (segment) => (typeof segment === 'object' ? segment.key : segment));
-    return `${pathOf('input', keys)}: ${message}`;
-  });
+  const shown = issues.slice(0, ISSUES_SHOWN).map((issue) => `${pathOf('input', keysOf(issue))}: ${issue.message}`);
   return [...shown, ...(issues.length > ISSUES_SHOWN ? [`and ${issues.length - ISSUES_SHOWN} more`] : [])].join('; ');
 }
 
@@ -182,10 +218,40 @@ export async function settledInput(
   }
 }
 
+/** The input with a placeholder for each field that the schema strips. Undefined if there is none, or parsing fails. */
+export async function strippedInput(schema: StandardSchemaV1, given: StoredValue): Promise<StoredValue | undefined> {
+  const settled = await settledInput(parserOf(schema), given, 'drop').catch(() => undefined);
+  if (settled === undefined || settled.issues !== undefined || settled.stripped === given) return undefined;
+  return withPlaceholders(settled.stripped, given);
+}
+
 /** Whether an input gives the same output at every parse. */
 export async function isRepeatable(parse: () => ReturnType<Parse>): Promise<boolean> {
   for (let tries = 0; tries < TRIES; tries++) if (isSame(await parse(), await parse())) return true;
   return false;
+}
+
+/** Identifies a schema and its input. An input whose state is partly hidden belongs to the run `runId` alone. */
+export function inputIdOf(schemaName: string, input: unknown, runId: string): string {
+  return fingerprintOf([schemaName, storedOrNull(input), hasHiddenState(input) ? runId : '']);
+}
+
+/**
+ * Puts the `recorded` values in the places where the schema has added to the input. If some place has none yet, also
+ * returns what to record (`drawn`): the values by path.
+ */
+export function withRecordedDefaults(
+  input: unknown,
+  output: unknown,
+  recorded: StoredValue | undefined,
+): { readonly output: unknown; readonly drawn?: StoredValue | null } {
+  const adds = editsBetween(input, output, []).filter((edit) => 'value' in edit && !hasHiddenState(edit.value));
+  if (adds.length === 0) return { output };
+  const known = recorded === undefined ? {} : (decodeValue(recorded.value, recorded.types, true) as Fields);
+  const values = { ...Object.fromEntries(adds.map(({ path, value }) => [JSON.stringify(path), value])), ...known };
+  const edits = adds.map(({ path }) => ({ path, value: values[JSON.stringify(path)] }));
+  const isRecorded = Object.keys(values).length === Object.keys(known).length;
+  return { output: applied(copyOf(output), edits), ...(!isRecorded && { drawn: storedOrNull(values) }) };
 }
 
 /** Copies the data of an input, because a transform may change its argument. Other class instances are shared. */

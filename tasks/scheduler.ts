@@ -157,7 +157,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
   ): Task<unknown, unknown> {
     const { name, options, schema } = readTask(task, given);
     requireHandler(name, handler);
-    this.#register(name, pausingDurableRuns(name, withHandlerSchema(schema, taskFunctionOf(handler))), options);
+    this.#register(name, pausingDurableRuns(name, withHandlerSchema(name, schema, taskFunctionOf(handler))), options);
     return new Task(name, options, this.#submitter, schema, undefined, 'handler');
   }
 

@@ -2,8 +2,10 @@ import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from './fields.js';
 import { inNamespace } from './namespaces/names.js';
+import type { RunRecord } from './run/records.js';
 import { ownLimitsOf, withLimit } from './start-limit.js';
 import { DEFAULT_RETRY, optionFields, type Retry, type TaskDefinition } from './task.js';
+import { defaultsFields } from './workflow/steps.js';
 
 /*
  * The options that a handler was registered with apply wherever a run has the default (decision 0116). The API actor
@@ -21,8 +23,16 @@ export const inputType = t.object({ value: t.plain, types: t.optional(t.plain) }
 export const amendmentType = t.object({
   options: t.optional(handlerOptionsType),
   input: t.optional(inputType),
+  defaults: t.optional(t.object(defaultsFields)),
 });
 export type Amendment = Infer<typeof amendmentType>;
+
+/** Stores the defaults of an amendment, in place of any that the run has for the same input. */
+export function withDefaults(run: RunRecord, defaults: Amendment['defaults']): RunRecord {
+  if (defaults === undefined) return run;
+  const others = run.defaults?.filter(({ inputId }) => inputId !== defaults.inputId) ?? [];
+  return { ...run, defaults: [...others, { ...defaults, runId: run.executionId }] };
+}
 
 const NAMES = Object.freeze(Object.keys(optionFields) as OptionName[]);
 const DEFAULTS: HandlerOptions = Object.freeze({

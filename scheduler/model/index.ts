@@ -162,3 +162,4 @@ export {
   type Amendment,
   type HandlerOptions,
 } from './handler-options.js';
+export { PLACEHOLDER, placeholdersIn, withPlaceholders } from './workflow/sub-workflows.js';

@@ -1,5 +1,5 @@
-import { plainEqual } from '../../runtime/schema/plain-value.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { hasStarted } from '../model/run/attempt-effect.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
@@ -10,6 +10,7 @@ import type { RequestOf } from '../requests/messages.js';
 import { randomStream } from '../../runtime/random.js';
 import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
 import { firstRunIdOf, isChildRunId } from '../model/durable/durable-run.js';
+import { isSameExceptRemoved } from '../model/workflow/sub-workflows.js';
 
 /* A retry resumes a failed compensation, continues the run, or starts afresh. */
 
@@ -57,7 +58,7 @@ export function hasUsedKey(run: RunRecord): boolean {
 
 /** A corrected command, address or header is still the same work. */
 export function hasSameInput(left: { executor: Executor }, right: { executor: Executor }): boolean {
-  return plainEqual(inputIn(withExpandedInput(left).executor), inputIn(withExpandedInput(right).executor));
+  return isSameExceptRemoved(inputIn(withExpandedInput(left).executor), inputIn(withExpandedInput(right).executor));
 }
 
 export function lacksInput({ executor }: TaskDefinition): boolean {

@@ -1,5 +1,6 @@
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
 import { mayHaveHappened } from '../model/run/attempt-effect.js';
@@ -7,7 +8,15 @@ import { reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
 import { decode, type RunRecord } from '../model/run/records.js';
-import { openRunsOf, shortened, stepEndType, strippedFieldsType, type StepEnd } from '../model/workflow/steps.js';
+import {
+  defaultsFor,
+  drawnDefaultsType,
+  openRunsOf,
+  shortened,
+  stepEndType,
+  strippedFieldsType,
+  type StepEnd,
+} from '../model/workflow/steps.js';
 import { jsonLength, typedResult, type TypedResult } from '../model/values/value-types.js';
 import { expandedResult } from '../model/values/opaque.js';
 
@@ -19,6 +28,7 @@ export const workflowEventType = t.variants({
     endedMs: t.int,
     keptBytes: t.optional(t.int),
     strippedFields: t.optional(t.array(strippedFieldsType)),
+    defaults: t.optional(t.array(drawnDefaultsType)),
   },
   /** Written when a workflow run ends while some steps are still open. The conductor then cancels those steps. */
   'run-ended': { open: t.array(t.string) },
@@ -28,6 +38,7 @@ type WorkflowEvent = Infer<typeof workflowEventType>;
 /** The events to write when a run ends. Empty unless the run is a workflow or one of its steps. */
 export function eventsOnEnd(after: RunRecord): readonly Operation[] {
   const { executionId, steps, stepsBefore, strippedFields, finishedMs: endedMs } = after;
+  const defaults = after.defaults?.filter(({ runId }) => runId === executionId);
   if (stepsBefore !== undefined)
     return [
       putEvent(executionId, {
@@ -35,6 +46,7 @@ export function eventsOnEnd(after: RunRecord): readonly Operation[] {
         end: endOf(after),
         endedMs,
         ...(strippedFields && { strippedFields }),
+        ...(defaults?.[0] && { defaults }),
       }),
     ];
   const open = openRunsOf(executionId, steps ?? []);
@@ -47,18 +59,37 @@ export function stepEndedEvent(runId: string, end: StepEnd, endedMs: number): Op
 
 /** The workflow's record must keep its room for results. */
 const STRIPPED_FIELDS_LENGTH = 16_384;
+/** Each step gets a copy of the defaults. */
+const DEFAULTS_LENGTH = 4_096;
 
-/** Adds the fields that the steps in `events` have stripped to their running workflow. */
-export function withStrippedFields(run: RunRecord, events: readonly KeyValue[]): RunRecord {
-  let all = run.strippedFields ?? [];
-  for (const entry of events) {
+type StepEnded = Extract<WorkflowEvent, { readonly kind: 'step-ended' }>;
+
+/** Adds what the steps in `events` have learned from their schemas to their running workflow. */
+export function withSchemaReports(run: RunRecord, events: readonly KeyValue[]): RunRecord {
+  return events.reduce((before, entry) => {
     const event = decode(workflowEventType, entry)?.value;
-    for (const fields of event?.kind === 'step-ended' ? (event.strippedFields ?? []) : []) {
-      const isNew = all.every(({ inputId }) => inputId !== fields.inputId);
-      if (isNew && jsonLength([...all, fields]) <= STRIPPED_FIELDS_LENGTH) all = [...all, fields];
-    }
+    return event?.kind === 'step-ended' ? withDefaults(withStrippedFields(before, event), event) : before;
+  }, run);
+}
+
+function withStrippedFields(run: RunRecord, { end, strippedFields = [] }: StepEnded): RunRecord {
+  // The step that failed may have a newer schema than the earlier steps, and a retry needs the fields that it reads.
+  let all = end.state === 'FAILED' ? [] : (run.strippedFields ?? []);
+  for (const fields of strippedFields) {
+    const isNew = all.every(({ inputId }) => inputId !== fields.inputId);
+    if (isNew && jsonLength([...all, fields]) <= STRIPPED_FIELDS_LENGTH) all = [...all, fields];
   }
-  return all.length === 0 ? run : { ...run, strippedFields: all };
+  return all.length === 0 && run.strippedFields === undefined ? run : { ...run, strippedFields: all };
+}
+
+function withDefaults(run: RunRecord, { defaults = [] }: StepEnded): RunRecord {
+  let all = run.defaults ?? [];
+  for (const drawn of defaults) {
+    const known = defaultsFor(all, drawn.runId).find(({ inputId }) => inputId === drawn.inputId);
+    const isNew = known === undefined || !plainEqual(known.value, drawn.value);
+    if (isNew && jsonLength([...all, drawn]) <= DEFAULTS_LENGTH) all = [...all, drawn];
+  }
+  return all.length === 0 ? run : { ...run, defaults: all };
 }
 
 /** Adds the size of a step's result to the event among the `operations` that end the step. */
@@ -80,7 +111,8 @@ export function endOf({ state, result, resultTypes, history, snooze }: RunRecord
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...stillRunning };
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
-  const isUncertain = snooze !== undefined || history.some(mayHaveHappened);
+  // An amendment counts as a snooze, but has not called the handler.
+  const isUncertain = (snooze !== undefined && snooze.isUnstarted !== true) || history.some(mayHaveHappened);
   return { state, result: null, reason: shortened(reason), ...(isUncertain ? { isUncertain } : {}), ...stillRunning };
 }
 

@@ -76,7 +76,7 @@ function compensateStep(turn: Turn, scope: Scope, definition: Step, step: StepRu
   const notBeforeMs = step.isUncertain === true ? nowMs + leaseMs : nowMs;
   // Based on the step's own run id, so that the key stays the same when the workflow is retried under a new id.
   const idempotencyKey = undoId(step.executionId);
-  const record = runOf({ ...scope, id: executionId, outcomes }, undo, nowMs);
+  const record = runOf({ ...scope, id: executionId, outcomes }, undo, nowMs, step.executionId);
   started.add({ ...record, notBeforeMs, ...(idempotencyKey === executionId ? {} : { idempotencyKey }) });
   return { ...step, undo: { executionId, state: 'RUNNING', reason: '' } };
 }

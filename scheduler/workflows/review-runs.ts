@@ -11,7 +11,7 @@ import { decodePlaced, moveOn, putInPlace, type StoredPlaced } from '../store/pl
 import { decode } from '../model/run/records.js';
 import { cancelOpenSteps, cleanUpRun } from './cleanup.js';
 import { liveWorkersFor } from './fan-out/broadcasts.js';
-import { withStrippedFields, workflowEventType } from '../store/workflow-events.js';
+import { withSchemaReports, workflowEventType } from '../store/workflow-events.js';
 import {
   startWorkflowRun,
   isOverdue,
@@ -121,7 +121,7 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   if (entry === undefined) return cleanUpRun(context, state, runId, events);
   const before = decodePlaced(entry);
   if (before === undefined) return;
-  const run = withStrippedFields(before.value.execution, allEvents);
+  const run = withSchemaReports(before.value.execution, allEvents);
   cancelOpenSteps(context, state, run);
   const workers = liveWorkersFor(context, state, runId);
   const timeouts = new Timeouts(nowMs, Math.floor(context.nowMs() - state.steadySinceMs));

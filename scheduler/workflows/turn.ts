@@ -2,7 +2,7 @@ import { heartbeatOf, type Step } from '../model/task.js';
 import type { Demand } from '../model/routing/offer.js';
 import type { Room } from './record-space.js';
 import type { Scope } from './scope.js';
-import type { StepEnd, StepRun } from '../model/workflow/steps.js';
+import { defaultsFor, type StepEnd, type StepRun } from '../model/workflow/steps.js';
 import { isSurelyAfter } from '../clock/cluster-time-user.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
 import { newRun } from '../model/run/run.js';
@@ -109,10 +109,12 @@ export function runOfStep(scope: Scope, definition: Step, { isUncertain }: StepE
   };
 }
 
+/** `reversedId` is set for a compensation, and is the run id of its step. */
 export function runOf(
   { run, id, outcomes, route, element, elementTypes, shard }: Scope,
   work: Pick<Step, 'executor' | 'retry' | 'timeoutMs' | 'heartbeatMs' | 'leaseMs' | 'simulate'>,
   nowMs: number,
+  reversedId?: string,
 ): RunRecord {
   const { executor, retry, timeoutMs, leaseMs, simulate } = work;
   const { executionId, task, generation, nominalMs } = run;
@@ -154,5 +156,6 @@ export function runOf(
     ...(element === undefined ? {} : { element }),
     ...(elementTypes === undefined ? {} : { elementTypes }),
     ...(shard === undefined ? {} : { shard }),
+    ...(run.defaults === undefined ? {} : { defaults: defaultsFor(run.defaults, reversedId) }),
   };
 }

@@ -2,6 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   isTerminal,
+  PLACEHOLDER,
   stepRunId,
   withExpandedInput,
   type RunRecord,
@@ -144,7 +145,7 @@ function haveSameValues(left: Plain, right: Plain): boolean {
     return (
       left.length === right.length && left.every((item, index) => haveSameValues(item as Plain, right[index] as Plain))
     );
-  if (!isObject(left) || !isObject(right)) return plainEqual(left, right);
+  if (!isObject(left) || !isObject(right)) return left === PLACEHOLDER || plainEqual(left, right);
   return Object.entries(left).every(
     ([name, value]) => !Object.hasOwn(right, name) || haveSameValues(value ?? null, right[name] ?? null),
   );

@@ -7,7 +7,7 @@ import { inputChanges, inputRecord } from '../../service/journal/input-hash.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { encodeValue, pathOf } from '../../service/values/encode.js';
 import { PermanentFailure } from '../errors.js';
-import { invalidInput, isPlainObject, parseInput } from '../input.js';
+import { invalidInput, isPlainObject, parseInput, strippedInput } from '../input.js';
 
 /*
  * Every replay of a durable function must get the same input, but a schema can give another output each time. For
@@ -50,7 +50,7 @@ export async function stableInput(
   const recorded = snapshotIn(journal, raw);
   const parsed = await parse();
   // The run is a retried child, and its parent has passed another input than the one that the snapshot was made from.
-  if (recorded !== undefined && inputChanges(journal, given).at(-1) === true) {
+  if (recorded !== undefined && (await isNewInput(schema, given, journal))) {
     if (parsed.issues !== undefined) throw new InputConflict(invalidInput(parsed.issues).message);
     requireSameDefaults(recorded.data, snapshotOf(parsed.value).data, raw(), []);
     // With an empty journal, the call makes a new snapshot.
@@ -76,6 +76,16 @@ export async function stableInput(
   // Called only because it throws if a replay could not restore the output. The run then fails before its first step.
   withRecordedParts(snapshot.data, reparsed.value, []);
   return { input, records: [NEWER_FORMAT, ...records] };
+}
+
+/** The journal may have the hash of the failed run's input, which has lost the fields that the schema strips. */
+async function isNewInput(
+  schema: StandardSchemaV1,
+  given: StoredValue,
+  journal: readonly JournalRecord[],
+): Promise<boolean> {
+  const differs = (input: StoredValue): boolean => inputChanges(journal, input).at(-1) === true;
+  return differs(given) && differs((await strippedInput(schema, given)) ?? given);
 }
 
 /**

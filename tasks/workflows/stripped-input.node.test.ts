@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { Scheduler } from '../index.js';
 
-/* A producer without the schema has submitted a workflow. Its successful runs do not keep what the schema strips. */
+/* A producer without the schema has submitted a workflow. Its finished runs do not keep what the schema strips. */
 
 const password = 'correct-horse';
 const schema = z.object({ id: z.string(), at: z.date().optional() });
@@ -49,8 +49,8 @@ test.each(['SUCCEEDED', 'FAILED', 'CANCELLED'])('a workflow that ends as %s', as
   expect(await run.state()).toBe(state);
   const stripped = /correct-horse|expires/;
   expect(await record(`${run.id}+a`)).not.toMatch(stripped);
-  // So may a retry.
-  expect(stripped.test(await record(run.id))).toBe(state !== 'SUCCEEDED');
+  expect(await record(run.id)).not.toMatch(stripped);
+  if (state === 'FAILED') expect(await record(`${run.id}+b`)).not.toMatch(stripped);
 });
 
 test('a sharded task', async () => {

@@ -152,9 +152,11 @@ function workOf(
 }
 
 /** Wraps a step so that its functions receive the output of its workflow's schema. */
-export function withSchema(part: Part, schema: StandardSchemaV1 | undefined): Part {
+export function withSchema(part: Part, name: string, schema: StandardSchemaV1 | undefined): Part {
   const functions: Part['functions'] = (owner) =>
-    part.functions(owner).map((one) => (one.hasOwnInput ? one : { ...one, work: parsingInput(schema, one.work) }));
+    part
+      .functions(owner)
+      .map((one) => (one.hasOwnInput ? one : { ...one, work: parsingInput(name, schema, one.work) }));
   return { ...part, functions };
 }
 

@@ -331,7 +331,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
 
   /** Returns `this`, typed as `never` so that it fits the caller's return type. */
   #add(given: Part): never {
-    const part = withSchema(given, this.schema);
+    const part = withSchema(given, this.name, this.schema);
     for (const { name, work } of part.functions(this.name)) this.register(name, work);
     this.#parts.push(part);
     return this as never;

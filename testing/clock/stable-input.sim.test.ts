@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
+import { PermanentFailure } from '../../tasks/index.js';
 import { fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
@@ -62,7 +63,7 @@ describe.each(['by its task', 'by name', 'by a schedule', 'by a parent'])('a run
   });
 });
 
-test.each([1, 20_000])('a worker strips an input with %i characters only when its run succeeds', async (length) => {
+test.each([1, 20_000])('a worker strips an input with %i characters only when its run ends', async (length) => {
   const { scheduler } = await startedScheduler();
   const text = 'x'.repeat(length);
   const schema = z.object({ text: z.string() });
@@ -134,12 +135,141 @@ test('a sharded durable function may have a random transform, because it records
   expect(await (await sharded.submit({})).result()).toEqual([anyId, anyId]);
 });
 
-test('a failed run keeps the fields that were stripped, for a retry with a newer schema', async () => {
+describe('a run that does not succeed', () => {
+  const schema = z.object({ order: z.number() });
+  const once = { maxAttempts: 1 };
+
+  test.each(['fails', 'is large', 'times out', 'is cancelled', 'is durable'])('is stripped if it %s', async (how) => {
+    const { scheduler } = await startedScheduler();
+    const handler = () => (how === 'times out' ? new Promise((end) => setTimeout(end, 2_000)) : fail('down'));
+    const retry = how === 'is cancelled' ? { initialMs: 20_000 } : once;
+    const options = { schema: schema.extend({ text: z.string() }), retry, timeoutMs: 1_000 };
+    if (how === 'is durable') scheduler.durable('pay', (_input, run) => run.step('charge', handler), options);
+    else scheduler.handle('pay', handler, options);
+    const text = 'x'.repeat(how === 'is large' ? 20_000 : 1);
+    const run = await scheduler.task('pay').submit({ order: 1, text, password });
+    await scheduler.advance('5s');
+    expect(await run.cancel()).toBe(how === 'is cancelled');
+    expect(JSON.parse(await storedInputs(scheduler))).toEqual([
+      { order: 1, text, password: '[removed: not in the schema]' },
+    ]);
+  });
+
+  test.each([{}, { input: { order: 1, password } }])('keeps its key and its output in retry(%o)', async (options) => {
+    const { scheduler } = await startedScheduler();
+    const seen: unknown[] = [];
+    scheduler.handle('pay', (input, { idempotencyKey }) => seen.push([input, idempotencyKey]) < 2 && fail('down'), {
+      schema,
+      retry: once,
+    });
+    const run = await scheduler.task('pay').submit({ order: 1, password });
+    await scheduler.advance('1s');
+    await (await run.retry(options)).result();
+    expect(seen).toEqual([[{ order: 1 }, run.id], seen[0]]);
+  });
+
+  test('keeps its default if it is a durable child that was called by name', async () => {
+    const { scheduler } = await startedScheduler();
+    const ids: string[] = [];
+    const options = { schema: z.object({ id }), retry: once };
+    scheduler.durable('pay', (given, run) => run.step('charge', () => ids.push(given.id) < 2 && fail('lost')), options);
+    const order = scheduler.durable('order', (_input: null, run) =>
+      run.call('pay', scheduler.task('pay'), { password }),
+    );
+    const run = await order.submit(null);
+    await scheduler.advance('1s');
+    await (await run.retry()).result();
+    expect(ids).toEqual([anyId, ids[0]]);
+  });
+
+  test('does not start afresh if a retry has the input as it was submitted', async () => {
+    const { scheduler } = await startedScheduler();
+    scheduler.handle('pay', () => fail('down'), { schema: z.object({ id, order: z.number() }), retry: once });
+    const input = { order: 1, password };
+    const run = await scheduler.task('pay').submit(input);
+    const next = await scheduler.advance('1s').then(() => deployed(scheduler, () => null));
+    await expect(next.run(run.id).retry({ input })).rejects.toThrow('may be the same work');
+  });
+
+  test('gets a removed field back from the retry of a durable run', async () => {
+    const { scheduler } = await startedScheduler();
+    const define = (one: TestScheduler, own: z.ZodType, charge: () => unknown) =>
+      one.durable('pay', (given, run) => run.step('charge', charge).then(() => given), { schema: own, retry: once });
+    define(scheduler, schema, () => fail('down'));
+    const input = { order: 1, coupon: 'HALF' };
+    const run = await scheduler.task('pay').submit(input);
+    await scheduler.advance('1s');
+    const next = await deployed(scheduler, (one) => define(one, schema.extend({ coupon: z.string() }), () => null));
+    expect(await (await next.run(run.id).retry({ input })).result()).toEqual(input);
+  });
+
+  test('is not retried without a field that a newer schema needs', async () => {
+    const { scheduler } = await startedScheduler();
+    const older = schema.extend({ note: z.string() });
+    scheduler.handle('pay', () => fail('down'), { schema: older, retry: once });
+    const input = { order: 1, coupon: 'HALF', note: 'x'.repeat(500) };
+    const run = await scheduler.task('pay').submit(input);
+    await scheduler.advance('1s');
+    const newer = older.extend({ coupon: z.string().optional() });
+    const next = await deployed(scheduler, (one) =>
+      one.handle('pay', ({ coupon }, { idempotencyKey }) => [coupon, idempotencyKey], { schema: newer }),
+    );
+    const retry = await next.run(run.id).retry();
+    await expect(retry.result()).rejects.toThrow('input.coupon: was removed');
+    expect(await (await retry.retry({ input })).result()).toEqual(['HALF', run.id]);
+  });
+});
+
+test('the attempts of a failure notification share a default', async () => {
   const { scheduler } = await startedScheduler();
-  scheduler.handle('pay', () => fail('down'), { schema: z.object({ order: z.number() }), retry: { maxAttempts: 1 } });
-  await scheduler.task('pay').submit({ order: 1, coupon: 'HALF' });
-  await scheduler.advance('1m');
-  expect(await storedInputs(scheduler)).toContain('HALF');
+  const ids: string[] = [];
+  scheduler.handle('alert', (given) => ids.push(given.id) < 3 && fail('down'), { schema: z.object({ id }) });
+  await scheduler.handle('pay', () => fail('down'), { onFailure: { task: 'alert' } }).submit(null);
+  await scheduler.advance('10m');
+  expect(ids).toEqual([anyId, ids[0], ids[0]]);
+});
+
+describe('a default that reads the clock', () => {
+  const schema = z.object({ at: z.date().default(() => new Date()) });
+
+  test.each(['schedule', 'sub-workflow'])(
+    'is the same in all attempts, steps and compensations of a %s',
+    async (how) => {
+      const { scheduler } = await startedScheduler();
+      const seen: Date[] = [];
+      const pay = scheduler
+        .workflow('pay', { schema })
+        .step('charge', [], ({ at }) => seen.push(at) < 2 && fail('lost'), { undo: ({ at }) => seen.push(at) })
+        .step('ship', ['charge'], ({ at }) => seen.push(at) > 0 && fail('down'), { retry: { maxAttempts: 2 } });
+      const list = scheduler.workflow('order').step('list', [], () => [{}]);
+      if (how === 'schedule') await pay.schedule('soon', { cron: '@at 2030-01-01T00:00:05' }, {});
+      else await list.eachWorkflow('pay', 'list', pay).submit(null);
+      await scheduler.advance('1m');
+      expect(seen).toEqual(Array.from({ length: 5 }, () => seen[0]));
+    },
+  );
+
+  test('does not make a step that had no effect need its compensation', async () => {
+    const { scheduler } = await startedScheduler();
+    const calls: string[] = [];
+    const declined = () => Promise.reject(new PermanentFailure(`declined ${calls.push('charge')}`));
+    const pay = scheduler.workflow('pay', { schema }).step('charge', [], declined, { undo: () => calls.push('undo') });
+    await scheduler.workflow<object>('order').workflow('pay', [], pay).submit({});
+    await scheduler.advance('1m');
+    expect(calls).toEqual(['charge']);
+  });
+
+  test('is kept by a retry', async () => {
+    const { scheduler } = await startedScheduler();
+    const seen: Date[] = [];
+    const pay = scheduler
+      .workflow('pay', { schema })
+      .step('charge', [], ({ at }) => seen.push(at) < 2 && fail('lost'), { retry: { maxAttempts: 1 } });
+    const run = await scheduler.workflow<object>('order').workflow('pay', [], pay).submit({});
+    await scheduler.advance('1m');
+    await (await run.retry()).result();
+    expect(seen).toEqual([seen[0], seen[0]]);
+  });
 });
 
 test.each(['the input', 'an element'])('a sub-workflow that gets %s refuses to draw a default', async (source) => {
@@ -162,13 +292,19 @@ test('a step gets the output of one parse, even if a transform changes its argum
   expect(await (await order.submit({ price: 1 })).result()).toEqual({ pay: { charge: 100 } });
 });
 
-test('an open workflow run does not draw a default that a deploy has added', async () => {
+test('after a deploy adds a random default, an open workflow run starts no step, but compensates', async () => {
   const { scheduler } = await startedScheduler();
+  const refunds: unknown[] = [];
   const define = (one: TestScheduler, schema: z.ZodType) =>
-    one.workflow('order', { schema }).step('charge', [], () => 1);
-  const run = await define(scheduler, z.object({})).submit({}, { delayMs: 60_000 });
+    one
+      .workflow('order', { schema })
+      .step('charge', [], () => 1, { undo: (input) => refunds.push(input) < 2 && fail('lost') })
+      .step('ship', ['charge'], () => fail('down'), { retry: { initialMs: 20_000 } });
+  const run = await define(scheduler, z.object({})).submit({});
+  await scheduler.advance('1s');
   const next = await deployed(scheduler, (one) => define(one, z.object({ id })));
   await expect(next.run(run.id).result()).rejects.toThrow('has a random default');
+  expect(refunds).toEqual([{ id: anyId }, refunds[0]]);
 });
 
 test('a plain child of a retried parent draws another default only with another key', async () => {

@@ -71,13 +71,18 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const nextId = isFresh ? submittedRunId(task.id, submissionId) : (resumedCompensationId(run) ?? stepRetryId(run));
   if (run.task.durable === true && !isFresh && query.hasJournal !== true)
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
-  const { nominalMs, generation, trace, failure } = run;
+  const { nominalMs, generation, trace, failure, defaults } = run;
   const createdMs = clusterMs(context, state);
   const notBeforeMs = retryDueMs(run, createdMs);
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query);
   if (typeof retry === 'string') return refuse(retry);
-  const execution = { ...retry, ...(trace && { trace }), ...(failure && { failure }) };
+  const execution = {
+    ...retry,
+    ...(trace && { trace }),
+    ...(failure && { failure }),
+    ...(defaults && !isFresh && { defaults }),
+  };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
   if (state.options.assigns && !resumesCompensation(run)) createSuccessor(context, state, caller, run, execution);
   else createManualRun(context, state, caller, execution);
@@ -91,7 +96,9 @@ function continuing(next: RunRecord, run: RunRecord, query: RequestOf<'retry-run
   const { task, undo, steps = [], executionId, retryOf = executionId } = run;
   if (task.executor.kind !== 'workflow') {
     if (task.durable !== true) return { ...next, ...(hasUsedKey(run) && { retryOf }) };
-    return resumesCompensation(run) ? resumedJournal(next, run) : { ...next, task, retryOf: firstRunIdOf(run) };
+    if (resumesCompensation(run)) return resumedJournal(next, run);
+    // The request can have the same input with values for its placeholders.
+    return { ...next, task: { ...task, executor: next.task.executor }, retryOf: firstRunIdOf(run) };
   }
   if (undo?.state === 'UNDO_FAILED')
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };

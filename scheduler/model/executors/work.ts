@@ -37,7 +37,7 @@ export type AttemptResult = WorkResult &
     readonly snoozeMs?: number;
     /** Goes with a snooze: the handler was not called, and the run must first get these options or this input. */
     readonly amendment?: Amendment;
-    /** The input without the fields that the handler's schema strips. It replaces the input if the run ends. */
+    /** The input with a placeholder for each field that the handler's schema strips. It replaces the input if the run ends. */
     readonly strippedInput?: NonNullable<Amendment['input']>;
     /** Set if a durable function has not returned. */
     readonly durable?: DurableEnd;
@@ -141,7 +141,8 @@ export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, o
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (run.progress !== undefined) input = { ...input, checkpoint: run.progress.value };
   if (run.progress?.types !== undefined) input = { ...input, checkpointTypes: run.progress.types };
-  const { failure } = run;
+  const { failure, defaults } = run;
+  if (defaults !== undefined) input = { ...input, defaults };
   if (failure !== undefined) input = { ...input, executor: reporting(executor, failure), failure };
   const { stepsBefore, element, idempotencyKey, trace } = run;
   if (stepsBefore === undefined && trace === undefined) return input;

@@ -1,7 +1,7 @@
 import { t, type Infer, type Type } from '../../../runtime/schema/schema.js';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../task.js';
-import { shardType, stepEndType, stepRunType, strippedFieldsType } from '../workflow/steps.js';
+import { drawnDefaultsType, shardType, stepEndType, stepRunType, strippedFieldsType } from '../workflow/steps.js';
 import { offerType } from '../routing/offer.js';
 import { traceHeadersType } from './trace.js';
 import { roomType } from './room.js';
@@ -91,6 +91,8 @@ export const contextFields = {
   trace: t.optional(traceHeadersType),
   /** For a failure notification: the failure that it reports. */
   failure: t.optional(runFailureType),
+  /** For a step or a notification, which has no input of its own: the schema's defaults. A workflow collects them. */
+  defaults: t.optional(t.array(drawnDefaultsType)),
 };
 
 /** One run of a task, with all its attempts. Times are epoch milliseconds, by the clock of the node that wrote them. */
@@ -148,7 +150,7 @@ export const runRecordType = t.object({
   ...contextFields,
   /** For a workflow step: the earliest deadline of its enclosing workflows. No attempt runs past this deadline. */
   deadlineMs: t.optional(t.int),
-  /** For a workflow step or a running workflow: what to remove from the workflow's inputs when it succeeds. */
+  /** What to remove from the inputs of an open run when it ends. A finished step has them for its workflow. */
   strippedFields: t.optional(t.array(strippedFieldsType)),
   /** For a workflow step: whether it has a compensation. */
   canBeUndone: t.optional(t.bool),

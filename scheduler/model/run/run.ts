@@ -163,7 +163,7 @@ export function cancelled(run: RunRecord, atMs: number, detail: string): RunReco
     return startCompensation(run, 'cancelled', detail) ?? ended(run, 'CANCELLED', 'cancelled', atMs, detail);
   }
   assertMayFollow(run, 'CANCELLED');
-  return { ...run, state: 'CANCELLED', finishedMs: atMs };
+  return withoutStrippedFields({ ...run, state: 'CANCELLED', finishedMs: atMs });
 }
 
 /**
@@ -216,9 +216,16 @@ function ended(run: RunRecord, state: RunState, outcome: AttemptOutcome, endedMs
   assertMayFollow(run, state);
   const after = { ...run, state, claim: null, history, finishedMs: endedMs };
   if (after.strippedFields === undefined || !isTerminal(state)) return after;
-  const { strippedFields, ...rest } = after;
-  // A retry needs the whole input, because it may have a newer schema.
-  return state === 'SUCCEEDED' ? { ...rest, task: withoutFields(run.task, strippedFields ?? []) } : rest;
+  const { strippedFields: _ofEarlierAttempt, ...rest } = after;
+  // A worker that reports an outcome also reports what its own schema strips, and that schema may be newer.
+  const isReported = run.steps === undefined && outcome !== 'lost' && outcome !== 'cancelled';
+  // The retry of a failed compensation cannot be given an input, so it needs the whole one.
+  return isReported || run.undo?.state === 'UNDO_FAILED' ? rest : withoutStrippedFields(after);
+}
+
+function withoutStrippedFields(run: RunRecord): RunRecord {
+  const { strippedFields, ...rest } = run;
+  return strippedFields ? { ...rest, task: withoutFields(run.task, strippedFields, run.state === 'SUCCEEDED') } : run;
 }
 
 /**

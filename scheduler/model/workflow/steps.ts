@@ -162,3 +162,18 @@ export function succeededOrSkipped({ state }: StepRun): boolean {
 /** The fields that a step's schema strips from one input. A path starts at a `StoredValue`. */
 export const strippedFieldsType = t.object({ inputId: t.string, paths: t.array(t.array(t.string)) });
 export type StrippedFields = Infer<typeof strippedFieldsType>;
+
+/** What a schema has added to an input. Only the library reads `value`. `inputId` names the schema and the input. */
+export const defaultsFields = { inputId: t.string, value: t.plain, types: t.optional(t.plain) };
+/** `runId` is the step or notification that drew the defaults. */
+export const drawnDefaultsType = t.object({ ...defaultsFields, runId: t.string });
+export type DrawnDefaults = Infer<typeof drawnDefaultsType>;
+
+/**
+ * The defaults for a workflow's next step: the first that were reported for each input. Steps that start concurrently
+ * each draw their own, so a compensation gets those of the step that it reverses (`reversedId`).
+ */
+export function defaultsFor(all: readonly DrawnDefaults[], reversedId?: string): readonly DrawnDefaults[] {
+  const byInput = Map.groupBy(all, ({ inputId }) => inputId);
+  return [...byInput.values()].flatMap((drawn) => drawn.find(({ runId }) => runId === reversedId) ?? drawn.slice(0, 1));
+}

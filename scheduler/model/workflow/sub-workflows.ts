@@ -1,7 +1,7 @@
 import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
-import { fingerprintOf } from '../../../runtime/schema/plain-value.js';
+import { fingerprintOf, plainEqual } from '../../../runtime/schema/plain-value.js';
 import type { Executor, Step, TaskDefinition, WorkExecutor } from '../task.js';
-import { expandedValue, functionCall, inputOf } from '../values/opaque.js';
+import { expandedValue, formOf, functionCall, inputOf } from '../values/opaque.js';
 import type { StoredValue } from '../values/value-types.js';
 import type { StrippedFields } from './steps.js';
 
@@ -72,9 +72,14 @@ export function mapExecutors<Work extends WorkTree>(work: Work, map: (executor: 
 }
 
 /*
- * Each step of a workflow has its own copy of the input. A step that succeeds reports the fields that its schema strips, and
- * the workflow removes them from its copies when it succeeds. Until then, a later step or a retry may have a newer schema.
+ * If the producer had no schema, the stored input has fields that the schema strips. They stay while the run is open,
+ * because a later attempt or step may have a newer schema. A run that succeeds then loses them. Any other run keeps a
+ * placeholder for each, so that a retry notices if it needs one.
+ *
+ * Each step of a workflow has its own copy of the input. A step reports the fields, and the workflow changes its copies.
  */
+
+export const PLACEHOLDER = '[removed: not in the schema]';
 
 type Path = readonly string[];
 
@@ -85,20 +90,57 @@ function inputIdOf({ name }: { readonly name: string }, input: StoredValue): str
 
 /** Compares a step's input with its `stripped` form. The result is empty if no field is gone. */
 export function strippedFieldsOf({ executor }: WorkTree, stripped: StoredValue): readonly StrippedFields[] {
-  if (executor.kind !== 'function') return [];
+  if (executor.kind !== 'function' || formOf(executor.inputTypes) === 'detached') return [];
   const input = expandedValue(inputOf({ executor })!);
-  const paths = pathsMissingIn(stripped, input, []);
+  const paths = pathsMissingIn(withoutPlaceholders(stripped), input, []);
   return paths.length === 0 ? [] : [{ inputId: inputIdOf(executor, input), paths }];
 }
 
-export function withoutFields<Work extends WorkTree>(work: Work, stripped: readonly StrippedFields[]): Work {
+export function withoutFields<Work extends WorkTree>(
+  work: Work,
+  stripped: readonly StrippedFields[],
+  hasSucceeded: boolean,
+): Work {
   return mapExecutors(work, (executor) => {
     if (executor.kind !== 'function') return executor;
     const input = expandedValue(inputOf({ executor })!);
     const id = inputIdOf(executor, input);
     const paths = stripped.find(({ inputId }) => inputId === id)?.paths;
-    return paths === undefined ? executor : functionCall(executor.name, withoutPaths(input, paths) as StoredValue);
+    if (paths === undefined) return executor;
+    const kept = withoutPaths(input, paths) as StoredValue;
+    return functionCall(executor.name, hasSucceeded ? kept : withPlaceholders(kept, input));
   });
+}
+
+/** Adds a placeholder to `stripped` for each field that only `whole` has. */
+export function withPlaceholders(stripped: StoredValue, whole: StoredValue): StoredValue {
+  const filled = (part: Plain, all: Plain): Plain => {
+    if (!hasParts(part) || !hasParts(all) || Array.isArray(part) !== Array.isArray(all)) return part;
+    if (Array.isArray(part)) return part.map((element: Plain, index) => filled(element, all[index] ?? null));
+    const fields = Object.entries(all).map(([name, value]) => [
+      name,
+      Object.hasOwn(part, name) ? filled(part[name] ?? null, value ?? null) : PLACEHOLDER,
+    ]);
+    return { ...part, ...(Object.fromEntries(fields) as PlainObject) };
+  };
+  return { ...stripped, value: filled(stripped.value, expandedValue(whole).value) };
+}
+
+export function withoutPlaceholders(input: StoredValue): StoredValue {
+  return { ...input, value: withoutPaths(input.value, placeholdersIn(input.value)) };
+}
+
+/** Returns the path of each placeholder. */
+export function placeholdersIn(value: Plain | undefined): readonly Path[] {
+  if (value === PLACEHOLDER) return [[]];
+  if (value === undefined || !hasParts(value)) return [];
+  return Object.entries(value).flatMap(([name, part]) => placeholdersIn(part).map((path) => [name, ...path]));
+}
+
+/** Compares the input of a finished run with another one, in which the removed fields may have any value or none. */
+export function isSameExceptRemoved(finished: Plain, other: Plain): boolean {
+  const paths = placeholdersIn(finished);
+  return plainEqual(withoutPaths(finished, paths), withoutPaths(other, paths));
 }
 
 function pathsMissingIn(part: Plain | undefined, whole: Plain, path: Path): readonly Path[] {

@@ -6,7 +6,15 @@ import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
 import { withoutLastStep, requeued } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
-import { attemptFailed, givenBack, isSameEnd, lastOutcome, succeeded, withoutDetails } from '../../model/run/run.js';
+import {
+  attemptFailed,
+  givenBack,
+  isSameEnd,
+  isTerminal,
+  lastOutcome,
+  succeeded,
+  withoutDetails,
+} from '../../model/run/run.js';
 import { withLastAttempt, type RunRecord, type Stored } from '../../model/run/records.js';
 import { isSnoozing, snoozed } from '../../model/run/snooze.js';
 import {
@@ -37,6 +45,7 @@ import {
   missingOrder,
   notForSchedules,
   OF_KEY,
+  withDefaults,
   type Amendment,
   type HandlerOptions,
 } from '../../model/handler-options.js';
@@ -49,7 +58,7 @@ import { namespaceOf, qualified } from '../../model/namespaces/names.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { debounceOrderKey } from '../../model/task.js';
 import { formOf, functionCall, withOpaqueInput } from '../../model/values/opaque.js';
-import { strippedFieldsOf } from '../../model/workflow/sub-workflows.js';
+import { strippedFieldsOf, withoutPlaceholders } from '../../model/workflow/sub-workflows.js';
 
 export type ReportContinuation = AttemptId & { readonly kind: 'report' };
 
@@ -329,14 +338,17 @@ function optionsForWorker({ clusterVersion }: BaseWorkerState, { task }: RunReco
   return clusterVersion === OLDEST_VERSION && task.limit ? { outerLimit: task.limit, ...options } : options;
 }
 
-/** A retry needs the whole input, because it may have a newer schema. */
+/** Replaces the input of a run that has ended. An open run, and a step for its workflow, note the stripped fields. */
 function withStrippedInput(after: RunRecord, { execution, strippedInput }: Attempt, assigns: boolean): RunRecord {
-  if (after.state !== 'SUCCEEDED') return after;
   if (strippedInput === undefined || formOf(strippedInput.types) !== undefined) return after;
-  if (validateInput({ ...after.task, executor: functionCall('task', strippedInput) }) !== undefined) return after;
-  const task = withInputOfVersion(after.task, versionOf(execution), strippedInput);
-  if (after.stepsBefore !== undefined)
-    return { ...after, task, strippedFields: strippedFieldsOf(after.task, strippedInput) };
+  // The retry of a failed compensation cannot be given an input, so it needs the whole one.
+  if (after.undo?.state === 'UNDO_FAILED') return after;
+  const input = after.state === 'SUCCEEDED' ? withoutPlaceholders(strippedInput) : strippedInput;
+  if (validateInput({ ...after.task, executor: functionCall('task', input) }) !== undefined) return after;
+  if (!isTerminal(after.state))
+    return after.task.durable === true ? after : { ...after, strippedFields: strippedFieldsOf(after.task, input) };
+  const task = withInputOfVersion(after.task, versionOf(execution), input);
+  if (after.stepsBefore !== undefined) return { ...after, task, strippedFields: strippedFieldsOf(after.task, input) };
   return { ...after, task: assigns ? withOpaqueInput(task) : task };
 }
 
@@ -360,11 +372,11 @@ function orderOf(run: RunRecord, handler: HandlerOptions): Pick<HandlerOptions, 
 function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: boolean): RunRecord | string {
   const malformed = amendmentType.check(amendment, 'amendment');
   if (malformed !== undefined) return malformed;
-  const { input } = amendment;
+  const { input, defaults } = amendment;
   const order = orderOf(run, amendment.options ?? {});
   if (typeof order === 'string') return order;
   const options = { ...optionsOf(amendment.options ?? {}, [...OF_KEY, 'orderKey']), ...order };
-  if (input === undefined && Object.keys(options).length === 0) return 'the amendment is empty';
+  if ((input ?? defaults) === undefined && Object.keys(options).length === 0) return 'the amendment is empty';
   if (formOf(input?.types) !== undefined) return 'input: must not be opaque';
   if (options.rollout?.versions.some(({ executor }) => executor.kind !== 'function') === true)
     return 'rollout: a version must be a function';
@@ -375,7 +387,7 @@ function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: bo
       ...task,
       id: qualified(namespaceOf(task.id), 'task'),
       schedule: { kind: 'now' },
-      executor: functionCall('task', input ?? { value: null }),
+      executor: functionCall('task', input ?? defaults ?? { value: null }),
     },
     null,
   );
@@ -384,5 +396,5 @@ function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: bo
   if (field !== undefined) return `${field} needs a dispatcher, and a gossip cluster has none`;
   const given = input === undefined ? task : withInputOfVersion(task, versionOf(run), input);
   const stored = input !== undefined && assigns ? withOpaqueInput(given) : given;
-  return { ...requeued(run, atMs), task: stored, notBeforeMs: run.notBeforeMs };
+  return { ...requeued(withDefaults(run, defaults), atMs), task: stored, notBeforeMs: run.notBeforeMs };
 }

@@ -8,5 +8,5 @@ export const CLOSING = Symbol('closing');
 export const DURABLE = Symbol('durable attempt');
 /** The application's function that the library has called for the attempt. */
 export const HANDLER = Symbol('handler');
-/** The input without the fields that the handler's schema strips. */
+/** The input with a placeholder for each field that the handler's schema strips. */
 export const STRIPPED = Symbol('stripped input');
