@@ -252,7 +252,8 @@ function largeValuesAndRetries(scheduler) {
     await run.step('ship', work('ship', true), ONCE),
   ]);
   const trip = scheduler.durable('booking', async (_input, run) => {
-    drawn.add(`${run.id} ${run.uuid()} ${run.random()}`);
+    // A random value before both the kept charge and the compensated seat would refuse the retry.
+    drawn.add(run.id);
     const charge = await run.step('charge', work('charge'));
     const caught = await run.step('caught', work('caught', true), ONCE).catch(() => 'fallback');
     // A retry would be refused if the child came after the compensated step.
@@ -303,8 +304,7 @@ function largeValuesAndRetries(scheduler) {
       await until('two events', () => failures.length >= 2 && failures.filter(([step]) => step !== 'child')),
     );
     isMended = true;
-    // The uuid precedes both the kept charge and the compensated seat.
-    const retried = await failed.retry({ fromFailedStep: true, repeat: ['same:values'] });
+    const retried = await failed.retry({ fromFailedStep: true });
     await trip.signal('k', 'review', 'good');
     say(
       'from the failed step',
