@@ -4,7 +4,11 @@ import type { AnySignals } from './replay/signal-types.js';
 import { CLOSING } from '../service/executors/function/context-keys.js';
 import { inCleanContext, inCleanContextOn } from '../service/process/async-context.js';
 import { lineLog, type Log } from '../service/log/log.js';
-import { pausingDurableRuns, type TaskFunction } from '../service/executors/function/function-executor.js';
+import {
+  durableFunctions,
+  pausingDurableRuns,
+  type TaskFunction,
+} from '../service/executors/function/function-executor.js';
 import { withoutUndefined } from '../service/client/without-undefined.js';
 import type { Backend } from './backend/backend.js';
 import { backendOf, type BackendFactory } from './backend/choose-backend.js';
@@ -200,7 +204,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     // For a durable function, `retry` and `timeoutMs` apply to each step, so they are not declared for the run.
     const { retry: _retry, timeoutMs: _timeoutMs, ...ofRun } = options;
     const work = durableFunctionOf(options, this.#submitter, { durable, schema, stepFailed });
-    this.#register(name, strippingInput(schema, work), ofRun);
+    this.#register(name, strippingInput(schema, work), ofRun, true);
     return new Task(name, options, this.#submitter, schema, undefined, 'durable');
   }
 
@@ -356,13 +360,15 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
    *
    * @param declared The options that apply to all runs of the function. A workflow's step has none.
    */
-  #register(name: string, work: TaskFunction, declared?: TaskOptions): void {
+  #register(name: string, work: TaskFunction, declared?: TaskOptions, isDurable = false): void {
     if (this.#functions.has(name)) throw new TypeError(`"${name}" already has a handler; choose another name`);
     const watched = this.#events.watching(name, declared ? applyingOptions(name, declared, work) : work);
-    this.#functions.set(name, (input, context) => {
+    const registered: TaskFunction = (input, context) => {
       context[CLOSING] = this.#closeStarted.signal;
       return watched(input, context);
-    });
+    };
+    if (isDurable) durableFunctions.add(registered);
+    this.#functions.set(name, registered);
     if (declared !== undefined) this.#declarations.add(name, declared);
     this.#onNode(() => void this.#announce());
   }

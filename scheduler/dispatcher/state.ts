@@ -43,6 +43,8 @@ export interface DispatcherLeadership extends Leadership {
 /** All fields except `leadership` are kept when a leadership term ends. */
 export interface DispatcherState extends BaseState, Assigns {
   leadership: DispatcherLeadership | null;
+  /** Set by `afterUpgrade`. */
+  readonly clusterVersion?: number;
   /** The lowest clock offset (`epochMs`) that the clock actor has reported. */
   lowestEpochMs: number;
   /** A cache of the task versions that were rolled back. Owned by `assign/`. */

@@ -6,6 +6,7 @@ import type { JournalCursor } from '../model/durable/protocol.js';
 import { workerLost } from '../model/run/run.js';
 import { KEYS } from '../store/keys.js';
 import { randomStream } from '../../runtime/random.js';
+import { attemptFailed } from '../model/run/run.js';
 import { afterDurableEnd, withHints } from './attempt-end.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
@@ -156,6 +157,26 @@ it('the first attempt marks a run as durable if its producer did not', () => {
   member.end(first, { kind: 'suspended', seen: 0, untilMs: 0 });
   expect([first.durable, first.timeoutMs]).toEqual([undefined, 1_000]);
   expect(member.attemptOf('order=a')).toMatchObject({ attempt: 1, durable: {}, timeoutMs: 7 * 86_400_000 });
+});
+
+it.each([{ kind: 'now' }, { kind: 'delay', delayMs: 10 }])(
+  'a run is marked as durable when it is assigned to a worker that offers it as such: %o',
+  (schedule) => {
+    const member = new DurableMember();
+    member.ask('n1/runner', { type: 'offer-work', offer: { types: ['function noop', 'durable noop'] } } as never);
+    member.passMs(60, 2);
+    member.start('a', { ...MAIL, id: 'order', schedule });
+    member.passMs(100, 2);
+    expect(member.attemptOf('order=a')?.durable?.isFirstStart).toBe(true);
+  },
+);
+
+it('a run that was lost by a worker without its durable function does not become durable', () => {
+  const random = randomStream('retry');
+  const claim = { worker: 'n1', session: 's', leaseId: '', claimedMs: 1_000 };
+  const running = { ...exampleRun('order=a', 'RUNNING', 1_000), claim };
+  const before = { ...running, history: attemptFailed(running, 'lost', 2_000, 'crashed', random).history };
+  expect(afterDurableEnd(before, { kind: 'suspended', untilMs: 0, seen: 0 }, '', 3_000, random).state).toBe('FAILED');
 });
 
 it('continuing as new empties the journal, changes the input and the scope, and keeps the inbox', () => {

@@ -88,7 +88,16 @@ export { QUOTA_RANGES, quotaType, type Quota } from './namespaces/quota.js';
 export { backoffMs, type RetryAdvice } from './retry/backoff.js';
 export { FAILURE_CLASS, PERMANENT_FAILURE, validateClasses } from './retry/failure-classes.js';
 export { DEFAULT_STABLE, rollBackRuleOf, type RollBackRule } from './rollout.js';
-export { ANY_ROUTE, fits, functionType, scriptType, whyIneligible, workTypeOf, type Offer } from './routing/offer.js';
+export {
+  ANY_ROUTE,
+  durableType,
+  fits,
+  functionType,
+  scriptType,
+  whyIneligible,
+  workTypeOf,
+  type Offer,
+} from './routing/offer.js';
 export { ownerOf, ringOf } from './routing/ring.js';
 export { isRouted } from './routing/route-class.js';
 export { DEFAULT_QUEUE, LABEL, LABEL_FORM, ROUTE_FIELDS, ROUTE_LIMITS } from './routing/route.js';

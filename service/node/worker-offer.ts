@@ -1,15 +1,16 @@
 import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { setImmediate } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { functionType, scriptType, type Offer } from '../../scheduler/model/index.js';
+import { scriptType, type Offer } from '../../scheduler/model/index.js';
 import type { NodeConfig } from '../config/config.js';
+import { typesOfFunctions, type TaskFunction } from '../executors/function/function-executor.js';
 import { isMember, workerActorOf } from '../config/topology.js';
 
 /** If a worker has more functions than this, it advertises no list. It may then be assigned any task. */
 const FUNCTIONS_MAX = 2_000;
 
 /** What the node can currently run. */
-type Abilities = { readonly kinds: readonly string[]; readonly functions: readonly string[] };
+type Abilities = { readonly kinds: readonly string[]; readonly functions: ReadonlyMap<string, TaskFunction> };
 
 /** Sends the node's labels, queues and supported task types to its worker actor, so that it gets matching work. */
 export class WorkerOffer {
@@ -56,9 +57,9 @@ export class WorkerOffer {
     const types = [
       ...kinds.filter((kind) => kind !== 'function' && kind !== 'script'),
       ...this.#interpreters.map(scriptType),
-      ...functions.map(functionType),
+      ...typesOfFunctions(functions),
     ];
-    const offer: Offer = { labels, queues, ...(functions.length > FUNCTIONS_MAX ? {} : { types }) };
+    const offer: Offer = { labels, queues, ...(functions.size > FUNCTIONS_MAX ? {} : { types }) };
     this.#client?.ask(workerActorOf(this.config), { type: 'offer-work', offer });
   }
 }

@@ -1,5 +1,6 @@
 import { ignoreFakeTimers, performance, setImmediate, waitUntil } from '../../runtime/node/real-time.js';
-import { functionType, isTerminal } from '../../scheduler/model/index.js';
+import { typesOfFunctions } from '../../service/executors/function/function-executor.js';
+import { isTerminal } from '../../scheduler/model/index.js';
 import { SESSION_LIMITS } from '../../scheduler/remote-client/index.js';
 import type { StoredResult } from '../../scheduler/remote-client/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
@@ -127,7 +128,7 @@ export class RemoteBackend extends RemoteConnection implements Backend {
       log,
       failures,
       executors: new Map([['function', executor]]),
-      types: () => [...owner.functions.keys()].map(functionType),
+      types: () => typesOfFunctions(owner.functions),
       journalReplied: (reply) => journal.replied(reply),
       stored: (result, attempt) => this.#emit(result, attempt),
     });

@@ -1,4 +1,5 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
+import { markedIfDurable } from '../../model/durable/durable-run.js';
 import { MERGE, type Part, type Settled } from '../../../protocols/recipes/client/client.js';
 import { isLaneFree, transactAll, TRANSACTIONS_MAX } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -162,7 +163,8 @@ function assignmentPart(
 ): Part<Continuation> {
   const { guard, token, roster, ledger } = state.leadership;
   const { name, entry: workerEntry, announcement } = worker;
-  const run = withRoom(before.value.execution, loan && { loan, hasBorrowed: true });
+  const marked = markedIfDurable(before.value.execution, announcement.offer?.types);
+  const run = withRoom(marked, loan && { loan, hasBorrowed: true });
   const { executionId, task } = run;
   if (loan !== undefined) ledger.granted = { executionId, revision: Infinity };
   const timeMs = clusterMs(context, state);

@@ -1,4 +1,5 @@
 import type { Compare } from '../../../protocols/coordinator/index.js';
+import { markedIfDurable } from '../../model/durable/durable-run.js';
 import type { Settled, StoreClient, Transaction } from '../../../protocols/recipes/client/client.js';
 import type { Question } from '../../../runtime/actor/actor.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
@@ -239,7 +240,8 @@ export function claimSlot(
   }
   // Runs in one batch share a revision, so consecutive positions keep their fencing tokens distinct.
   state.position = (state.position + 1) % POSITIONS;
-  const { compare, then } = placeClaimed(run, claimOf(slots, clusterMs(context, state)), positionOf(state), keys);
+  const marked = markedIfDurable(run, slots.durableTypes);
+  const { compare, then } = placeClaimed(marked, claimOf(slots, clusterMs(context, state)), positionOf(state), keys);
   return { compare: [...compare, ...guards], then };
 }
 

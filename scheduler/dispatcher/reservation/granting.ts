@@ -1,4 +1,6 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
+import { durableType } from '../../model/routing/offer.js';
 import { KEYS } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { isRunReturning } from '../assign/assignments.js';
@@ -69,7 +71,9 @@ export function grantSlots(
   }
   const reserved = [...counts].map(([{ name, entry, announcement }, count]): Slots => {
     const guards = [leadership.guard, isUnchanged(entry.key, entry.modRevision)];
-    return { count, worker: name, session: announcement.session, token: leadership.token, guards };
+    const own = { count, worker: name, session: announcement.session, token: leadership.token, guards };
+    const durableTypes = announcement.offer?.types?.filter((type) => type.startsWith(durableType(''))) ?? [];
+    return durableTypes.length === 0 || state.clusterVersion === OLDEST_VERSION ? own : { ...own, durableTypes };
   });
   const isLimited = request.limits.length > 0;
   context.answer(request.replyTo, {

@@ -45,6 +45,8 @@ const slotsType = t.object({
   token: t.int,
   /** Conditions for the transaction that creates a run: the leader and the worker's registration are unchanged. */
   guards: t.array(compareType),
+  /** The worker's types that say which of its functions are durable. */
+  durableTypes: t.optional(t.array(t.string)),
 });
 export type Slots = Infer<typeof slotsType>;
 

@@ -2,6 +2,7 @@ import { submittedRunId } from '../run/ids.js';
 import type { RunRecord } from '../run/records.js';
 import { isSnoozing, snoozed } from '../run/snooze.js';
 import { LIMITS } from '../limits.js';
+import { durableType } from '../routing/offer.js';
 import { hashOf } from '../user-key.js';
 import { shortened } from '../workflow/steps.js';
 import type { DurableWork } from './protocol.js';
@@ -71,14 +72,22 @@ export function isUnstarted({ attempt, snooze }: RunRecord): boolean {
 }
 
 /**
- * Whether a plain handler has used the key of a run that is not marked as durable. A lost attempt proves nothing,
- * because it may only have been about to mark the run.
+ * Marks a run as durable when it is assigned to a worker that offers its function as such. A producer need not know
+ * that. If the attempt is lost, the mark then shows that no plain handler has had the run.
  */
+export function markedIfDurable(run: RunRecord, offeredTypes: readonly string[] | undefined): RunRecord {
+  const { durable, executor, rollout } = run.task;
+  if (durable === true || executor.kind !== 'function' || rollout !== undefined) return run;
+  if (offeredTypes?.includes(durableType(executor.name)) !== true || hasCalledPlainHandler(run)) return run;
+  return withStableKeys({ ...run, task: { ...run.task, durable: true } });
+}
+
+/** Whether a plain handler may have used the key of a run that is not marked as durable. */
 export function hasCalledPlainHandler({ history, snooze, stepsBefore, retryOf }: RunRecord): boolean {
   // A step has `retryOf` if it may have had an effect in an earlier run of its workflow.
   if (stepsBefore !== undefined && retryOf !== undefined) return true;
   if (snooze !== undefined && snooze.isUnstarted !== true) return true;
-  return history.some((attempt) => attempt.outcome !== 'lost' && mayHaveHappened(attempt));
+  return history.some(mayHaveHappened);
 }
 
 /** Each attempt reports its own last step, so that a circuit breaker counts no step twice. */

@@ -31,6 +31,11 @@ export function functionType(name: string): string {
   return `function ${name}`;
 }
 
+/** A worker offers this type as well if the function is durable. */
+export function durableType(name: string): string {
+  return `durable ${name}`;
+}
+
 export function scriptType(interpreter: string): string {
   return `interpreter ${interpreter}`;
 }

@@ -1,4 +1,5 @@
 import { AsyncResource } from 'node:async_hooks';
+import { durableType, functionType } from '../../../scheduler/model/index.js';
 import { pathToFileURL } from 'node:url';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { NodeSetupError } from '../../../runtime/node/setup-error.js';
@@ -84,6 +85,16 @@ export interface FunctionContext extends ProgressContext {
  * reason }`.
  */
 export type TaskFunction = (input: Plain, context: FunctionContext) => unknown;
+
+/** The functions that run a durable function. */
+export const durableFunctions: WeakSet<TaskFunction> = new WeakSet();
+
+/** The task types with which a worker offers these functions. */
+export function typesOfFunctions(functions: ReadonlyMap<string, TaskFunction>): string[] {
+  return [...functions].flatMap(([name, work]) =>
+    durableFunctions.has(work) ? [functionType(name), durableType(name)] : functionType(name),
+  );
+}
 
 /** Wraps a plain handler, which would start a durable run from the top with other idempotency keys. The run pauses. */
 export function pausingDurableRuns(name: string, work: TaskFunction): TaskFunction {
