@@ -6,7 +6,6 @@ import type { JournalCursor } from '../model/durable/protocol.js';
 import { workerLost } from '../model/run/run.js';
 import { KEYS } from '../store/keys.js';
 import { randomStream } from '../../runtime/random.js';
-import { attemptFailed } from '../model/run/run.js';
 import { afterDurableEnd, withHints } from './attempt-end.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
 import { gossipCoordinator } from '../../protocols/gossip/index.js';
@@ -172,11 +171,12 @@ it.each([{ kind: 'now' }, { kind: 'delay', delayMs: 10 }])(
 );
 
 it('a run that was lost by a worker without its durable function does not become durable', () => {
-  const random = randomStream('retry');
-  const claim = { worker: 'n1', session: 's', leaseId: '', claimedMs: 1_000 };
-  const running = { ...exampleRun('order=a', 'RUNNING', 1_000), claim };
-  const before = { ...running, history: attemptFailed(running, 'lost', 2_000, 'crashed', random).history };
-  expect(afterDurableEnd(before, { kind: 'suspended', untilMs: 0, seen: 0 }, '', 3_000, random).state).toBe('FAILED');
+  const member = new DurableMember();
+  member.start('a', { ...MAIL, id: 'order' });
+  const lost = { attempt: 1, worker: 'n1', startedMs: 1, endedMs: 2, outcome: 'lost', detail: 'crashed' } as const;
+  const before = { ...member.show('order=a'), attempt: 2, history: [lost] };
+  const after = afterDurableEnd(before, { kind: 'suspended', untilMs: 0, seen: 0 }, '', 3_000, randomStream('retry'));
+  expect(after.state).toBe('FAILED');
 });
 
 it('continuing as new empties the journal, changes the input and the scope, and keeps the inbox', () => {

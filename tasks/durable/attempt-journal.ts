@@ -62,6 +62,8 @@ export class AttemptJournal {
   inboxReadMs = -Infinity;
   /** Set if the last read or append found the store short of room. It says how the run must limit its writes. */
   shortage: Shortage | undefined;
+  /** The fencing token of the latest append. An append or a new attempt precedes every call of a step. */
+  stepToken: number | undefined;
   #listener: ((message: InboxMessage) => void) | undefined;
   #end = { readFrom: 0, at: 0, records: [] as Plain[] };
   /** The messages that were read before `subscribe` was called. */
@@ -150,6 +152,7 @@ export class AttemptJournal {
       ...(cancel.length > 0 && { cancel }),
     });
     this.shortage = reply.shortage;
+    this.stepToken = reply.stepToken;
     this.#advanceEnd(records as readonly Plain[]);
   }
 

@@ -194,7 +194,9 @@ function portOf(
   return {
     runId: durable.compensates ?? executionId,
     idempotencyKey: keyPrefix ?? durable.scope,
-    fencingToken: work.fencingToken,
+    get fencingToken() {
+      return journal.stepToken ?? work.fencingToken;
+    },
     isResumed: !isUnstarted,
     isNew: isUnstarted,
     isInSaga: work.isInSaga,

@@ -17,8 +17,8 @@ export interface StepContext {
    */
   readonly idempotencyKey: string;
   /**
-   * Increases whenever a worker takes over or resumes the run. A resource that stores the highest token it has seen,
-   * and rejects lower ones, is safe from a worker that has lost the run. See `orrery/guards`.
+   * Increases with every attempt of a step or its compensation. A resource that stores the highest token it has seen,
+   * and rejects lower ones, is safe from an attempt that has timed out or lost its run. See `orrery/guards`.
    */
   readonly fencingToken: number;
   /** The attempt number, starting at 1. An attempt that a crash interrupted is repeated with the same number. */

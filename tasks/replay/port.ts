@@ -49,6 +49,7 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly runId: string;
   /** The prefix of the steps' idempotency keys. It must change when the run continues as new. */
   readonly idempotencyKey: string;
+  /** Increases with each append. */
   readonly fencingToken: number;
   /** False only if no earlier execution of this journal can have started a step. */
   readonly isResumed: boolean;

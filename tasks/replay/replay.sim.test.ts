@@ -148,7 +148,7 @@ class Execution {
       world.used(`${run.id} ${id}`, idempotencyKey);
       world.called(`${run.id} undo ${id}`);
       const key = `${run.id} ${id}`;
-      world.undos.set(key, [...(world.undos.get(key) ?? []), `${fencingToken} ${attempt}`]);
+      world.undos.set(key, [...(world.undos.get(key) ?? []), { fencingToken, attempt }]);
     };
     return run.step(name, work, { retry: { maxAttempts: 2, initialMs: ms || 1 }, ...(hasUndo && { undo }) });
   }
@@ -174,7 +174,7 @@ class World {
   /** The idempotency keys of each step and its compensation, without repeats in a row. */
   readonly keys = new Map<string, string[]>();
   /** The fencing token and the attempt of each call of a compensation. They identify it, as its result is dropped. */
-  readonly undos = new Map<string, string[]>();
+  readonly undos = new Map<string, Pick<StepContext, 'fencingToken' | 'attempt'>[]>();
   #count = 0;
 
   readonly define: DefineDurable<Program, unknown> = (scheduler) =>
@@ -233,8 +233,9 @@ function expectAgreement(world: World, trial: Trial): void {
       // The recorded call of a step or a compensation is its last call.
       if (kind === 'step' && error === undefined) expect(world.calls.get(`${runId} step ${step}`)!.at(-1)).toBe(value);
       if (kind !== 'undo' || error !== undefined) continue;
-      const [undos, recorded] = [world.undos.get(`${runId} ${step}`)!, `${writer.fencingToken} ${attempts}`];
-      expect(undos.indexOf(recorded)).toBe(undos.length - 1);
+      const undos = world.undos.get(`${runId} ${step}`)!;
+      const recorded = undos.findIndex((call) => call.fencingToken >= writer.fencingToken && call.attempt === attempts);
+      expect(recorded).toBe(undos.length - 1);
     }
   }
 }

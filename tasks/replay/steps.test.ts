@@ -30,19 +30,26 @@ describe('run.step', () => {
     expect(seen[1]!.fencingToken).toBeGreaterThan(seen[0]!.fencingToken);
   });
 
+  test('and its compensation get a higher fencing token in every attempt', async () => {
+    const tokens: number[] = [];
+    const options = { timeoutMs: 10, retry: { maxAttempts: 2, initialMs: 1 } };
+    const hang = ({ fencingToken, signal }: StepContext) => (tokens.push(fencingToken), delay(50, signal));
+    await trialOf((run) => run.step('charge', hang, { ...options, undo: (_result, context) => hang(context) }));
+    expect(tokens).toHaveLength(4);
+    expect(tokens).toEqual([...new Set(tokens)].sort((left, right) => left - right));
+  });
+
   test('keeps its slot during a short backoff, and suspends the run during a long one', async () => {
-    const attempts: [timeMs: number, attempt: number, token: number][] = [];
-    const { outcome, startMs } = await trialOf((run) =>
-      run.step(
-        'flaky',
-        ({ attempt, fencingToken }) => void (attempts.push([Date.now(), attempt, fencingToken]) < 4 && fail('busy')),
-        {
-          retry: { initialMs: 500, multiplier: 10, maxMs: 20_000, jitterPercent: 0 },
-        },
-      ),
+    const attempts: [timeMs: number, attempt: number][] = [];
+    const { outcome, startMs, records } = await trialOf((run) =>
+      run.step('flaky', ({ attempt }) => void (attempts.push([Date.now(), attempt]) < 4 && fail('busy')), {
+        retry: { initialMs: 500, multiplier: 10, maxMs: 20_000, jitterPercent: 0 },
+      }),
     );
-    const tokens = [...new Set(attempts.map(([, , token]) => token))];
-    expect(attempts.map(([timeMs, attempt, token]) => [timeMs, attempt, tokens.indexOf(token) + 1])).toEqual([
+    // Each assignment of the run writes with its own token.
+    const writers = records.filter(({ type }) => type !== 'started').map(({ writer }) => writer.fencingToken);
+    const assignments = writers.map((token) => [...new Set(writers)].indexOf(token) + 1);
+    expect(attempts.map((attempt, index) => [...attempt, assignments[index]])).toEqual([
       [startMs, 1, 1],
       [startMs + 500, 2, 1],
       [startMs + 5_500, 3, 2],

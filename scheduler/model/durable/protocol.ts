@@ -102,7 +102,8 @@ export const journalReplyType = t.variants({
   /** `next` is absent on the last page. */
   records: { ...callFields, records: t.array(t.plain), next: t.optional(journalCursorType), shortage },
   messages: { ...callFields, messages: t.array(inboxMessageType), hasMore: t.bool },
-  appended: { ...callFields, shortage },
+  /** `stepToken` is the fencing token of the steps that start after this append. A member of 0.5.0 omits it. */
+  appended: { ...callFields, shortage, stepToken: t.optional(t.int) },
   /** `lost`: the attempt no longer owns the run, and must stop. `invalid`: the call had no effect. */
   refused: { ...callFields, code: t.oneOf('lost', 'invalid'), message: t.string },
 });

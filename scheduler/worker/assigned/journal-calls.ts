@@ -9,6 +9,7 @@ import type { RunRecord } from '../../model/run/records.js';
 import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js';
 import { doneKey, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
+import { tokenOf } from '../../store/places.js';
 import { runIn } from '../../store/stored-run.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { attemptTimeMs } from '../attempt/machine.js';
@@ -110,7 +111,9 @@ function appendSettled(
   const earlierBytes = Math.max(attempt.journalBytes ?? 0, attempt.execution.journalBytes ?? 0);
   attempt.journalBytes = earlierBytes + plainSizeBytes(call.records);
   countRecords(attempt, call.at, call.records, call);
-  state.journal.replies.push({ kind: 'appended', ...idOf(call), ...shortageField(state, attempt) });
+  // The attempt still owned the run at this revision, so its successor gets a higher token.
+  const stepToken = tokenOf({ value: attempt.assignment.value, revision: outcome.revision });
+  state.journal.replies.push({ kind: 'appended', ...idOf(call), stepToken, ...shortageField(state, attempt) });
 }
 
 /** The earlier run whose journal the call reads, if it does not read the attempt's own. */
