@@ -1,9 +1,6 @@
 // Compares `stateMachine` and `raftClient` with the `StateMachine` interface and plain messages below them.
 import { join } from 'node:path';
 import { startNode, type RunningNode } from '../runtime/node/index.js';
-import { stateToPlain } from '../runtime/schema/state-image.js';
-import { RecordCodec } from '../runtime/storage/format/record-codec.js';
-import { toGraph } from '../protocols/raft/state-machine/graph.js';
 import { raftClient, raftMember, stateMachine, type AnyStateMachine } from '../protocols/node/raft/index.js';
 import { freePort } from '../test-support/free-port.js';
 import { median, medianRatio } from './medians.js';
@@ -71,15 +68,6 @@ async function commandsPerSecond(folder: string, machine: AnyStateMachine, call:
   }
 }
 
-function encodingMs(entries: number, imageOf: typeof stateToPlain): number {
-  const state = init();
-  for (let n = 0; n < entries; n++) book(state, bookingOf(n));
-  const startMs = performance.now();
-  new RecordCodec().encodePlain(imageOf(state));
-  return performance.now() - startMs;
-}
-
-const graphOf: typeof stateToPlain = (state) => toGraph(state, 'state');
 const rows: string[][] = [];
 
 async function compare(name: string, ...sides: (() => number | Promise<number>)[]): Promise<void> {
@@ -97,10 +85,4 @@ await compare(
   () => inTemporaryFolder((folder) => commandsPerSecond(folder, typed, byClient)),
   () => inTemporaryFolder((folder) => commandsPerSecond(folder, plain, byMessage)),
 );
-for (const entries of [100_000, 1_000_000])
-  await compare(
-    `snapshot of ${entries} entries, ms`,
-    () => encodingMs(entries, graphOf),
-    () => encodingMs(entries, stateToPlain),
-  );
 printTable(['', 'stateMachine', 'StateMachine', 'ratio'], rows);

@@ -1,30 +1,16 @@
 // Users' nodes do not follow the scheduler's cluster version, so they must work beside the last release at any time.
-import { execFileSync, spawnSync } from 'node:child_process';
-import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { raftMember } from '../../protocols/raft/index.js';
 import { startNode } from '../../runtime/node/index.js';
 import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
+import { hasCommit, loadCommit } from './old-build.fixture.js';
 
 const RELEASE = '0a1b1c1d';
-const root = resolve(import.meta.dirname, '../..');
-const hasRelease = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: root }).status === 0;
-if (!hasRelease) console.warn(`skipped: a cluster mixed with ${RELEASE}, because the git history lacks that commit`);
-
-/** Builds the release's runtime and Raft from the git history. */
-async function loadRelease() {
-  const folder = temporaryFolder();
-  const sources = execFileSync('git', ['archive', RELEASE, 'runtime', 'protocols'], { cwd: root, maxBuffer: 2 ** 28 });
-  execFileSync('tar', ['-x', '-C', folder], { input: sources });
-  const contents = `export { startNode } from './runtime/node/index.js'; export { raftMember } from './protocols/raft/index.js';`;
-  const outfile = join(folder, 'release.cjs');
-  const nodePaths = [join(root, 'node_modules')];
-  await build({ stdin: { contents, resolveDir: folder }, outfile, nodePaths, bundle: true, platform: 'node' });
-  return import(pathToFileURL(outfile).href);
-}
+const hasRelease = hasCommit(RELEASE);
+const loadRelease = () =>
+  loadCommit(RELEASE, { 'runtime/node/index': 'startNode', 'protocols/raft/index': 'raftMember' });
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 

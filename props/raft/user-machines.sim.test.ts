@@ -1,4 +1,3 @@
-import { inspect } from 'node:util';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
@@ -7,7 +6,9 @@ import { decode, encode } from '../../protocols/raft/state-machine/requests.js';
 import { stateMachine } from '../../protocols/raft/state-machine/state-machine.js';
 import { actor, combineMessages, messages, t } from '../../runtime/index.js';
 import { anyKey, anyValue, plainValue } from '../values.fixture.js';
+import { firstState, modelOf, picture, randomCommand, runRandomCommand } from './random-commands.fixture.js';
 import { runInline, scenario } from '../../sim/index.js';
+import { copyState } from '../../sim/properties/copy-state.js';
 
 const MEMBERS = ['n1', 'n2', 'n3'];
 const FAST = { electionTimeoutMs: { min: 150, max: 300 }, heartbeatMs: 50, forwardTimeoutMs: 200 };
@@ -134,17 +135,6 @@ function cases(value, { shares }) {
   );
 }
 
-/** Shows shared objects too: each is expanded once, and then named by the order in which it was found. */
-function picture(value, seen = new Map()) {
-  if (typeof value !== 'object' || value === null) return inspect(value);
-  if (seen.has(value)) return `#${seen.get(value)}`;
-  seen.set(value, seen.size);
-  if (!isObject(value) || value instanceof Date) return inspect(value, { maxArrayLength: null });
-  const entries = value instanceof Map || value instanceof Set ? [...value.entries()] : Object.entries(value);
-  const kind = Object.getPrototypeOf(value)?.constructor.name;
-  return `${kind}(${entries.map((entry) => entry.map((part) => picture(part, seen)).join(': ')).join(', ')})`;
-}
-
 /** Checks the results and replicas against one state that runs each command once, on its own copy of the input. */
 function expectAgreement({ kinds, inputs }, results, replicas, copy) {
   const model = init();
@@ -189,6 +179,37 @@ describe('machines that keep, change and return their arguments', () => {
   });
 });
 
+it('commands that throw change nothing, with snapshots and comparisons in progress, under faults', async () => {
+  const reached = new Set();
+  // The padding takes three slices, so commands run before a snapshot or a hash has read the objects behind it.
+  const init = () => ({ padding: Array.from({ length: 9000 }, () => 0), state: firstState() });
+  const first = stateMachine({ init, commands: { run: ({ state }, command) => runRandomCommand(state, command) } });
+  let seed = 0;
+  const check = (inputs) => {
+    const compactAfterEntries = 1 + (++seed % 5);
+    const commands = inputs.map((input) => ({ name: 'run', ...encode(input, 'input') }));
+    const parameters = { compactAfterEntries, keepEntries: 0, snapshotStepBytes: 64, snapshotChunkBytes: 8192 };
+    const { results, replicas, restores } = replicate({ seed, commands, programs: { first }, parameters });
+    const model = modelOf(firstState);
+    const expected = new Map();
+    for (const { id, result } of results) {
+      if (!expected.has(id))
+        expected.set(
+          id,
+          model.run(() => decode(structuredClone(commands[id]))),
+        );
+      expect(result.thrown?.message ?? picture(decode(result))).toBe(expected.get(id));
+    }
+    // A property gets copies of the states, which have no locks. The results have shown those.
+    for (const { data } of replicas) expect(picture(data.state)).toBe(picture(copyState(model.state(), '', '')));
+    expect(replicas[0].upgradedAt, 'the leader had to repair the replicas').toBe(0);
+    for (const restore of restores) reached.add(restore);
+  };
+  const inputs = fc.array(randomCommand, { minLength: 24, maxLength: 30 });
+  await fc.assert(fc.property(inputs, check), { numRuns: sized(8, 300), endOnFailure: true });
+  expect([...reached].sort()).toEqual(['raft-recovered', 'raft-snapshot-installed']);
+});
+
 it('members whose commands are not deterministic end with one state that has every command once, under faults', () => {
   const commands = Array.from({ length: 36 }, (_, id) => ({ name: 'add', value: id }));
   for (let seed = 1; seed <= sized(8, 400); seed++) {
@@ -210,14 +231,14 @@ it('members that differ only at the end of a large Map are repaired, under fault
       state.set(`added ${id}`, calls++);
     };
     const first = stateMachine({ init: () => new Map(), commands: { add } });
-    // A comparison runs once a minute, and samples two fifths of this state.
+    // A comparison of this state runs every 80 seconds.
     const parameters = { heartbeatMs: 100, electionTimeoutMs: { min: 400, max: 800 } };
     const { replicas } = replicate({
       differs: true,
       seed,
       commands,
       programs: { first },
-      healMs: sized(600_000, 1_800_000),
+      healMs: 200_000,
       parameters,
     });
     const ends = replicas.map(({ data }) => [...data].slice(250_000));

@@ -140,6 +140,21 @@ export function checkMachine(machine: AnyStateMachine): void {
   if (machine.toImage === undefined) imageOf(machine, machine.init());
 }
 
+/** What a `stateMachine` adds to `inParts`, because its state can be large whatever its log and last snapshot are. */
+export interface InSteps<State> {
+  /** Whether one turn is enough for a snapshot. */
+  isSmall(state: State): boolean;
+  /** Like `ofImage`, but the state is ready only once `continueRestoring` has returned true. */
+  startRestoring(image: Plain): State;
+  continueRestoring(state: State): boolean;
+}
+
+export const IN_STEPS = Symbol('snapshots in steps');
+
+export function stepsOf(machine: AnyStateMachine): InSteps<unknown> | undefined {
+  return (machine as { readonly [IN_STEPS]?: InSteps<unknown> })[IN_STEPS];
+}
+
 /** A machine's method that returns the part of a command that stays the same in every retry. */
 export const INPUT_OF = Symbol('input of a command');
 

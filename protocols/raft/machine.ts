@@ -53,9 +53,9 @@ export interface StateMachine<State> {
 export interface ImageInParts<State> {
   /**
    * Starts reading the image. Returns the `toImage` result, but leaves one top-level list empty. Also returns the name
-   * and length of that list.
+   * of that list, and its length if that is known.
    */
-  begin(state: State): { readonly image: PlainObject; readonly list: string; readonly length: number };
+  begin(state: State): { readonly image: PlainObject; readonly list: string; readonly length?: number };
   /**
    * Returns the next items of the list, about `most` of them, as they were when `begin` was called. Returns an empty
    * list at the end. The items may instead be returned in `encoded`, as a MessagePack list whose bytes are never

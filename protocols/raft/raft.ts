@@ -37,7 +37,7 @@ import {
 import { armElectionTimer, postponeElection } from './election/election-timer.js';
 import { afterProgress } from './replication/after-progress.js';
 import { answeringPeer, identify, initialState, sendingMember, type RaftState, type RaftTurn } from './state.js';
-import { onInstallSnapshot } from './snapshots/installing.js';
+import { continueInstalling, onInstallSnapshot } from './snapshots/installing.js';
 import { onSnapshotDue } from './snapshots/background.js';
 import { statusOf } from './status.js';
 
@@ -82,7 +82,11 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       'you-accepted': (context, state, message) => onYouAccepted(turnOf(context, state), message),
       'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),
       'introductions-due': (context, state) => onIntroductionsDue(turnOf(context, state)),
-      'snapshot-due': (context, state) => onSnapshotDue(turnOf(context, state)),
+      'snapshot-due'(context, state) {
+        const turn = turnOf(context, state);
+        onSnapshotDue(turn);
+        continueInstalling(turn);
+      },
       'election-due': (context, state) => onElectionDue(turnOf(context, state)),
       'timeout-now': (context, state, message) => onTimeoutNow(turnOf(context, state), message),
       'votes-due': (context, state) => onVotesDue(turnOf(context, state)),

@@ -85,12 +85,12 @@ describe('a call', () => {
     const { group } = await startOne();
     const cause = { name: 'RangeError', code: 'TAKEN' };
     await expect(group.refuse(undefined, PATIENT)).rejects.toMatchObject({
-      ...failure('failed', true, 'taken'),
+      ...failure('failed', false, 'taken'),
       cause,
     });
     await expect(group.broken(undefined, PATIENT)).rejects.toMatchObject(failure('failed', false, 'field'));
     await expect(group.leak(undefined, PATIENT)).rejects.toMatchObject(
-      failure('failed', true, 'result.pattern: an instance of RegExp'),
+      failure('failed', false, 'result.pattern: an instance of RegExp'),
     );
     expect(await group.add(1)).toBe(1);
   });

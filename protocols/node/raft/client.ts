@@ -281,11 +281,12 @@ function callOf(name: string, input: unknown): Call {
   }
 }
 
-/** Returns a call's result, or throws what its function threw. A command that threw may have changed the state. */
+/** Returns a call's result, or throws what its function threw. Before version 15, a command that threw keeps its changes. */
 function resultOf(outcome: Outcome, kind: 'command' | 'query'): unknown {
   if (outcome.isDropped === true)
     throw new RequestError('failed', 'the command has already run, but its large result is no longer stored', true);
   if (outcome.thrown === undefined) return decode(outcome);
   const { message, fields } = outcome.thrown;
-  throw new RequestError('failed', message, kind === 'command', { cause: Object.assign(new Error(message), fields) });
+  const mayHaveHappened = kind === 'command' && outcome.isUndone !== true;
+  throw new RequestError('failed', message, mayHaveHappened, { cause: Object.assign(new Error(message), fields) });
 }

@@ -2,12 +2,10 @@ import { assert } from '../../../runtime/assert.js';
 import { Digest } from '../log/digest.js';
 import { imagePartsOf } from '../machine-calls.js';
 import type { RaftTurn } from '../state.js';
-import { failSnapshot, imageWithoutMachine, sessionOf, snapshotUnlessPostponed, UNNAMED } from './snapshot.js';
+import { failSnapshot, imageWithoutMachine, makeSnapshot, sessionOf, unlessPostponed, UNNAMED } from './snapshot.js';
 import { startImage, continueImage, type ImageWriting } from './image-writing.js';
 import { firstToKeep, replaceLog, storedAt, withoutBase } from './log-replacement.js';
-import type { Snapshot, BackgroundSnapshot, StoredSnapshot } from './types.js';
-
-type Joining = NonNullable<BackgroundSnapshot['joining']>;
+import type { Snapshot, BackgroundSnapshot, Joining, StoredSnapshot } from './types.js';
 
 const TIMER = 'snapshot';
 
@@ -39,7 +37,7 @@ export function startBackgroundSnapshot(turn: RaftTurn, head: BackgroundSnapshot
   const { replica } = state;
   const inParts = imagePartsOf(machine);
   if (inParts === undefined) {
-    const snapshot = snapshotUnlessPostponed(turn, head);
+    const snapshot = unlessPostponed(turn, head, () => makeSnapshot(machine, replica, head));
     if (snapshot === undefined) return;
     const taking: BackgroundSnapshot = {
       head,
@@ -51,7 +49,9 @@ export function startBackgroundSnapshot(turn: RaftTurn, head: BackgroundSnapshot
     state.taking = taking;
     return prepare(turn, taking, snapshot);
   }
-  const { image, list, length } = inParts.begin(replica.machine);
+  const begun = unlessPostponed(turn, head, () => inParts.begin(replica.machine));
+  if (begun === undefined) return;
+  const { image, list, length } = begun;
   const writing = startImage(image, { name: list, length }, imageWithoutMachine(replica));
   state.taking = { head, writing, joining: undefined, stored: undefined, dueMs: context.nowMs() + PAUSE_MS };
   context.setTimer(TIMER, PAUSE_MS, { type: 'snapshot-due' });
@@ -88,14 +88,14 @@ export function onSnapshotDue(turn: RaftTurn): void {
   context.setTimer(TIMER, pauseMs, { type: 'snapshot-due' });
 }
 
-function startJoining(size: number): Joining {
+export function startJoining(size: number): Joining {
   const digest = new Digest();
   digest.startBytes(size);
   return { image: new Uint8Array(size), at: 0, lanes: digest.lanes };
 }
 
 /** Concatenates the next encoded pieces of the snapshot. Returns true when no pieces are left. */
-function joinPieces({ pieces, shared }: ImageWriting, joining: Joining): boolean {
+export function joinPieces({ pieces, shared }: Pick<ImageWriting, 'pieces' | 'shared'>, joining: Joining): boolean {
   const digest = Digest.resumed(joining.lanes);
   const endAt = joining.at + JOINED_BYTES;
   for (let steps = 0; steps < JOINED_STEPS && joining.at < endAt; steps++) {
@@ -109,10 +109,14 @@ function joinPieces({ pieces, shared }: ImageWriting, joining: Joining): boolean
   return pieces.length === 0;
 }
 
-function snapshotOf({ head, writing: { shared } }: BackgroundSnapshot, { image, lanes }: Joining): Snapshot {
-  if (shared === undefined) {
-    return { head: { ...head, size: image.length, session: sessionOf(head, Digest.resumed(lanes).value()) }, image };
-  }
+export function sessionOfJoined(head: BackgroundSnapshot['head'], { lanes }: Joining): string {
+  return sessionOf(head, Digest.resumed(lanes).value());
+}
+
+function snapshotOf({ head, writing: { shared } }: BackgroundSnapshot, joining: Joining): Snapshot {
+  const { image } = joining;
+  if (shared === undefined)
+    return { head: { ...head, size: image.length, session: sessionOfJoined(head, joining) }, image };
   const { parts, partsAt, size } = shared;
   return { head: { ...head, size: image.length + size, session: UNNAMED }, image, parts, partsAt };
 }

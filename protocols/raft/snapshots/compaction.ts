@@ -1,7 +1,8 @@
 import { assert } from '../../../runtime/assert.js';
 import { prefixHashAt, termAt } from '../log/log.js';
+import { stepsOf } from '../machine-calls.js';
 import type { RaftState, RaftTurn } from '../state.js';
-import { snapshotUnlessPostponed } from './snapshot.js';
+import { makeSnapshot, unlessPostponed } from './snapshot.js';
 import { firstToKeep, replaceLog, storedAt } from './log-replacement.js';
 import { estimatedStateBytes, isFull } from './state-size.js';
 import { startBackgroundSnapshot } from './background.js';
@@ -29,10 +30,14 @@ export function takeSnapshot(turn: RaftTurn, { inOneTurn = false } = {}): void {
   state.appliedBytes = 0;
   state.fullSinceMs = null;
   const head = { index: applied, term, prefixHash, configurationIndex: index, configuration };
-  if (!inOneTurn && estimatedStateBytes(state) > state.parameters.snapshotStepBytes)
-    return startBackgroundSnapshot(turn, head);
-  const snapshot = snapshotUnlessPostponed(turn, head);
+  if (!inOneTurn && isLarge(turn)) return startBackgroundSnapshot(turn, head);
+  const snapshot = unlessPostponed(turn, head, () => makeSnapshot(turn.machine, state.replica, head));
   if (snapshot !== undefined) replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied) - 1));
+}
+
+function isLarge({ state, machine }: RaftTurn): boolean {
+  if (estimatedStateBytes(state) > state.parameters.snapshotStepBytes) return true;
+  return stepsOf(machine)?.isSmall(state.replica.machine) === false;
 }
 
 /**

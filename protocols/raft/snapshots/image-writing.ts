@@ -8,17 +8,18 @@ import { imagePartsOf } from '../machine-calls.js';
 
 /**
  * A section of the snapshot that has not been encoded yet. A `read` section stands for items that the state machine
- * supplies on demand.
+ * supplies on demand. An `open` section does too, but their number is counted in the list's `head` as they come.
  */
 type ImageSection =
   | { readonly kind: 'bytes'; readonly bytes: Uint8Array }
   | { readonly kind: 'value'; readonly value: Plain }
   | { readonly kind: 'items'; readonly items: readonly Plain[]; next: number }
-  | { readonly kind: 'read'; readonly length: number; left: number };
+  | { readonly kind: 'read'; readonly length: number; left: number }
+  | { readonly kind: 'open'; readonly head: Uint8Array };
 
 /**
  * The state of an incremental snapshot encoder, as plain data. The encoder works section by section over many handler
- * calls, and its output is byte-identical to encoding the whole snapshot with `RecordCodec`.
+ * calls. If the list's length is known, its output is byte-identical to encoding the whole snapshot with `RecordCodec`.
  */
 export interface ImageWriting {
   /** The remaining sections, in reverse order. */
@@ -39,6 +40,9 @@ export interface ImageWriting {
  */
 const DEPTH_MAX = 4;
 
+/** MessagePack's tag of a list whose length follows in four bytes. */
+const LIST_32 = 0xdd;
+
 /** A list with fewer items than this is encoded in one piece. */
 const LONG_LIST_MIN = 16;
 
@@ -48,7 +52,7 @@ const LONG_LIST_MIN = 16;
  */
 export function startImage(
   machine: PlainObject,
-  list: { readonly name: string; readonly length: number },
+  list: { readonly name: string; readonly length: number | undefined },
   others: PlainObject,
 ): ImageWriting {
   const sections: ImageSection[] = [];
@@ -65,13 +69,16 @@ export function startImage(
 function addMachine(
   sections: ImageSection[],
   machine: PlainObject,
-  list: { readonly name: string; readonly length: number },
+  list: { readonly name: string; readonly length: number | undefined },
 ): void {
   addObjectHead(sections, machine);
   for (const [name, value] of Object.entries(machine)) {
     sections.push({ kind: 'value', value: name });
     if (name !== list.name) addSections(sections, value, DEPTH_MAX - 1);
-    else
+    else if (list.length === undefined) {
+      const head = Uint8Array.of(LIST_32, 0, 0, 0, 0);
+      sections.push({ kind: 'bytes', bytes: head }, { kind: 'open', head });
+    } else
       sections.push(
         { kind: 'bytes', bytes: listHead(list.length) },
         { kind: 'read', length: list.length, left: list.length },
@@ -176,6 +183,13 @@ function encodeNext(
       section.next += items.length;
       const bytes = withoutHead(codec.encodePlain(items), items.length);
       return { bytes, items: items.length, isWhole: section.next === section.items.length };
+    }
+    case 'open': {
+      const items = imagePartsOf(machine)?.next(state, most) ?? [];
+      const head = new DataView(section.head.buffer);
+      head.setUint32(1, head.getUint32(1) + items.length);
+      const list = 'encoded' in items ? items.encoded : codec.encodePlain(items);
+      return { bytes: withoutHead(list, items.length), items: items.length, isWhole: items.length === 0 };
     }
     case 'read': {
       // A snapshot can reference the state machine's encoded items instead of copying them, but only for the whole

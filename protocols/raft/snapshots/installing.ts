@@ -6,20 +6,22 @@ import { unknownDiskFlag } from '../identity/identity.js';
 import { follow, isStaleRound, observeTerm } from '../election/roles.js';
 import { recordPendingWrite } from '../log/durability.js';
 import { lastIndex, resetLog, termAt } from '../log/log.js';
+import { stepsOf } from '../machine-calls.js';
 import { NO_ROUND, type RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { answerAppliedReads } from '../reads/reads.js';
 import { commitUpTo } from '../replication/commit.js';
-import { memberAddress, sendingMember, type RaftTurn } from '../state.js';
+import { memberAddress, sendingMember, type RaftTurn, type Replica } from '../state.js';
 import { notifyRestored } from '../status.js';
-import { saveSnapshot, storedAt } from './log-replacement.js';
+import { saveSnapshot, withoutBase } from './log-replacement.js';
 import { isIntact, replicaOf } from './snapshot.js';
-import { abandonBackgroundSnapshot } from './background.js';
-import type { IncomingSnapshot, Snapshot, SnapshotHead } from './types.js';
+import { abandonBackgroundSnapshot, joinPieces, sessionOfJoined, startJoining } from './background.js';
+import type { IncomingSnapshot, Installing, SnapshotHead, StoredSnapshot } from './types.js';
 
 /**
  * Follower (§7, Figure 13): stores the next snapshot chunk and reports how many bytes have been received. That offset
- * also lets a transfer resume after message loss or under another leader. The last chunk installs the snapshot.
+ * also lets a transfer resume after message loss or under another leader. The last chunk installs the snapshot. If that
+ * takes several steps, one of the empty chunks that the leader then sends as heartbeats does.
  */
 export function onInstallSnapshot(turn: RaftTurn, message: RaftMessageOf<'install-snapshot'>): void {
   const { context, state } = turn;
@@ -45,7 +47,7 @@ export function onInstallSnapshot(turn: RaftTurn, message: RaftMessageOf<'instal
   follow(turn, leader, round);
   if (hasAlready(turn, head)) return accept(turn, leader, round);
   const incoming = storeChunk(turn, head, offset, data);
-  if (incoming === undefined || incoming.received < head.size) {
+  if (incoming === undefined || incoming.received < head.size || isBeingPrepared(turn, head, incoming)) {
     const received = { type: 'snapshot-received', term, session: head.session, offset: incoming?.received ?? 0, round };
     return context.send(memberAddress(state, leader), {
       ...received,
@@ -53,7 +55,70 @@ export function onInstallSnapshot(turn: RaftTurn, message: RaftMessageOf<'instal
     } as RaftMessageOf<'snapshot-received'>);
   }
   state.incoming = undefined;
-  if (install(turn, { head, image: concatenated(incoming.pieces) })) accept(turn, leader, round);
+  const stored = incoming.installing?.stored ?? storedAlone(head, concatenated(incoming.pieces));
+  const replica = incoming.installing?.replica ?? (isIntact(stored) ? replicaOf(turn.machine, stored) : undefined);
+  if (replica === undefined) return;
+  install(turn, stored, replica as Replica);
+  accept(turn, leader, round);
+}
+
+/** The on-disk form of a snapshot that replaces the whole log. */
+function storedAlone(head: SnapshotHead, image: Uint8Array): StoredSnapshot {
+  return { head, image, baseIndex: head.index, baseTerm: head.term, baseHash: head.prefixHash };
+}
+
+const TIMER = 'installing';
+const STEP_PAUSE_MS = 1;
+
+/**
+ * Starts to prepare a large snapshot in steps, if the machine supports that, and returns true until it is ready. A follower
+ * that was silent for seconds could cost the leader its quorum.
+ */
+function isBeingPrepared(
+  { context, state, machine }: RaftTurn,
+  head: SnapshotHead,
+  incoming: IncomingSnapshot,
+): boolean {
+  if (stepsOf(machine) === undefined || head.size <= state.parameters.snapshotStepBytes) return false;
+  if (incoming.installing === undefined) {
+    const pieces = incoming.pieces.splice(0).map((piece) => [piece]);
+    incoming.installing = { head, pieces, joining: startJoining(head.size), replica: undefined, stored: undefined };
+    context.setTimer(TIMER, STEP_PAUSE_MS, { type: 'snapshot-due' });
+  }
+  const { stored } = incoming.installing;
+  return stored === undefined || context.storage.preparedSnapshot(stored) === 'under-way';
+}
+
+/** Runs the next step of preparing a received snapshot. */
+export function continueInstalling(turn: RaftTurn): void {
+  const { context, state } = turn;
+  const installing = state.incoming?.installing;
+  if (context.sender !== context.self || installing === undefined) return;
+  // A new leader may have sent the entries instead.
+  const isWanted = installing.head.index > state.commit && prepareStep(turn, installing);
+  const pauseMs = installing.stored === undefined ? STEP_PAUSE_MS : state.parameters.heartbeatMs;
+  if (isWanted) context.setTimer(TIMER, pauseMs, { type: 'snapshot-due' });
+  else state.incoming = undefined;
+}
+
+/** Returns false if the snapshot's bytes are wrong. */
+function prepareStep(turn: RaftTurn, installing: Installing): boolean {
+  const { context, machine } = turn;
+  const { head, pieces, joining, replica, stored } = installing;
+  const steps = stepsOf(machine);
+  if (replica === undefined) {
+    if (!joinPieces({ pieces, shared: undefined }, joining)) return true;
+    if (sessionOfJoined(head, joining) !== head.session) return false;
+    installing.replica = replicaOf(machine, { head, image: joining.image }, steps?.startRestoring);
+    return installing.replica !== undefined;
+  }
+  if (stored === undefined && steps?.continueRestoring(replica.machine)) {
+    // Storage prepares one snapshot at a time.
+    abandonBackgroundSnapshot(turn);
+    installing.stored = storedAlone(head, joining.image);
+    context.storage.prepareSnapshot(installing.stored);
+  }
+  return true;
 }
 
 /**
@@ -85,20 +150,17 @@ function storeChunk(
     state.incoming = { session: head.session, pieces: [], received: 0 };
   }
   const { incoming } = state;
-  if (offset === incoming.received && offset + data.length <= head.size) {
+  if (offset === incoming.received && incoming.installing === undefined && offset + data.length <= head.size) {
     incoming.pieces.push(data);
     incoming.received += data.length;
   }
   return incoming;
 }
 
-/**
- * Replaces the state machine, log and configuration with the snapshot. Returns false if its size or digest is wrong.
- */
-function install(turn: RaftTurn, snapshot: Snapshot): boolean {
+/** Replaces the state machine, log and configuration with the snapshot. */
+function install(turn: RaftTurn, stored: StoredSnapshot, replica: Replica): void {
   const { context, state } = turn;
-  const replica = isIntact(snapshot) ? replicaOf(turn.machine, snapshot) : undefined;
-  if (replica === undefined) return false;
+  const snapshot = withoutBase(stored);
   assert(state.role === 'follower', `a ${state.role} must not install a snapshot`);
   const { index, term, prefixHash, configurationIndex, configuration } = snapshot.head;
   // Only the committed entries are known to match the leader's log.
@@ -110,7 +172,7 @@ function install(turn: RaftTurn, snapshot: Snapshot): boolean {
   state.commit = index;
   state.applied = index;
   state.snapshot = snapshot;
-  saveSnapshot(turn, storedAt(state.log, snapshot, index));
+  saveSnapshot(turn, stored);
   state.pendingWrites.length = 0;
   recordPendingWrite(turn);
   replaceConfigurations(state, { index: configurationIndex, configuration });
@@ -125,5 +187,4 @@ function install(turn: RaftTurn, snapshot: Snapshot): boolean {
   followConfiguration(turn);
   notifyRestored(turn);
   answerAppliedReads(turn);
-  return true;
 }

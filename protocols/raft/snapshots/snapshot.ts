@@ -46,7 +46,11 @@ export function sessionOf({ index, term }: Pick<SnapshotHead, 'index' | 'term'>,
 }
 
 /** Decodes the replica in a snapshot. Returns undefined if the bytes are invalid. */
-export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 }: Snapshot): Replica | undefined {
+export function replicaOf(
+  machine: AnyStateMachine,
+  { image, parts, partsAt = 0 }: Snapshot,
+  ofImage = machine.ofImage ?? stateFromPlain,
+): Replica | undefined {
   const restoring = imagePartsOf(machine)?.restoring;
   const split =
     parts === undefined
@@ -63,9 +67,7 @@ export function replicaOf(machine: AnyStateMachine, { image, parts, partsAt = 0 
   if (decoded === undefined) return undefined;
   return {
     machine:
-      restoring && split
-        ? restoring.restore(decoded.machine, split.parts)
-        : (machine.ofImage ?? stateFromPlain).call(machine, decoded.machine),
+      restoring && split ? restoring.restore(decoded.machine, split.parts) : ofImage.call(machine, decoded.machine),
     requests: new Map(
       decoded.requests.map(([requestId, index, result, inputHash]) => [
         requestId,
@@ -102,13 +104,10 @@ export function failSnapshot(
   warn(context, reason, `a snapshot failed, so the log is kept and grows until one succeeds: ${reason}`);
 }
 
-/** Takes a snapshot in one turn. Returns undefined if the machine has postponed it. */
-export function snapshotUnlessPostponed(
-  turn: RaftTurn,
-  head: Omit<SnapshotHead, 'size' | 'session'>,
-): Snapshot | undefined {
+/** Calls the machine for a snapshot. Returns undefined if the machine has postponed it. */
+export function unlessPostponed<T>(turn: RaftTurn, head: Pick<SnapshotHead, 'index'>, call: () => T): T | undefined {
   try {
-    return makeSnapshot(turn.machine, turn.state.replica, head);
+    return call();
   } catch (error) {
     if (!(error instanceof SnapshotPostponed)) throw error;
     failSnapshot(turn, { index: head.index, size: 0 }, error.message);

@@ -79,6 +79,26 @@ export interface IncomingSnapshot {
   readonly session: string;
   readonly pieces: Uint8Array[];
   received: number;
+  /** Set once all chunks of a snapshot that is installed in steps have arrived. */
+  installing?: Installing;
+}
+
+/** A received snapshot is concatenated, decoded and written while the member keeps responding to its leader. */
+export interface Installing {
+  readonly head: SnapshotHead;
+  readonly pieces: (readonly Uint8Array[])[];
+  readonly joining: Joining;
+  /** The `Replica`, once the pieces are joined. Its machine is decoded in the steps after that. */
+  replica: { readonly machine: unknown } | undefined;
+  /** Set once the replica is ready and the snapshot is being written. */
+  stored: StoredSnapshot | undefined;
+}
+
+/** Pieces that are being copied into one buffer. `at` is the number of bytes copied, and `lanes` is the state of their hash. */
+export interface Joining {
+  readonly image: Uint8Array;
+  at: number;
+  lanes: readonly [number, number];
 }
 
 /**
@@ -89,11 +109,8 @@ export interface IncomingSnapshot {
 export interface BackgroundSnapshot {
   readonly head: Omit<SnapshotHead, 'size' | 'session'>;
   readonly writing: ImageWriting;
-  /**
-   * Set once encoding has finished and the encoded pieces are being copied into one buffer, `image`. `at` is the number
-   * of bytes copied, and `lanes` is the state of their running hash. A snapshot with `parts` is not hashed here.
-   */
-  joining: { readonly image: Uint8Array; at: number; lanes: readonly [number, number] } | undefined;
+  /** Set once encoding has finished. A snapshot with `parts` is not hashed here. */
+  joining: Joining | undefined;
   /** Set once the snapshot is complete and is being written. */
   stored: StoredSnapshot | undefined;
   /** The monotonic time of the next step. */

@@ -5,21 +5,21 @@ import { lastIndex } from '../log/log.js';
 import type { RaftTurn } from '../state.js';
 import type { Signature } from './definition.js';
 import { isProvisional } from './replica.js';
-import { hashIfRequested, requestHash, type StateHash } from './state-hash.js';
+import { continueHash, requestHash, startHashIfRequested, type HashRequest, type StateHash } from './state-hash.js';
 import { replicaOfMember, type Upgrade } from './upgrade.js';
 
 /*
  * Nothing can keep a command from reading the clock, or a query from changing the state. So the leader regularly has all
  * members hash their states at one log index. If a hash differs, it warns and replicates its own state, as in an upgrade.
  * Hashing also finds a state that cannot be stored long before the first snapshot, so a group of one does it too.
+ * Release 0.5.0 computes another hash, so comparisons start with version 15.
  */
 
 export interface Comparison {
   /** When this member, as the leader, starts the next round. */
   nextAtMs: number;
-  /** Leader: the log index and the seed of the current round, and the members' hashes at that index. */
-  index: number;
-  seed: number;
+  /** Leader: the current round, and the members' hashes in it. */
+  request: HashRequest | undefined;
   readonly hashes: Map<NodeId, MemberHash>;
   /** The commands and queries that a warning has named. Only a new name causes another warning. */
   readonly named: Set<string>;
@@ -28,48 +28,48 @@ export interface Comparison {
 type MemberHash = Pick<StateHash, 'hash' | 'calls'>;
 
 const INTERVAL_MIN_MS = 1000;
-const PARTIAL_INTERVAL_MS = 60_000;
-/** Hashing blocks the member, so the interval grows with the state. */
+/** Hashing costs as much time as a snapshot, so the interval grows with the state. */
 const INTERVAL_MS_PER_BYTE = 0.02;
 
 /** Leader: starts a round if one is due. No member can have applied more than the leader's last entry. */
 export function requestHashes({ context, state }: RaftTurn, comparison: Comparison, own: Signature): void {
-  const { agreed, hashing } = replicaOfMember(state);
-  const isDue = context.nowMs() >= comparison.nextAtMs;
+  const { agreed, hashing, hasVersion15 } = replicaOfMember(state);
+  const isDue = hasVersion15 && hashing.running === undefined && context.nowMs() >= comparison.nextAtMs;
   if (state.role !== 'leader' || !isDue || !plainEqual(agreed, own)) return;
-  const index = lastIndex(state.log);
-  const seed = Math.floor(context.nowMs());
-  Object.assign(comparison, { index, seed, nextAtMs: context.nowMs() + INTERVAL_MIN_MS });
+  const request = { index: lastIndex(state.log), seed: Math.floor(context.nowMs()) };
+  Object.assign(comparison, { request, nextAtMs: context.nowMs() + INTERVAL_MIN_MS });
   comparison.hashes.clear();
-  requestHash(hashing, index, seed);
+  requestHash(hashing, request);
   // The request promises nothing, and later appends must not overtake it.
   for (const peer of state.peers)
-    context.send(`${peer}/${state.actorPath}`, { type: 'hash-state', index, seed }, { beforeDurable: true });
+    context.send(`${peer}/${state.actorPath}`, { type: 'hash-state', ...request }, { beforeDurable: true });
 }
 
-export function onHashState({ state }: RaftTurn, own: Signature, index: number, seed: number): void {
+export function onHashState({ state }: RaftTurn, own: Signature, request: HashRequest): void {
   const replica = replicaOfMember(state);
-  if (state.applied <= index && !isProvisional(replica, own.version)) requestHash(replica.hashing, index, seed);
+  if (replica.hasVersion15 && state.applied <= request.index && !isProvisional(replica, own.version))
+    requestHash(replica.hashing, request);
 }
 
-/** Sends the requested hash to the leader, once this member has applied the log that far. */
+/** Works on the requested hash, once this member has applied the log that far. Sends it to the leader when it is complete. */
 export function reportHash({ context, state }: RaftTurn, comparison: Comparison): void {
   const { data, hashing } = replicaOfMember(state);
-  hashIfRequested(hashing, data, state.applied);
-  const { latest, seed, unreportedIndex: index } = hashing;
-  if (latest === undefined || index === undefined) return;
-  hashing.unreportedIndex = undefined;
-  const { hash, calls, bytes, isPartial } = latest;
-  const leastMs = isPartial ? PARTIAL_INTERVAL_MS : INTERVAL_MIN_MS;
-  comparison.nextAtMs = context.nowMs() + Math.max(leastMs, bytes * INTERVAL_MS_PER_BYTE);
+  startHashIfRequested(hashing, data, state.applied);
+  continueHash(hashing);
+  const { request, isReached, running, latest } = hashing;
+  if (request === undefined || !isReached || running !== undefined || latest === undefined) return;
+  hashing.request = undefined;
+  const { hash, calls, bytes } = latest;
+  comparison.nextAtMs = context.nowMs() + Math.max(INTERVAL_MIN_MS, bytes * INTERVAL_MS_PER_BYTE);
   if (state.leader !== '')
-    context.send(`${state.leader}/${state.actorPath}`, { type: 'state-hashed', index, seed, hash, calls });
+    context.send(`${state.leader}/${state.actorPath}`, { type: 'state-hashed', ...request, hash, calls });
 }
 
 /** Leader: compares the hashes of the current round with its own. */
 export function compareHashes(
   { context, state }: RaftTurn,
-  { index, hashes, named }: Comparison,
+  { hashes, named }: Comparison,
+  index: number,
   upgrade: Upgrade,
 ): void {
   const own = hashes.get(state.self);

@@ -4,11 +4,15 @@ import { describe, expect, it } from 'vitest';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { anyValue } from '../../../props/values.fixture.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
-import { fromGraph, graphInSlices, toGraph } from './graph.js';
+import { encodeSlices, finishReading, startReading } from './encoded-slices.js';
+import { fromGraph, toGraph } from './graph.js';
 import { decode, encode } from './requests.js';
+import { startSlices } from './slice-writer.js';
 
 const codec = new RecordCodec();
-const stored = (value) => fromGraph(codec.decodePlain(codec.encodePlain(toGraph(value, 'state'))));
+const slicesOf = (value) => encodeSlices(startSlices(value, 'state'), Infinity);
+const asGraph = (value) => fromGraph(codec.decodePlain(codec.encodePlain(toGraph(value, 'state'))));
+const stored = (value) => finishReading(startReading(slicesOf(asGraph(value))));
 
 describe('a value of a stateMachine', () => {
   it('is plain data on the way, and comes back equal', async () => {
@@ -27,6 +31,7 @@ describe('a value of a stateMachine', () => {
     [Object.assign(Object.create(null), { a: 1 })],
     [Object.assign([], { 1_000_000_000: 'far' })],
     [Float64Array.of(1, 2, 3).subarray(1)],
+    [Float16Array.of(1.5)],
     [BigUint64Array.of(2n ** 63n)],
     [Array.of(Buffer.from('one'), Buffer.from('pool'))],
   ])('keeps its kind (%#)', (value) => {
@@ -41,11 +46,18 @@ describe('a value of a stateMachine', () => {
     expect([state.sealed, state].map(Object.isSealed)).toEqual([true, false]);
   });
 
-  it('is written in slices, also within one large collection', () => {
-    const state = new Map(Array.from({ length: 120_000 }, (_, n) => [n, n]));
-    const slices = [...graphInSlices(state, 'state')];
-    expect(slices).toHaveLength(3);
-    expect(isDeepStrictEqual(fromGraph(slices.flat()), state)).toBe(true);
+  it.each([
+    ['a Map', (numbers) => new Map(numbers.map((n) => [n, { n }]))],
+    ['a Set', (numbers) => new Set(numbers)],
+    ['an array', (numbers) => Object.freeze(numbers)],
+    ['a sparse array', (numbers) => Object.assign(numbers, { 100_000: 1 })],
+    ['an object', (numbers) => Object.fromEntries(numbers.map((n) => [`k${n}`, n]))],
+    ['long strings', (numbers) => numbers.slice(0, 20).map(() => 'x'.repeat(100_000))],
+  ])('is written in small slices, also within %s', (_name, stateOf) => {
+    const state = stateOf(Array.from({ length: 20_000 }, (_, n) => n));
+    const slices = slicesOf(state);
+    expect(slices.length).toBeGreaterThan(4);
+    expect(isDeepStrictEqual(finishReading(startReading(slices)), state)).toBe(true);
   });
 
   it('keeps shared objects and cycles', () => {

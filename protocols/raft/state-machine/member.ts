@@ -11,8 +11,10 @@ import type { AnyStateMachine } from '../machine.js';
 import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';
 import type { RaftParameters } from '../parameters.js';
 import { hasCommittedInTerm, REQUEST_WINDOW } from '../replication/commit.js';
+import { abandonBackgroundSnapshot } from '../snapshots/background.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
+import { ANNOUNCEMENT, announceVersion, isVersionDue, raiseVersion } from './cluster-version.js';
 import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
 import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { checkIntroduction, onFounders } from './founders.js';
@@ -25,7 +27,6 @@ import {
   replicaOfMember,
   unconfirmedPeers,
   continueUpgrade,
-  type Encoders,
   type Upgrade,
 } from './upgrade.js';
 
@@ -48,18 +49,23 @@ interface MemberState extends RaftState {
 }
 
 const TIMER = 'upgrade';
-/** How often the leader checks whether it can append the next part of its state. */
-const WRITING_POLL_MS = 5;
+/** The pause between the steps of an upgrade or of a hash. */
+const STEP_PAUSE_MS = 5;
 
 /** Adds to a Raft actor what a `stateMachine` needs: upgrades, comparisons, the admission of commands, and a clean stop. */
 export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
   const own = signatureOf(definition);
-  const encoders: Encoders = new WeakMap();
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
   const extend = (state: RaftState): MemberState => {
     const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
-    const upgrade: Upgrade = { first, confirmedMs: new Map(), differedAt: -1, writing: undefined };
-    const comparison: Comparison = { nextAtMs: 0, index: 0, seed: 0, hashes: new Map(), named: new Set() };
+    const upgrade: Upgrade = {
+      first,
+      confirmedMs: new Map(),
+      announcedMs: new Map(),
+      differedAt: -1,
+      writing: undefined,
+    };
+    const comparison: Comparison = { nextAtMs: 0, request: undefined, hashes: new Map(), named: new Set() };
     return Object.assign(state, { upgrade, comparison });
   };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
@@ -81,25 +87,33 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
         else context.reply({ type: 'propose-failed', requestId: message.requestId, ...refusal });
       },
       'upgrade-due'(context, state) {
-        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own, encoders);
+        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own);
       },
-      'confirm-definition'(context, _state, { signature }) {
+      'confirm-definition'(context, state, { signature }) {
+        const peer = sendingMember(context, state);
         if (plainEqual(signature, own)) context.reply({ type: 'definition-confirmed' });
+        else if (plainEqual(signature, ANNOUNCEMENT) && state.peers.includes(peer))
+          state.upgrade.announcedMs.set(peer, context.nowMs());
       },
       'definition-confirmed'(context, state) {
         const peer = sendingMember(context, state);
         if (state.peers.includes(peer)) state.upgrade.confirmedMs.set(peer, context.nowMs());
       },
-      introduce: (context, state, message) => checkIntroduction(turnOf(context, state), message),
+      introduce(context, state, message) {
+        // Every founder introduces itself to all others, so the first leader has their announcements before any command.
+        const peer = sendingMember(context, state);
+        if (peer !== '') announceVersion(turnOf(context, state), [peer]);
+        checkIntroduction(turnOf(context, state), message);
+      },
       'get-founders': (context, { parameters, identity }) =>
         context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
       founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
-      'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, index, seed),
+      'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, { index, seed }),
       'state-hashed'(context, state, { index, seed, hash, calls }) {
         const sender = context.sender === context.self ? state.self : sendingMember(context, state);
-        if (sender === '' || index !== state.comparison.index || seed !== state.comparison.seed) return;
+        if (sender === '' || !plainEqual({ index, seed }, { ...state.comparison.request })) return;
         state.comparison.hashes.set(sender, { hash, calls });
-        compareHashes(turnOf(context, state), state.comparison, state.upgrade);
+        compareHashes(turnOf(context, state), state.comparison, index, state.upgrade);
       },
     },
     signals: { ...raft.signals, stopping: (context, state) => onStopping(turnOf(context, state), own) },
@@ -107,13 +121,16 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   return member as AnyActorDefinition as RaftActor;
 }
 
-function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature, encoders: Encoders): void {
+function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature): void {
   const state = turn.state as MemberState;
   const { upgrade } = state;
-  const isDue = isUpgradeDue(turn, upgrade, own);
-  if (isDue) continueUpgrade(turn, upgrade, own, encoders);
-  else upgrade.writing = undefined;
-  replicaOfMember(state).isBeingEncoded = upgrade.writing !== undefined && upgrade.writing.bytes === undefined;
+  announceVersion(turn, state.peers);
+  const isRaising = isVersionDue(turn, upgrade.announcedMs);
+  const isDue = isRaising || isUpgradeDue(turn, upgrade, own);
+  if (isRaising || !isDue) upgrade.writing = undefined;
+  if (isRaising) raiseVersion(turn);
+  else if (isDue) continueUpgrade(turn, upgrade, own);
+  replicaOfMember(state).isBeingEncoded = upgrade.writing?.writer !== undefined;
   if (!isDue && needsUpgrade(state, own)) {
     for (const peer of state.peers)
       context.send(`${peer}/${state.actorPath}`, { type: 'confirm-definition', signature: own });
@@ -127,7 +144,8 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   if (!isDue) requestHashes(turn, state.comparison, own);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
-  context.setTimer(TIMER, isDue ? WRITING_POLL_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
+  const isBusy = isDue || replicaOfMember(state).hashing.running !== undefined;
+  context.setTimer(TIMER, isBusy ? STEP_PAUSE_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
 }
 
 /** Drops the entries before an upgrade, because later code, as on a new member, may be unable to replay them. */
@@ -163,14 +181,15 @@ function findRefusal(
   const isDuplicate = state.replica.requests.has(requestId) || state.proposals.has(requestId);
   if (state.role !== 'leader' || isDuplicate) return undefined;
   const { name, after } = command;
-  const { agreed } = replicaOfMember(state);
+  const { agreed, hasVersion15 } = replicaOfMember(state);
   const unavailable = (detail: string): Refusal => ({ error: 'unavailable', detail });
   if (!hasCommittedInTerm(state) || agreed === null) return unavailable(`${state.self} has just become the leader`);
+  if (isVersionDue(turn, upgrade.announcedMs)) return unavailable('the group is switching to cluster version 15');
   if (isUpgradeDue(turn, upgrade, own))
     return unavailable(`the leader is replicating version ${own.version} of the state`);
   if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
   if (!agreed.commands.includes(name)) {
-    const missing = unconfirmedPeers(turn, upgrade).join(', ');
+    const missing = unconfirmedPeers(turn, hasVersion15 ? upgrade.confirmedMs : upgrade.announcedMs).join(', ');
     return unavailable(
       `the command ${name} is available after the upgrade; waiting for ${missing} to run the same code`,
     );
@@ -186,5 +205,7 @@ function onStopping(turn: RaftTurn, own: Signature): void {
   const successor = state.role === 'leader' ? mostUpToDate(state) : '';
   if (successor !== '') context.send(memberAddress(state, successor), { type: 'timeout-now', term: state.term });
   const isNewer = state.applied > (state.snapshot?.head.index ?? 0);
-  if (isNewer && !isProvisional(replicaOfMember(state), own.version)) takeSnapshot(turn, { inOneTurn: true });
+  if (!isNewer || isProvisional(replicaOfMember(state), own.version)) return;
+  abandonBackgroundSnapshot(turn);
+  takeSnapshot(turn, { inOneTurn: true });
 }

@@ -19,8 +19,16 @@ export type Call = Encoded & { readonly name: string; readonly after?: number };
 /** What a command or query threw. `fields` are the error's own fields that are plain data, such as `code`. */
 export type Thrown = { readonly message: string; readonly fields: { readonly [name: string]: Plain } };
 
-/** The outcome of a call. `notReady` says why a query cannot run yet, and `isDropped` marks an old, large result. */
-export type Outcome = Encoded & { readonly thrown?: Thrown; readonly notReady?: string; readonly isDropped?: true };
+/**
+ * The outcome of a call. `isUndone` says that a command that threw has changed nothing, `notReady` says why a query cannot
+ * run yet, and `isDropped` marks an old, large result.
+ */
+export type Outcome = Encoded & {
+  readonly thrown?: Thrown;
+  readonly isUndone?: true;
+  readonly notReady?: string;
+  readonly isDropped?: true;
+};
 
 /** Leaves room for the levels that messages and snapshots add around a value. */
 const READABLE_DEPTH_MAX = 32;

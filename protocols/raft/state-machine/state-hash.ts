@@ -1,57 +1,64 @@
 import { Digest } from '../log/digest.js';
-import { graphInSlices } from './graph.js';
-import { hashSample } from './state-sample.js';
+import { isComplete, nextSlice, startSlices, type SliceWriter } from './slice-writer.js';
 
-/** Hashing blocks the member, so it ends after this many slices. A longer pause could cause an election. */
-const SLICES_MAX = 4;
-
-/** A hash of what a snapshot would store of the user's state. Beyond `SLICES_MAX`, it covers only a sample. */
+/** A hash of what a snapshot would store of the user's state. */
 export interface StateHash {
-  readonly hash: number;
-  readonly bytes: number;
-  readonly isPartial: boolean;
+  hash: number;
+  bytes: number;
   /** The commands and queries that ran since the hash before this one. */
   readonly calls: readonly string[];
 }
 
+/** The leader asks for the hash of the state after the entry `index`. `seed` tells its requests apart. */
+export interface HashRequest {
+  readonly index: number;
+  readonly seed: number;
+}
+
 /** What a replica keeps for comparisons with the other members. It is not replicated. */
 export interface Hashing {
-  /** The commands and queries that ran since `latest` was computed. Without any, the state is unchanged. */
+  /** The commands and queries that ran since the last hash was started. Without any, the state is unchanged. */
   readonly calls: Set<string>;
+  /** The request that has not been answered yet, and whether this member has applied the log that far. */
+  request: HashRequest | undefined;
+  isReached: boolean;
+  /** Set while a hash is being computed. */
+  running: (StateHash & { readonly writer: SliceWriter }) | undefined;
   latest: StateHash | undefined;
-  /** The log index at which the leader wants a hash. */
-  requestedIndex: number | undefined;
-  /** Chooses the sample of a large state for the requested hash. */
-  seed: number;
-  /** The log index of `latest`, until it has been sent to the leader. */
-  unreportedIndex: number | undefined;
 }
 
 export function newHashing(): Hashing {
-  return { calls: new Set(), latest: undefined, requestedIndex: undefined, seed: 0, unreportedIndex: undefined };
+  return { calls: new Set(), request: undefined, isReached: false, running: undefined, latest: undefined };
 }
 
-export function requestHash(hashing: Hashing, index: number, seed: number): void {
-  Object.assign(hashing, { requestedIndex: index, seed, unreportedIndex: undefined });
+export function requestHash(hashing: Hashing, request: HashRequest): void {
+  Object.assign(hashing, { request, isReached: false });
 }
 
 /** Call this before each command too, because the state at the requested index is gone after the next command. */
-export function hashIfRequested(hashing: Hashing, data: unknown, appliedIndex: number): void {
-  const { requestedIndex, seed, latest, calls } = hashing;
-  if (requestedIndex === undefined || appliedIndex < requestedIndex) return;
-  if (latest === undefined || latest.isPartial || calls.size > 0) hashing.latest = hashOf(data, seed, [...calls]);
+export function startHashIfRequested(hashing: Hashing, data: unknown, appliedIndex: number): void {
+  const { request, isReached, running, latest, calls } = hashing;
+  if (request === undefined || isReached || appliedIndex < request.index) return;
+  hashing.isReached = true;
+  if (calls.size === 0 && (running ?? latest) !== undefined) return;
+  hashing.running = {
+    hash: 0,
+    bytes: 0,
+    calls: [...calls.union(new Set(running?.calls))],
+    writer: startSlices(data, 'state'),
+  };
   calls.clear();
-  Object.assign(hashing, { requestedIndex: undefined, unreportedIndex: requestedIndex });
 }
 
-/** Throws if the state cannot be stored, which halts the member. Its log could never be compacted. */
-function hashOf(data: unknown, seed: number, calls: readonly string[]): StateHash {
-  const digest = new Digest();
-  let slices = 0;
-  for (const slice of graphInSlices(data, 'state')) {
-    digest.plain(slice);
-    if (++slices === SLICES_MAX) break;
-  }
-  if (slices === SLICES_MAX) hashSample(digest, data, seed);
-  return { hash: digest.value(), bytes: digest.bytes, isPartial: slices === SLICES_MAX, calls };
+/** Hashes the next slice. Throws if the state cannot be stored, which halts the member. Its log could never be compacted. */
+export function continueHash(hashing: Hashing): void {
+  const { running } = hashing;
+  if (running === undefined) return;
+  const digest = new Digest(running.hash);
+  digest.plain(nextSlice(running.writer));
+  running.hash = digest.value();
+  running.bytes += digest.bytes;
+  if (!isComplete(running.writer)) return;
+  const { hash, bytes, calls } = running;
+  Object.assign(hashing, { running: undefined, latest: { hash, bytes, calls } });
 }

@@ -1,8 +1,7 @@
 import { EXTENSION, type MemberExtension } from '../raft.js';
-import type { AnyStateMachine } from '../machine.js';
+import type { AnyStateMachine, StateMachine } from '../machine.js';
 import { INPUT_OF } from '../machine-calls.js';
 import {
-  signatureOf,
   validateDefinition,
   type AnyDefinition,
   type Commands,
@@ -10,8 +9,10 @@ import {
   type Queries,
 } from './definition.js';
 import { extendMember } from './member.js';
-import { replicate } from './replica.js';
-import { inputOf } from './requests.js';
+import { imageMethodsOf } from './images.js';
+import { applyEntry, runQuery } from './applying.js';
+import { newReplica, type MachineReplica } from './replica.js';
+import { inputOf, isCall } from './requests.js';
 
 /** The result of `stateMachine`. Pass it to `raftMember` and to `raftClient`. */
 export interface TypedMachine<C = unknown, Q = unknown> extends AnyStateMachine {
@@ -32,7 +33,12 @@ export function stateMachine<
   const given = definition as AnyDefinition;
   const problem = validateDefinition(given);
   if (problem !== undefined) throw new TypeError(`stateMachine: ${problem}`);
-  const machine = replicate(given, signatureOf(given).version);
+  const machine: StateMachine<MachineReplica> = {
+    init: newReplica,
+    apply: (replica, command, index) => applyEntry(given, replica, command, index),
+    query: (replica, query) => (isCall(query) ? runQuery(given, replica, query) : null),
+    ...imageMethodsOf(given),
+  };
   const extension: MemberExtension = {
     // Followers serve notices, so they must not wait for the next heartbeat to learn of a commit.
     defaults: { announceCommit: true },

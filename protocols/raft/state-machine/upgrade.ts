@@ -6,8 +6,11 @@ import { onPropose } from '../proposals.js';
 import { hasCommittedInTerm } from '../replication/commit.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import type { Signature } from './definition.js';
-import { graphInSlices, type Graph } from './graph.js';
-import type { MachineReplica, UpgradePart } from './replica.js';
+import type { UpgradePart } from './applying.js';
+import { encodeSlices } from './encoded-slices.js';
+import { toGraph } from './graph.js';
+import type { MachineReplica } from './replica.js';
+import { isComplete, startSlices, type SliceWriter } from './slice-writer.js';
 
 /*
  * A member with new code migrates its last snapshot, and replays the rest of its log with the new commands. Members take
@@ -22,6 +25,8 @@ export interface Upgrade {
   first: unknown;
   /** Leader: when each peer last confirmed that it runs the same definition. */
   readonly confirmedMs: Map<NodeId, number>;
+  /** When each peer last announced that it understands version 15. */
+  readonly announcedMs: Map<NodeId, number>;
   /** Leader: the last log index at which the state of a peer differed from its own, or -1. */
   differedAt: number;
   /** Leader: the state that it is writing into the log in `term`. No command is accepted meanwhile. */
@@ -30,18 +35,16 @@ export interface Upgrade {
 
 interface Writing {
   readonly term: number;
-  /** The slices that have been encoded so far. */
-  readonly slices: Uint8Array[];
-  /** All slices as one list, once they are complete. */
-  bytes: Uint8Array | undefined;
-  /** The number of parts that have been appended. */
-  parts: number;
+  /** Set until the whole state is encoded. */
+  writer: SliceWriter | undefined;
+  /** The parts that have been encoded so far, and how many of them have been appended. */
+  readonly parts: Pick<UpgradePart, 'bytes' | 'endsSlice'>[];
+  appendedCount: number;
 }
 
-/** The encoder of each state that is being written. It is kept outside the actor's state, which tools must be able to copy. */
-export type Encoders = WeakMap<Writing, Generator<Graph, void>>;
-
 const PART_BYTES_MAX = 512 * 1024;
+/** How many slices the leader encodes, or how many parts it appends, in one turn. More would delay its heartbeats. */
+const STEP_COUNT = 8;
 
 export function replicaOfMember({ replica }: RaftState): MachineReplica {
   return replica.machine as MachineReplica;
@@ -60,8 +63,11 @@ function needsRepair(state: RaftState, { differedAt }: Upgrade): boolean {
   return state.role === 'leader' && hasCommittedInTerm(state) && differedAt >= replicaOfMember(state).upgradedAt;
 }
 
-/** The peers that have not recently confirmed that they run this member's definition. */
-export function unconfirmedPeers({ context, state }: RaftTurn, { confirmedMs }: Upgrade): readonly NodeId[] {
+/** The peers that have no recent time in `confirmedMs`. */
+export function unconfirmedPeers(
+  { context, state }: RaftTurn,
+  confirmedMs: ReadonlyMap<NodeId, number>,
+): readonly NodeId[] {
   const sinceMs = context.nowMs() - state.parameters.electionTimeoutMs.max;
   return state.peers.filter((peer) => (confirmedMs.get(peer) ?? -Infinity) < sinceMs);
 }
@@ -70,34 +76,47 @@ export function unconfirmedPeers({ context, state }: RaftTurn, { confirmedMs }: 
 export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): boolean {
   const { state } = turn;
   if (!needsUpgrade(state, own)) return needsRepair(state, upgrade);
-  const isNew = replicaOfMember(state).agreed === null;
-  return isNew || isWritingState(state, upgrade) || unconfirmedPeers(turn, upgrade).length === 0;
+  const { agreed, hasVersion15 } = replicaOfMember(state);
+  if (agreed === null || isWritingState(state, upgrade)) return true;
+  return hasVersion15 && unconfirmedPeers(turn, upgrade.confirmedMs).length === 0;
 }
 
-/** Leader: encodes the next slice of its state or appends the next part, once the whole log is applied. */
-export function continueUpgrade(turn: RaftTurn, upgrade: Upgrade, own: Signature, encoders: Encoders): void {
+/** Leader: encodes the next slices of its state or appends the next parts, once the whole log is applied. */
+export function continueUpgrade(turn: RaftTurn, upgrade: Upgrade, own: Signature): void {
   const { context, state } = turn;
-  const endIndex = lastIndex(state.log);
-  if (state.applied < endIndex) return;
-  if (!isWritingState(state, upgrade)) upgrade.writing = { term: state.term, slices: [], bytes: undefined, parts: 0 };
-  const writing = upgrade.writing!;
-  if (writing.bytes === undefined) return encodeNextSlice(turn, upgrade, writing, encoders);
-  const partBytes = Math.min(PART_BYTES_MAX, Math.ceil(state.parameters.maxCommandBytes / 2));
-  const end = (writing.parts + 1) * partBytes;
-  const bytes = writing.bytes.subarray(end - partBytes, end);
-  const command: UpgradePart = { upgrade: own, part: writing.parts, isLast: end >= writing.bytes.length, bytes };
-  onPropose(turn, { type: 'propose', requestId: `upgrade-${context.uniqueId()}`, command });
-  if (lastIndex(state.log) > endIndex) writing.parts++;
+  if (state.applied < lastIndex(state.log)) return;
+  if (upgrade.writing?.term !== state.term) upgrade.writing = startWriting(state, upgrade);
+  const { writing } = upgrade;
+  const { writer, parts } = writing;
+  if (writer !== undefined) {
+    for (const slice of encodeSlices(writer, STEP_COUNT)) {
+      const pieces = split(state, slice);
+      for (const [place, bytes] of pieces.entries()) parts.push({ bytes, endsSlice: place === pieces.length - 1 });
+    }
+    if (isComplete(writer)) writing.writer = undefined;
+    return;
+  }
+  for (const encoded of parts.slice(writing.appendedCount, writing.appendedCount + STEP_COUNT)) {
+    const [part, endIndex] = [writing.appendedCount, lastIndex(state.log)];
+    const command: UpgradePart = { upgrade: own, part, isLast: part === parts.length - 1, ...encoded };
+    onPropose(turn, { type: 'propose', requestId: `upgrade-${context.uniqueId()}`, command });
+    if (lastIndex(state.log) === endIndex) return;
+    writing.appendedCount++;
+  }
 }
 
-/** Encoding a large state in one turn would stop the heartbeats, and every leader that tried would be deposed. */
-function encodeNextSlice({ state }: RaftTurn, upgrade: Upgrade, writing: Writing, encoders: Encoders): void {
-  const { agreed, data } = replicaOfMember(state);
-  if (!encoders.has(writing)) {
-    writing.slices.length = 0;
-    encoders.set(writing, graphInSlices(agreed === null ? upgrade.first : data, 'state'));
-  }
-  const { done, value } = encoders.get(writing)!.next();
-  if (done === true) writing.bytes = new RecordCodec().encodePlain(writing.slices.splice(0));
-  else writing.slices.push(new RecordCodec().encodePlain(value));
+function startWriting(state: RaftState, { first }: Upgrade): Writing {
+  const { agreed, data, hasVersion15 } = replicaOfMember(state);
+  const writing = { term: state.term, writer: undefined, parts: [], appendedCount: 0 };
+  if (hasVersion15) return { ...writing, writer: startSlices(agreed === null ? first : data, 'state') };
+  // A founder may run release 0.5.0.
+  const codec = new RecordCodec();
+  const encoded = codec.encodePlain([codec.encodePlain(toGraph(first, 'state'))]);
+  return { ...writing, parts: split(state, encoded).map((bytes) => ({ bytes })) };
+}
+
+function split({ parameters }: RaftState, bytes: Uint8Array): Uint8Array[] {
+  const partBytes = Math.min(PART_BYTES_MAX, Math.ceil(parameters.maxCommandBytes / 2));
+  const length = Math.ceil(bytes.length / partBytes);
+  return Array.from({ length }, (_, place) => bytes.subarray(place * partBytes, (place + 1) * partBytes));
 }

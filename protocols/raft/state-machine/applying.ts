@@ -1,0 +1,136 @@
+import { concatenated } from '../../../runtime/codec/concat-bytes.js';
+import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
+import { copyPlain, type Plain } from '../../../runtime/schema/data.js';
+import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
+import type { Applied } from '../machine.js';
+import type { AnyDefinition, Signature } from './definition.js';
+import { Transaction } from './drafts/transaction.js';
+import { continueReading, finishReading, startReading } from './encoded-slices.js';
+import { fromGraph, toGraph, type Graph } from './graph.js';
+import { FOREIGN, isProvisional, migrated, type MachineReplica } from './replica.js';
+import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
+import { preserve } from './slice-writer.js';
+import { newHashing, startHashIfRequested } from './state-hash.js';
+
+/**
+ * The log entry after which commands are atomic, and states are stored in slices. It looks like a call, so a member of
+ * release 0.5.0 halts at it and shows the name, instead of applying later entries in its own way.
+ */
+export const VERSION_15: Call = Object.freeze({ name: '(cluster version 15 of Orrery)' });
+
+/** A log entry with a part of the state that all members adopt, together with the definition `upgrade`. */
+export type UpgradePart = {
+  readonly upgrade: Signature;
+  readonly part: number;
+  readonly isLast: boolean;
+  readonly bytes: Uint8Array;
+  /** Whether this part completes a `Slice`. Without the field, all parts together are a list of encoded pieces of a `Graph`. */
+  readonly endsSlice?: boolean;
+};
+
+export function applyEntry(definition: AnyDefinition, replica: MachineReplica, command: Plain, index: number): Applied {
+  if (isCall(command) && command.name === VERSION_15.name) replica.hasVersion15 = true;
+  else if (isCall(command) && replica.agreed !== null) return runCommand(definition, replica, command, index);
+  else applyPart(definition, replica, (command ?? {}) as Partial<UpgradePart>, index);
+  return { result: null };
+}
+
+function applyPart(
+  definition: AnyDefinition,
+  replica: MachineReplica,
+  entry: Partial<UpgradePart>,
+  index: number,
+): void {
+  const { upgrade, part, isLast, bytes, endsSlice } = entry;
+  if (upgrade === undefined || bytes === undefined) throw new TypeError(`log entry ${index} ${FOREIGN}`);
+  // A new leader starts from the first part again.
+  if (part === 0) dropParts(replica);
+  replica.parts.push(bytes);
+  if (endsSlice === true) {
+    replica.incoming.slices.push(concatenated(replica.parts.splice(0)));
+    continueReading(replica.incoming, Infinity);
+  }
+  if (isLast !== true) return;
+  const state = endsSlice === undefined ? fromGraph(graphOfParts(replica.parts)) : finishReading(replica.incoming);
+  replica.data = migrated(definition, state, upgrade.version);
+  replica.upgradedAt = replica.agreed === null ? 0 : index;
+  replica.agreed = upgrade;
+  replica.hashing = newHashing();
+  dropParts(replica);
+}
+
+function dropParts(replica: MachineReplica): void {
+  if (replica.parts.length > 0) replica.parts = [];
+  if (replica.incoming.slices.length > 0) replica.incoming = startReading();
+}
+
+function graphOfParts(parts: readonly Uint8Array[]): Graph {
+  const codec = new RecordCodec();
+  const pieces = codec.decodePlain(concatenated(parts)) as readonly Uint8Array[];
+  return ([] as Plain[]).concat(...pieces.map((piece) => codec.decodePlain(piece) as Graph));
+}
+
+/** The outcome of one run of a command, and the notices that it sent. */
+interface Run {
+  readonly result: Outcome;
+  readonly notices: readonly Encoded[];
+}
+
+function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: Call, index: number): Applied {
+  const { name } = call;
+  const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
+  // Skipping the entry would make this replica differ from those that have the command.
+  if (command === undefined)
+    throw new TypeError(`log entry ${index} calls the command ${name}, which this code lacks; deploy code that has it`);
+  dropParts(replica);
+  startHashIfRequested(replica.hashing, replica.data, index - 1);
+  replica.hashing.calls.add(name);
+  const runOn = (state: unknown): Run => {
+    const notices: Encoded[] = [];
+    const notify = (notice: unknown): void => void notices.push(encode(notice, 'notice'));
+    // A command may change its input, and may have to run again.
+    const input = (): unknown => copyPlain(call.value) ?? decode(call);
+    return { result: outcomeOf(() => command.call(commands, state, input(), { index, notify })), notices };
+  };
+  const { result, notices } = replica.hasVersion15 ? runAtomically(replica, runOn) : runOn(replica.data);
+  replica.newResultBytes += estimatedBytes(result);
+  return notices.length === 0 ? { result } : { result, notice: notices };
+}
+
+/** Runs a command so that it changes nothing and sends no notices if it throws. */
+function runAtomically(replica: MachineReplica, runOn: (state: unknown) => Run): Run {
+  const transaction = new Transaction((object) => {
+    for (const writer of [replica.saving, replica.hashing.running?.writer]) if (writer) preserve(writer, object);
+  });
+  let run = transaction.run(replica.data, runOn);
+  if (run.result.thrown === undefined) transaction.commit();
+  else transaction.abort();
+  // V8's serialiser refuses drafts, as in `v8.serialize(state)`. Such a command gets a real copy of the whole state.
+  if (run.result.thrown?.message.includes('could not be cloned')) {
+    const copy = fromGraph(toGraph(replica.data, 'state'));
+    run = runOn(copy);
+    if (run.result.thrown === undefined) replica.data = copy;
+  }
+  return run.result.thrown === undefined ? run : { result: { ...run.result, isUndone: true }, notices: [] };
+}
+
+export function runQuery({ version = 1, queries = {} }: AnyDefinition, replica: MachineReplica, call: Call): Plain {
+  const { name } = call;
+  const query = Object.hasOwn(queries, name) ? queries[name] : undefined;
+  if (query === undefined) throw new TypeError(`the state machine has no query named ${name}`);
+  if (replica.agreed === null) return { notReady: 'the group is starting' };
+  if (replica.isBeingEncoded) return { notReady: 'the leader is replicating its state' };
+  if (isProvisional(replica, version) && !replica.agreed.queries.includes(name))
+    return { notReady: `the query ${name} is available once every member runs version ${version}` };
+  replica.hashing.calls.add(name);
+  return outcomeOf(() => query.call(queries, replica.data, decode(call)));
+}
+
+/** An exception is a result like any other, because every replica throws it at the same point. */
+function outcomeOf(run: () => unknown): Outcome {
+  try {
+    return encode(run(), 'result');
+  } catch (error) {
+    return { thrown: thrownOf(error) };
+  }
+}

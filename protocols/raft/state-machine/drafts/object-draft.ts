@@ -1,0 +1,185 @@
+import { setField } from '../../../../runtime/schema/set-field.js';
+import { ArrayOverlay, indexOf } from './array-overlay.js';
+import { copyFields, isOrdinary } from './copying.js';
+import type { Draft, Overlay, ToState, Views } from './draft.js';
+import { KeyedOverlay, type Table } from './keyed-overlay.js';
+
+class FieldTable implements Table<PropertyKey> {
+  constructor(private readonly object: Record<PropertyKey, unknown>) {}
+  has(key: PropertyKey): boolean {
+    return Object.hasOwn(this.object, key);
+  }
+  get(key: PropertyKey): unknown {
+    return this.object[key];
+  }
+  set(key: PropertyKey, value: unknown): void {
+    setField(this.object, key as string, value);
+  }
+  delete(key: PropertyKey): void {
+    delete this.object[key];
+  }
+  keys(): Iterator<PropertyKey> {
+    return Reflect.ownKeys(this.object).values();
+  }
+}
+
+/**
+ * The draft of a plain object or an array, which is the handler of its proxy. An overlay holds ordinary reads and writes.
+ * Anything else, such as `Object.freeze`, first turns the proxy's target into a shallow copy, and the engine does the rest.
+ */
+export class ObjectDraft implements Draft, ProxyHandler<object> {
+  readonly view: object;
+  readonly #target: object;
+  /** Undefined once the target is a copy. */
+  #overlay: Overlay<PropertyKey> | undefined;
+
+  constructor(
+    readonly base: object,
+    views: Views,
+  ) {
+    const isArray = Array.isArray(base);
+    this.#target = isArray ? new ArrayTarget() : new ObjectTarget();
+    this.#overlay = isArray ? new ArrayOverlay(base, views) : new KeyedOverlay(new FieldTable(base as never), views);
+    this.view = new Proxy(this.#target, this);
+  }
+
+  isChanged(): boolean {
+    return this.#overlay?.isChanged() ?? true;
+  }
+
+  commit(toState: ToState): void {
+    if (this.#overlay !== undefined) return this.#overlay.commit(toState);
+    Reflect.setPrototypeOf(this.base, this.getPrototypeOf());
+    copyFields(this.#target, this.base, toState);
+  }
+
+  get(target: object, key: PropertyKey, receiver: unknown): unknown {
+    const overlay = this.#overlay;
+    if (overlay === undefined) return Reflect.get(target, key, receiver);
+    if (overlay.has(key)) return overlay.get(key);
+    if (overlay instanceof ArrayOverlay) {
+      // The built-in methods would move every item through the proxy.
+      if (key === 'splice') return (...args: unknown[]) => this.#splice(args);
+      if (key === 'shift') return () => this.#splice([0, 1])[0];
+      if (key === 'unshift') return (...items: unknown[]) => (this.#splice([0, 0, ...items]), (this.view as []).length);
+    }
+    const prototype = this.getPrototypeOf();
+    return prototype === null ? undefined : Reflect.get(prototype, key, receiver);
+  }
+
+  has(target: object, key: PropertyKey): boolean {
+    if (this.#overlay === undefined) return key in target;
+    const prototype = this.getPrototypeOf();
+    return this.#overlay.has(key) || (prototype !== null && key in prototype);
+  }
+
+  set(_target: object, key: PropertyKey, value: unknown, receiver: unknown): boolean {
+    const overlay = receiver === this.view ? this.#overlayFor(key, value) : undefined;
+    if (overlay === undefined) return Reflect.set(this.#copy(), key, value, receiver);
+    overlay.set(key, value);
+    return true;
+  }
+
+  defineProperty(_target: object, key: PropertyKey, field: PropertyDescriptor): boolean {
+    const overlay = isOrdinary(field) && 'value' in field && key !== 'length' ? this.#overlayFor(key) : undefined;
+    if (overlay === undefined) return Reflect.defineProperty(this.#copy(), key, field);
+    overlay.set(key, field.value);
+    return true;
+  }
+
+  deleteProperty(_target: object, key: PropertyKey): boolean {
+    const overlay = this.#overlayFor(key);
+    if (overlay === undefined) return Reflect.deleteProperty(this.#copy(), key);
+    overlay.delete(key);
+    return true;
+  }
+
+  ownKeys(target: object): (string | symbol)[] {
+    const overlay = this.#overlay;
+    if (overlay === undefined) return Reflect.ownKeys(target);
+    if (!overlay.isChanged()) return Reflect.ownKeys(this.base);
+    // The engine puts integers first and symbols last.
+    return Reflect.ownKeys(Object.fromEntries(overlay.keys().map((key) => [key, null])));
+  }
+
+  getOwnPropertyDescriptor(_target: object, key: PropertyKey): PropertyDescriptor | undefined {
+    const overlay = this.#overlay;
+    if (overlay === undefined || !Object.isExtensible(this.base))
+      return Reflect.getOwnPropertyDescriptor(this.#copy(), key);
+    return overlay.has(key) ? this.#fieldOf(overlay, key) : undefined;
+  }
+
+  getPrototypeOf(): object | null {
+    return Reflect.getPrototypeOf(this.#overlay === undefined ? this.#target : this.base);
+  }
+
+  setPrototypeOf(_target: object, prototype: object | null): boolean {
+    return Reflect.setPrototypeOf(this.#copy(), prototype);
+  }
+
+  isExtensible(target: object): boolean {
+    return Reflect.isExtensible(Object.isExtensible(this.base) ? target : this.#copy());
+  }
+
+  preventExtensions(): boolean {
+    return Reflect.preventExtensions(this.#copy());
+  }
+
+  /** Returns the overlay if it can hold this write. */
+  #overlayFor(key: PropertyKey, value?: unknown): Overlay<PropertyKey> | undefined {
+    const isLength = key === 'length' && typeof value === 'number' && value >>> 0 === value;
+    const fits = Array.isArray(this.base) ? isLength || indexOf(key) >= 0 : key !== '__proto__';
+    return fits && Object.isExtensible(this.base) ? this.#overlay : undefined;
+  }
+
+  #fieldOf(overlay: Overlay<PropertyKey>, key: PropertyKey): PropertyDescriptor {
+    const isBuiltIn = key === 'length' && Array.isArray(this.base);
+    const inBase = Object.isExtensible(this.base) ? undefined : Reflect.getOwnPropertyDescriptor(this.base, key);
+    const { writable = true, enumerable = !isBuiltIn, configurable = !isBuiltIn } = inBase ?? {};
+    return { value: overlay.get(key), writable, enumerable, configurable };
+  }
+
+  #copy(): object {
+    const overlay = this.#overlay;
+    const target = this.#target;
+    if (overlay === undefined) return target;
+    Reflect.setPrototypeOf(target, this.getPrototypeOf());
+    for (const key of this.ownKeys(target)) Reflect.defineProperty(target, key, this.#fieldOf(overlay, key));
+    if (!Object.isExtensible(this.base)) Object.preventExtensions(target);
+    this.#overlay = undefined;
+    return target;
+  }
+
+  /** Like `Array.prototype.splice`, but it moves the items on the shorter side. */
+  #splice(args: readonly unknown[]): unknown[] {
+    const { length } = this.view as unknown[];
+    const clamp = (value: number, most: number): number => Math.max(0, Math.min(value, most));
+    const [start = 0, wanted = args.length === 1 ? length : 0] = args
+      .slice(0, 2)
+      .map((arg) => Math.trunc(Number(arg)) || 0);
+    const from = clamp(start < 0 ? length + start : start, length);
+    const overlay = this.#overlayFor('0');
+    if (!(overlay instanceof ArrayOverlay) || 2 * from > length)
+      return Reflect.apply(Array.prototype.splice, this.view, args) as unknown[];
+    const count = clamp(wanted, length - from);
+    const front = (this.view as unknown[]).slice(0, from + count);
+    const removed = front.splice(from, count, ...args.slice(2));
+    overlay.replaceFront(from + count, front);
+    return removed;
+  }
+}
+
+/** `console.log` shows a proxy's target, which is empty, unless the target has this method. It is called on the proxy. */
+export const INSPECT = Symbol.for('nodejs.util.inspect.custom');
+
+class ObjectTarget {
+  [INSPECT](): object {
+    return { ...this };
+  }
+}
+
+class ArrayTarget extends Array<unknown> {
+  [INSPECT](): unknown[] {
+    return this.slice();
+  }
+}

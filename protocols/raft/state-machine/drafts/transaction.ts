@@ -1,0 +1,92 @@
+import { bytesOf, kindOf } from '../contents.js';
+import { dateDraft, mapDraft, setDraft } from './built-in-drafts.js';
+import { withCopies } from './copying.js';
+import type { Draft, Views } from './draft.js';
+import { ObjectDraft } from './object-draft.js';
+
+/** Only `structuredClone` is used, which depends on nothing but its argument. */
+const HOST = globalThis as unknown as { structuredClone(value: unknown, options?: unknown): unknown };
+
+/**
+ * One run of a command. The command works on drafts, which are created as it reaches the objects of the state. So its
+ * cost depends on what it touches, and the state is unchanged until `commit`.
+ */
+export class Transaction implements Views {
+  readonly #drafts = new Map<object, Draft>();
+  readonly #bases = new Map<object, object>();
+  /** Native code must be able to use a typed array, so the command gets the real one. These are the bytes that it had. */
+  readonly #savedBytes = new Map<ArrayBufferView, Uint8Array>();
+
+  /** @param beforeChange Is called before an object of the state may change. */
+  constructor(private readonly beforeChange: (object: object) => void) {}
+
+  /** Calls `command` with a view of `state`. `structuredClone` refuses proxies, so meanwhile it gets copies of them. */
+  run<Result>(state: unknown, command: (view: unknown) => Result): Result {
+    const { structuredClone } = HOST;
+    /* oxlint-disable orrery/no-module-state -- the global is restored before any other code can run */
+    HOST.structuredClone = (value, options) =>
+      structuredClone(
+        withCopies(
+          () => undefined,
+          (copy) => copy(value),
+        ),
+        options,
+      );
+    try {
+      return command(this.viewOf(state));
+    } finally {
+      HOST.structuredClone = structuredClone;
+    }
+    /* oxlint-enable orrery/no-module-state */
+  }
+
+  viewOf(value: unknown): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    if (ArrayBuffer.isView(value)) return this.#saveBytes(value);
+    const known = this.#drafts.get(value);
+    if (known !== undefined) return known.view;
+    const draft = this.#draftOf(value);
+    if (draft === undefined) return value;
+    this.#drafts.set(value, draft);
+    this.#bases.set(draft.view, value);
+    return draft.view;
+  }
+
+  baseOf(value: unknown): unknown {
+    return typeof value === 'object' && value !== null ? (this.#bases.get(value) ?? value) : value;
+  }
+
+  /** Makes the command's writes in the state. New objects are copied, so the state shares nothing with the command's module. */
+  commit(): void {
+    withCopies(
+      (object) => this.#bases.get(object),
+      (toState) => {
+        for (const draft of this.#drafts.values()) {
+          if (!draft.isChanged()) continue;
+          this.beforeChange(draft.base);
+          draft.commit(toState);
+        }
+      },
+    );
+  }
+
+  abort(): void {
+    for (const [view, bytes] of [...this.#savedBytes].reverse()) bytesOf(view).set(bytes);
+  }
+
+  /** Returns undefined for an object that cannot be stored. The next comparison or snapshot halts the member. */
+  #draftOf(base: object): Draft | undefined {
+    const kind = kindOf(base);
+    if (kind === 'Map') return mapDraft(base as Map<unknown, unknown>, this);
+    if (kind === 'Set') return setDraft(base as Set<unknown>, this);
+    if (kind === 'Date') return dateDraft(base as Date);
+    return kind === undefined ? undefined : new ObjectDraft(base, this);
+  }
+
+  #saveBytes(view: ArrayBufferView): ArrayBufferView {
+    if (this.#savedBytes.has(view)) return view;
+    this.beforeChange(view);
+    this.#savedBytes.set(view, bytesOf(view).slice());
+    return view;
+  }
+}

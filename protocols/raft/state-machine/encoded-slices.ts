@@ -1,0 +1,37 @@
+import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
+import { readSlice, valueOf } from './graph.js';
+import { isComplete, nextSlice, type Slice, type SliceWriter } from './slice-writer.js';
+
+/** Encoded slices, and the objects that the first `readCount` of them describe. */
+export interface SliceReader {
+  readonly slices: Uint8Array[];
+  readCount: number;
+  readonly objects: object[];
+}
+
+export function startReading(slices: readonly Uint8Array[] = []): SliceReader {
+  return { slices: [...slices], readCount: 0, objects: [] };
+}
+
+/** Reads at most `most` more slices. Returns true if none is left. */
+export function continueReading(reader: SliceReader, most: number): boolean {
+  const codec = new RecordCodec();
+  for (const bytes of reader.slices.slice(reader.readCount, reader.readCount + most)) {
+    readSlice(reader.objects, codec.decodePlain(bytes) as Slice);
+    reader.readCount++;
+  }
+  return reader.readCount === reader.slices.length;
+}
+
+export function finishReading(reader: SliceReader): unknown {
+  continueReading(reader, Infinity);
+  return valueOf(reader.objects);
+}
+
+/** Encodes at most `most` more slices. */
+export function encodeSlices(writer: SliceWriter, most: number): Uint8Array[] {
+  const codec = new RecordCodec();
+  const slices: Uint8Array[] = [];
+  while (slices.length < most && !isComplete(writer)) slices.push(codec.encodePlain(nextSlice(writer)));
+  return slices;
+}

@@ -1,0 +1,91 @@
+import type { Plain } from '../../../runtime/schema/data.js';
+import type { StateMachine } from '../machine.js';
+import { IN_STEPS, SnapshotPostponed, type InSteps } from '../machine-calls.js';
+import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
+import { continueReading, encodeSlices, finishReading, startReading } from './encoded-slices.js';
+import { fromGraph, toGraph, type Graph } from './graph.js';
+import { FOREIGN, isProvisional, migrated, newReplica, type MachineReplica } from './replica.js';
+import { isComplete, nextSlice, startSlices } from './slice-writer.js';
+
+/** The image before `VERSION_15`, which release 0.5.0 reads and writes. */
+type GraphImage = Pick<MachineReplica, 'agreed' | 'upgradedAt' | 'parts'> & { readonly graph: Graph };
+
+/** It has no field `agreed`, so release 0.5.0 refuses it. */
+type SlicedImage = Pick<MachineReplica, 'upgradedAt' | 'parts'> & {
+  readonly signature: Signature | null;
+  readonly incoming: readonly Uint8Array[];
+  readonly slices: readonly Uint8Array[];
+};
+
+/** A restoring member serves no requests, so its steps can be longer than those of a snapshot. */
+const SLICES_PER_RESTORING_STEP = 8;
+
+type ImageMethods = Required<Pick<StateMachine<MachineReplica>, 'toImage' | 'ofImage' | 'inParts'>> & {
+  readonly [IN_STEPS]: InSteps<MachineReplica>;
+};
+
+/** Returns the methods with which Raft saves and restores a replica, in one turn or in many. */
+export function imageMethodsOf(definition: AnyDefinition): ImageMethods {
+  const { version } = signatureOf(definition);
+  return {
+    toImage(replica) {
+      const image = imageWithoutSlices(replica, version);
+      return 'graph' in image
+        ? image
+        : { ...image, slices: encodeSlices(startSlices(replica.data, 'state'), Infinity) };
+    },
+    ofImage(image) {
+      const replica = startRestoring(definition, image);
+      continueRestoring(definition, replica, Infinity);
+      return replica;
+    },
+    inParts: {
+      begin(replica) {
+        const image = imageWithoutSlices(replica, version);
+        replica.saving = replica.hasVersion15 ? startSlices(replica.data, 'state') : undefined;
+        return { image: { ...image, slices: [] }, list: 'slices' };
+      },
+      next: ({ saving }) => (saving === undefined ? [] : encodeSlices(saving, 1)),
+      end: (replica) => void (replica.saving = undefined),
+    },
+    [IN_STEPS]: {
+      isSmall({ data }) {
+        const writer = startSlices(data, 'state');
+        nextSlice(writer);
+        return isComplete(writer);
+      },
+      startRestoring: (image) => startRestoring(definition, image),
+      continueRestoring: (replica) => continueRestoring(definition, replica, SLICES_PER_RESTORING_STEP),
+    },
+  };
+}
+
+function imageWithoutSlices(replica: MachineReplica, version: number): GraphImage | Omit<SlicedImage, 'slices'> {
+  if (isProvisional(replica, version))
+    throw new SnapshotPostponed(`version ${version} of the state is stored only once every member runs it`);
+  const { agreed, upgradedAt, parts, incoming, data } = replica;
+  if (replica.hasVersion15) return { signature: agreed, upgradedAt, parts, incoming: incoming.slices };
+  return { agreed, upgradedAt, parts, graph: toGraph(data, 'state') };
+}
+
+function startRestoring(definition: AnyDefinition, plain: Plain): MachineReplica {
+  const image = (plain ?? {}) as unknown as GraphImage | SlicedImage;
+  const replica = { ...newReplica(), upgradedAt: image.upgradedAt, parts: image.parts };
+  if (typeof image === 'object' && 'signature' in image) {
+    const [incoming, restoring] = [startReading(image.incoming), startReading(image.slices)];
+    return { ...replica, agreed: image.signature, hasVersion15: true, incoming, restoring };
+  }
+  const { agreed, graph } = image;
+  if (agreed === undefined) throw new TypeError(`the snapshot ${FOREIGN}`);
+  return { ...replica, agreed, data: agreed && migrated(definition, fromGraph(graph), agreed.version) };
+}
+
+/** Returns true once the replica is ready. */
+function continueRestoring(definition: AnyDefinition, replica: MachineReplica, slicesMax: number): boolean {
+  const { agreed, restoring, incoming } = replica;
+  if (restoring === undefined) return true;
+  if (!continueReading(restoring, slicesMax) || !continueReading(incoming, slicesMax)) return false;
+  replica.data = agreed && migrated(definition, finishReading(restoring), agreed.version);
+  replica.restoring = undefined;
+  return true;
+}
