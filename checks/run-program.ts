@@ -16,6 +16,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     growth: 'bench/growth/main',
     history: 'checks/day-of-history',
     idle: 'bench/idle',
+    'large-state': 'bench/large-state/main',
     papers: 'bench/papers/papers',
     peers: 'bench/peers/main',
     processes: 'bench/processes/main',
