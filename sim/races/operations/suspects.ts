@@ -15,7 +15,7 @@ export interface Suspect extends Problem {
   /** The operation that later reads the wrong data, if all of that data expires. */
   readonly reader?: string;
   /** The two operations, in order, if the second also causes this outcome when it is sent right after the first has returned. */
-  readonly overtaking?: readonly string[];
+  readonly overtaking?: readonly string[] | undefined;
 }
 
 /** Returns undefined if the run's outcome is allowed. `serial` has the runs of the allowed orders. */

@@ -10,7 +10,7 @@ import type { Problem } from '../outcome/problems.js';
 import { FINDING_PROPERTY } from '../../../explanation/story/finding.js';
 import type { Suspect } from '../suspects.js';
 import { isRace, type Polls } from '../trials/trial.js';
-import { isBackground } from './columns.js';
+import { changesAny, isBackground } from './columns.js';
 import { placesOf } from './places.js';
 import { sideBySide } from './statements.js';
 
@@ -65,16 +65,21 @@ export function summaryOf({ name, kind, run, differences, operation, overtaking 
  * @param keep Saves the artifact with its explanation (a `Cause`), and returns the lines that say how to open it.
  */
 export async function describeFinding(
-  suspect: Suspect,
+  confirmed: Suspect,
   log: AccessLog | undefined,
   polls: Polls,
   keep: (cause: Cause | undefined) => Promise<readonly string[]>,
 ): Promise<Finding> {
-  const { name, kind, run, differences, entries } = suspect;
+  const { name, kind, run, differences, entries } = confirmed;
   // If no operation started, the log has only the statements of `setup`.
   const accesses = run.spans.length === 0 ? [] : (log?.accesses ?? []);
   const tables = new Set(differences.map(({ row }) => row.name));
   const { shown, lines, stored } = sideBySide({ run, tables, polls }, accesses);
+  // Two jobs that race with each other need no overlapping requests either, but there the jobs are to blame.
+  const writers = shown.filter((access) => changesAny(access, tables));
+  const isBetweenJobs =
+    writers.every((access) => isBackground(access, run)) && new Set(writers.map(({ work }) => work.id)).size > 1;
+  const suspect = isBetweenJobs ? { ...confirmed, overtaking: undefined } : confirmed;
   const places = placesOf(run, tables, shown);
   const hasBackground = isRace(run.trial) && shown.some((access) => isBackground(access, run));
   const notes = [...notesOf(suspect), ...overlapNotes(suspect, hasBackground)];
