@@ -2,13 +2,14 @@ import type { Question } from '../../runtime/actor/actor.js';
 import type { ReplyTo } from '../../runtime/actor/context.js';
 import { assert } from '../../runtime/assert.js';
 import { findNotPlain, type Plain } from '../../runtime/schema/data.js';
+import { isLate, LATE_REQUEST, positionIn } from '../coordinator/index.js';
 import { digestedBytes } from './log/digest.js';
 import { appendEntries } from './log/durability.js';
 import { entryAt, lastIndex, type LogEntry } from './log/log.js';
 import { inputHashOf, packCommand } from './machine-calls.js';
 import type { RaftMessageOf } from './messages.js';
 import { mayForward, refusalOfUnknown } from './identity/identity.js';
-import { answerOf } from './replication/commit.js';
+import { answerOf, REQUEST_WINDOW } from './replication/commit.js';
 import { replicateToAll } from './replication/sending.js';
 import { SESSION_REQUEST_PREFIX, sessionRequestId } from './sessions/client-session.js';
 import {
@@ -125,7 +126,8 @@ export function admitProposal(turn: RaftTurn, message: Request, bytes: number, r
   else if (state.role !== 'leader') forward(turn, message, bytes, replyTo);
   else if (waiting !== undefined) joinWaiting(turn, waiting, requestId, replyTo);
   else {
-    const refusal = findOverload(state, bytes) ?? findSessionExpiry(state, message);
+    const refusal =
+      findLateRequest(state, positionIn(requestId)) ?? findOverload(state, bytes) ?? findSessionExpiry(state, message);
     if (refusal === undefined) return true;
     failProposal(turn, replyTo, requestId, refusal);
   }
@@ -178,6 +180,18 @@ function pendingHashOf({ machine, state }: RaftTurn, requestId: string): number 
     if (entry.requestId === requestId) return inputHashOf(machine, entry.command);
   }
   return undefined;
+}
+
+/**
+ * Refuses a request if an earlier copy could be forgotten by the time that a new entry is applied. `after` is an index
+ * that was applied before the request was first sent.
+ */
+export function findLateRequest(
+  { log }: RaftState,
+  after: number | undefined,
+): Pick<ProposeFailed, 'error' | 'detail'> | undefined {
+  const forgottenUpTo = lastIndex(log) + 1 - REQUEST_WINDOW;
+  return isLate(after, forgottenUpTo) ? { error: 'unavailable', detail: LATE_REQUEST } : undefined;
 }
 
 /** Returns the reason why the leader cannot accept the request now, if any. A rejected request has no effect. */

@@ -10,7 +10,8 @@ import { lastIndex } from '../log/log.js';
 import type { AnyStateMachine } from '../machine.js';
 import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';
 import type { RaftParameters } from '../parameters.js';
-import { hasCommittedInTerm, REQUEST_WINDOW } from '../replication/commit.js';
+import { findLateRequest } from '../proposals.js';
+import { hasCommittedInTerm } from '../replication/commit.js';
 import { abandonBackgroundSnapshot } from '../snapshots/background.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
@@ -194,9 +195,7 @@ function findRefusal(
       `the command ${name} is available after the upgrade; waiting for ${missing} to run the same code`,
     );
   }
-  if (after !== undefined && lastIndex(state.log) - after >= REQUEST_WINDOW)
-    return unavailable(`${REQUEST_WINDOW} commands came after this one was first sent, so it could be a duplicate`);
-  return undefined;
+  return findLateRequest(state, after);
 }
 
 /** Hands over leadership, and takes a snapshot so that the next version migrates the latest state. */
