@@ -307,7 +307,7 @@ export function onYouLed(turn: RaftTurn, { term }: RaftMessageOf<'you-led'>): vo
   if (term > turn.state.identity.ledTermMax) recordLoss(turn, `it led term ${term}, which its disk does not show`);
 }
 
-function recordLoss(turn: RaftTurn, loss: string): void {
+export function recordLoss(turn: RaftTurn, loss: string): void {
   const { context, state } = turn;
   const { identity } = state;
   if (sendingMember(context, state) === '' || !identity.isKnown) return;

@@ -1,4 +1,4 @@
-import type { Actor, AnyActorDefinition } from '../../../runtime/actor/actor.js';
+import type { Actor, AnyActorDefinition, Durable } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { warn } from '../../../runtime/actor/turn.js';
 import type { Message } from '../../../runtime/schema/data.js';
@@ -30,6 +30,7 @@ import {
   continueUpgrade,
   type Upgrade,
 } from './upgrade.js';
+import { onWatermarks, recoverWatermarks, reportWatermarks, watermarkType, type Watermarks } from './watermarks.js';
 
 const upgradeMessages = messages('raft', {
   'upgrade-due': {},
@@ -41,12 +42,15 @@ const upgradeMessages = messages('raft', {
   /** A leader asks for the hash of the state after the entry `index`. */
   'hash-state': { index: t.int, seed: t.int },
   'state-hashed': { index: t.int, seed: t.int, hash: t.int, calls: t.array(t.string) },
+  /** How far the sender has got, and what the receiver has reported to it. */
+  watermarks: { own: watermarkType, yours: t.array(watermarkType) },
 });
 type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
 interface MemberState extends RaftState {
   readonly upgrade: Upgrade;
   readonly comparison: Comparison;
+  readonly watermarks: Watermarks;
 }
 
 const TIMER = 'upgrade';
@@ -57,23 +61,11 @@ const STEP_PAUSE_MS = 5;
 export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
   const own = signatureOf(definition);
   const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
-  const extend = (state: RaftState): MemberState => {
-    const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
-    const upgrade: Upgrade = {
-      first,
-      confirmedMs: new Map(),
-      announcedMs: new Map(),
-      differedAt: -1,
-      writing: undefined,
-    };
-    const comparison: Comparison = { nextAtMs: 0, request: undefined, hashes: new Map(), named: new Set() };
-    return Object.assign(state, { upgrade, comparison });
-  };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
     messages: combineMessages('raft', raftMessages, upgradeMessages),
-    init: (params) => extend(raft.init(params)),
-    recover: (durable, params) => extend(raft.recover!(durable, params)),
+    init: (params) => extendState(definition, raft.init(params)),
+    recover: (durable, params) => extendState(definition, raft.recover!(durable, params), durable),
     start(context, state, params) {
       raft.start!(context, state, params);
       const suspect = findNondeterminism(definition);
@@ -110,6 +102,8 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
         context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
       founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
       'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, { index, seed }),
+      watermarks: (context, state, message) =>
+        onWatermarks(turnOf(context, state), state.watermarks, message.own, message.yours),
       'state-hashed'(context, state, { index, seed, hash, calls }) {
         const sender = context.sender === context.self ? state.self : sendingMember(context, state);
         if (sender === '' || !plainEqual({ index, seed }, { ...state.comparison.request })) return;
@@ -120,6 +114,19 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
     signals: { ...raft.signals, stopping: (context, state) => onStopping(turnOf(context, state), own) },
   };
   return member as AnyActorDefinition as RaftActor;
+}
+
+function extendState(definition: AnyDefinition, state: RaftState, durable?: Durable): MemberState {
+  const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
+  const upgrade: Upgrade = {
+    first,
+    confirmedMs: new Map(),
+    announcedMs: new Map(),
+    differedAt: -1,
+    writing: undefined,
+  };
+  const comparison: Comparison = { nextAtMs: 0, request: undefined, hashes: new Map(), named: new Set() };
+  return Object.assign(state, { upgrade, comparison, watermarks: recoverWatermarks(state, durable) });
 }
 
 function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature): void {
@@ -145,6 +152,7 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   if (!isDue) requestHashes(turn, state.comparison, own);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
+  reportWatermarks(turn, state.watermarks);
   const isBusy = isDue || replicaOfMember(state).hashing.running !== undefined;
   context.setTimer(TIMER, isBusy ? STEP_PAUSE_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
 }
