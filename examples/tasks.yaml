@@ -1,5 +1,5 @@
 # Example tasks. `npm start` simulates them on each coordinator, and `npm run demo -- cluster` runs them on real processes.
-# `npm start` runs six seeds per coordinator. For more, run `npm start -- --seeds 1..60`.
+# `npm start` runs three seeds of each situation. For more, run `npm start -- --seeds 1..20`.
 #
 # Each command calls $EFFECT to record its side effect (see examples/cluster/n1.yaml). A run may have several attempts on
 # different nodes, but the sink applies its effect only once. `simulate` describes how the task behaves in the simulator,

@@ -81,5 +81,10 @@ async function inject(
   };
   const others = nodes.filter((other) => other !== node);
   const injected = await FAULTS[required(kinds[kind], `the real fault ${kind}`)]({ cluster, node, others, variant: 0 });
-  return () => (forMs === undefined ? undefined : injected.undo());
+  // A paused process cannot record its pause, and would still count as a leader.
+  if (kind === 'pause') cluster.observations.add(node, { type: 'node-paused' });
+  return () => {
+    if (kind === 'pause') cluster.observations.add(node, { type: 'node-resumed' });
+    return forMs === undefined ? undefined : injected.undo();
+  };
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createCalendar } from '../../../runtime/node/calendar.js';
+import { readDefinitionsFile } from '../../../service/definitions/definitions-file.js';
 import { drawSetup } from '../../../sim/draw-setup.js';
 import { runInline } from '../../../sim/index.js';
 import type { CoordinatorName, Sample } from '../../../web/report/comparison.js';
@@ -8,6 +9,7 @@ import { simulateSeed } from './simulated-run.js';
 
 const SEED = 6;
 const calendar = createCalendar();
+const tasks = readDefinitionsFile('examples/tasks.yaml', calendar);
 const NAMES: readonly CoordinatorName[] = ['raft', 'lease', 'gossip'];
 const cache = new Map<CoordinatorName, Promise<readonly Sample[]>>();
 
@@ -15,7 +17,7 @@ const cache = new Map<CoordinatorName, Promise<readonly Sample[]>>();
 function samplesOf(name: CoordinatorName): Promise<readonly Sample[]> {
   return cache.getOrInsertComputed(name, async () => {
     const runs = simulateSeed(
-      async (spec) => runInline(scenarios[name], { ...spec, params: { tasks: [] } }, { calendar }),
+      async (spec) => runInline(scenarios[name], { ...spec, params: { tasks } }, { calendar }),
       SEED,
       ['leader-dies', 'leader-cut-off', 'random'],
     );

@@ -16,7 +16,7 @@ export const SITUATIONS: Readonly<Record<SituationName, SituationText>> = Object
   'worker-dies': { label: 'worker dies', meaning: 'A member that leads nothing crashes and never returns.' },
   'majority-lost': {
     label: 'majority is lost',
-    meaning: 'The leader and a second member crash, and restart after 8 s.',
+    meaning: 'The leader and a second member crash, and restart after 8 s. A separate store stays up.',
   },
   'store-dies': { label: 'store dies', meaning: 'The separate store crashes, and restarts with its disk after 8 s.' },
   random: {
@@ -59,7 +59,8 @@ export const COORDINATORS: Readonly<Record<CoordinatorName, CoordinatorText>> = 
     risk: 0,
   },
   gossip: {
-    recovery: 'suspects a silent leader for about 2 s, declares it dead, and then waits 1 s more',
+    recovery:
+      'suspects a silent leader for about 2 s, declares it dead, and then waits 1 s more; only its schedules need a leader',
     storage: 'accepts and runs a task on one member, without asking the others',
     cost: "keeps running on any member, so both sides of a partition can run the same task, and a dead member's newest tasks can be lost",
     risk: 2,

@@ -35,11 +35,12 @@ export function durationCell(valuesMs: readonly number[]): string {
   return at(0) === at(100) ? `${at(50)} s` : `${at(50)} s (${at(0)}-${at(100)})`;
 }
 
-/** Adds a star if submitted tasks kept starting in every run. */
+/** Adds the star of `STAR_NOTE`. */
 export function outageCell({ samples }: CoordinatorSamples): string {
-  const isSchedulesOnly =
-    samples.some(({ outageMs }) => outageMs > 0) && samples.every((one) => one.standstillMs === 0);
-  return `${durationCell(samples.map(({ outageMs }) => outageMs))}${isSchedulesOnly ? ' *' : ''}`;
+  const outages = samples.filter(({ outageMs }) => outageMs > 0);
+  const ofSchedules = outages.filter(({ standstillMs }) => standstillMs === 0);
+  const isStarred = outages.length > 0 && ofSchedules.length >= 0.75 * outages.length;
+  return `${durationCell(samples.map(({ outageMs }) => outageMs))}${isStarred ? ' *' : ''}`;
 }
 
 export function rankingCell(result: SituationResult): string {
@@ -85,15 +86,15 @@ export function runsPerCell({ situations }: Pick<Comparison, 'situations'>): str
   return `${least === most ? '' : `${least} to `}${counted(most, 'run')}`;
 }
 
-export const STAR_NOTE = '* Only schedules stopped. Submitted tasks kept starting.';
+export const STAR_NOTE = '* Submitted tasks kept starting, and only schedules stopped, in at least 3 of 4 outages.';
 export const FENCING_NOTE =
-  'Every coordinator retries an interrupted task. "Repeats fenced" counts the second effects that the target of the tasks refused.';
+  '"Run twice" leaves out the retry of an interrupted attempt, which every coordinator makes. "Repeats fenced" counts the second effects that were refused.';
 
 /** Says what stands for the store, if a coordinator has one. */
 export function storeNote(figures: readonly CoordinatorFigures[]): string | undefined {
   const names = figures.map(({ coordinator }) => coordinator).filter((name) => name === 'lease' || name === 'etcd');
   if (names.length === 0) return undefined;
-  return `The store of ${LIST.format(names)} is one extra simulated node, which fails only in "${SITUATIONS['store-dies'].label}". Raft and gossip have none.`;
+  return `The store of ${LIST.format(names)} is one extra simulated node, which fails only in "${SITUATIONS['store-dies'].label}". The other coordinators have none.`;
 }
 
 export interface Answer {
@@ -125,7 +126,7 @@ function safest(figures: readonly CoordinatorFigures[]): Answer {
   );
   const harmless = figures.filter((one) => !hasHarm([one]));
   const evidence = [
-    ...(harmless.length > 0 ? [`${namesOf(harmless)} lost no task and ran none twice`] : []),
+    ...(harmless.length > 0 ? [`${namesOf(harmless)} lost no task and completed none twice`] : []),
     ...figures.filter((one) => hasHarm([one])).map(harmClause),
   ];
   return {
@@ -139,7 +140,7 @@ function safest(figures: readonly CoordinatorFigures[]): Answer {
 function harmClause({ coordinator, tasksLost, executedTwice, effectsTwice }: CoordinatorFigures): string {
   const clauses = [
     ...(tasksLost > 0 ? [`lost ${counted(tasksLost, 'task')}`] : []),
-    ...(executedTwice > 0 ? [`ran ${counted(executedTwice, 'task')} twice`] : []),
+    ...(executedTwice > 0 ? [`completed ${counted(executedTwice, 'task')} twice`] : []),
     ...(effectsTwice > 0 ? [`applied ${counted(effectsTwice, 'effect')} twice`] : []),
   ];
   return `${coordinator} ${LIST.format(clauses)}`;
