@@ -104,6 +104,9 @@ export interface Access {
   readonly writingFunction?: string;
 }
 
+/** The name of the setting that says which numbered database a connection to Redis uses. */
+export const REDIS_DATABASE = 'SELECT';
+
 /** A change of a session that outlasts its statement. Without a `name`, `reset` affects all settings. */
 export interface SessionChange {
   readonly kind: 'set' | 'reset' | 'lock' | 'unlock';

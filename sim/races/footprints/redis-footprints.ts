@@ -2,6 +2,7 @@
 // that is not understood may write anything.
 import { Buffer } from 'node:buffer';
 import { hash } from 'node:crypto';
+import { REDIS_DATABASE } from '../access/access.js';
 import type { Call } from '../access/call.js';
 import { distinct, type Footprint } from '../access/transactions.js';
 import type { Exchange } from '../access/wire/exchange.js';
@@ -10,8 +11,7 @@ import { LuaScript, type ScriptCall, type Values } from './lua-script.js';
 import { commandFootprint, type Argument } from './redis-commands.js';
 import { anything } from './sql-changes.js';
 
-/** The numbered database that a connection uses. */
-const DATABASE = { kind: 'setting', name: 'SELECT' } as const;
+const DATABASE = { kind: 'setting', name: REDIS_DATABASE } as const;
 
 export class RedisFootprints {
   /** By SHA-1, as `EVALSHA` names them. A script that cannot be parsed is undefined. */

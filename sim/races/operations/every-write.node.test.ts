@@ -155,6 +155,12 @@ describe.skipIf(!hasDatabases)('headers, order, lifetimes and session state', ()
     expect(racy).not.toMatch(/hunter|sesame|eyJ/);
   });
 
+  test('show a SELECT on a shared connection', async () => {
+    const code = `const redis = connectRedis({ host: 'cache' });
+      async function handle() { await redis.incr('a'); await redis.select(1); await redis.incr('b'); await redis.select(0); }`;
+    expect(await report(code, servers())).toMatch(/^Race on 1:a.*, at INCR \(.* and SELECT \(/m);
+  });
+
   test('raise no alarm in a correct service', async () => {
     const code = `${CLIENTS}
       async function handle() {

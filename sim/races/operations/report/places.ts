@@ -1,7 +1,7 @@
 // Names the statements that a finding's heading blames. For a race, these are two statements that conflict. In a lost update,
 // they are the SELECT and the other request's UPDATE that followed it. The held statement is not blamed, because the hold only
 // let these two meet.
-import { isBefore, startOf, type Access } from '../../access/access.js';
+import { isBefore, REDIS_DATABASE, startOf, type Access } from '../../access/access.js';
 import { endsTransaction, readsWriteOf, sharedNames } from '../../access/conflicts.js';
 import { isRace, type TrialRun } from '../trials/trial.js';
 import { interruptedAccess, lineOf } from './statements.js';
@@ -32,10 +32,11 @@ function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): read
     2 * Number(readsWriteOf(first, second)) + Number(tables.has(name));
   const [best] = pairs.sort((a, b) => scoreOf(b) - scoreOf(a) || startOf(a.first).order - startOf(b.first).order);
   if (best === undefined) return [];
+  const name = best.name === REDIS_DATABASE ? '' : best.name;
   const places = [best.first, best.second].map((access) => {
     const [verb = ''] = /^\w+/.exec(access.text) ?? [];
     const call = callOf(access);
-    return placeOf(`${call === undefined ? verb.toUpperCase() : `${call} on`} ${best.name}`.trim(), access);
+    return placeOf(`${call === undefined ? verb.toUpperCase() : `${call} on`} ${name}`.trim(), access);
   });
   return [...new Set(places)];
 }

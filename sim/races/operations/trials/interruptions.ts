@@ -1,6 +1,6 @@
 // Derives the places at which to interrupt an operation from its serial runs. If `pay` sends a SELECT and an UPDATE that both
 // conflict with `refund`, one trial holds that UPDATE while `refund` runs.
-import type { Access } from '../../access/access.js';
+import { REDIS_DATABASE, type Access } from '../../access/access.js';
 import { isWrite, leavesTransactionOpen, readsWriteOf, type DataUse } from '../../access/conflicts.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { LATE_REPLY_MAX_MS } from '../../ordering/late-replies.js';
@@ -129,7 +129,7 @@ function mayOverlap(a: Step, b: Step): boolean {
 }
 
 function usesRedis({ accesses }: Step): boolean {
-  return accesses.some(({ touches }) => touches.some(({ kind, name }) => kind === 'key' || name === 'SELECT'));
+  return accesses.some(({ touches }) => touches.some(({ kind, name }) => kind === 'key' || name === REDIS_DATABASE));
 }
 
 /** Whether a step has an SQL write that commits without a later message. */
