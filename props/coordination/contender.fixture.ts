@@ -1,33 +1,12 @@
 // A simulated process that keeps taking a lock and a leadership, and watches the guarded writes of all holders.
-import assert from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startNode } from '../../runtime/node/index.js';
 import { observe } from '../../sim/process/observe.js';
-import { BACKENDS } from '../../protocols/node/coordinator/backends.fixture.js';
 import { CoordinationError, coordinatorClient, type Held } from '../../protocols/node/coordinator/index.js';
+import { node } from './member.fixture.js';
 
 const STEP_MS = 50;
 /** Work that outlasts the TTL occurs only early in a process's life, so that a healed run ends soon. */
 const LONG_WORK_UNTIL_MS = 6000;
-const { NODE: id = '', BACKEND } = process.env;
-const { coordinator, stores } = BACKENDS.find(({ name }) => name === BACKEND) ?? assert.fail('unknown backend');
-const members = ['n1', 'n2', 'n3'];
-const cluster = { members, stores: members.slice(0, stores) };
-const node = await startNode({
-  node: id,
-  cluster: 'c',
-  dataDirectory: 'data',
-  listen: { host: '0.0.0.0', port: 7000 },
-  peers: Object.fromEntries(members.filter((host) => host !== id).map((host) => [host, { host, port: 7000 }])),
-  allowPlaintext: true,
-  journal: 'written',
-  actors: [
-    ...(cluster.stores.includes(id) ? coordinator.storeActors(id, cluster, null) : []),
-    ...coordinator.memberActors(id, cluster, null),
-  ],
-  event: () => undefined,
-  halted: (reason) => assert.fail(reason),
-});
 const store = coordinatorClient(node);
 
 async function work(verb: string, { token, signal, guard }: Held): Promise<void> {

@@ -1,6 +1,7 @@
 // Three simulated processes contend for a lock and a leadership under the standard faults.
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
+import { createCalendar } from '../../runtime/node/calendar.js';
 import { sized } from '../../test-support/long-run.fixture.js';
 import { triedSeeds } from '../../sim/hunt/tried-seeds.fixture.js';
 import { scenario } from '../../sim/define-scenario.js';
@@ -79,7 +80,7 @@ function contention(backend: string): Scenario {
 
 describe.each(BACKENDS.filter(({ coordinator }) => coordinator.guarantees.exclusiveLeader))('$name', ({ name }) => {
   it.each(triedSeeds(sized(1, 30)))('passes seed %i', async (seed) => {
-    const { violations, reached } = await runInlineAsync(contention(name), { seed }, {});
+    const { violations, reached } = await runInlineAsync(contention(name), { seed }, { calendar: createCalendar() });
     expect(violations).toEqual([]);
     expect(reached['everyNodeHadItsTurnAfterHealing']).toBe(1);
   });
