@@ -1,3 +1,4 @@
+import { COMMAND_APPLIED, type AppliedCommand, type CommandWatcher } from '../../runtime/actor/observation.js';
 import { warnOfBug } from '../../runtime/actor/turn.js';
 import { nearest } from '../../runtime/parsing/did-you-mean.js';
 import {
@@ -168,4 +169,22 @@ export function inputHashOf(machine: AnyStateMachine, command: Plain): number | 
   const digest = new Digest();
   digest.plainInAnyOrder(inputOf === undefined ? command : inputOf(command));
   return digest.value();
+}
+
+/** A machine's method that describes a command and its result in the user's terms. It returns undefined for its own entries. */
+export const DESCRIBE = Symbol('describe a command');
+export type Describe = (
+  command: Plain,
+  result: Plain,
+) => Pick<AppliedCommand, 'name' | 'input' | 'outcome'> | undefined;
+
+export function showCommand(
+  { context, machine }: MachineTurn,
+  entry: { readonly requestId: string; readonly command: Plain },
+  index: number,
+  result: Plain,
+): void {
+  const show = (context as CommandWatcher)[COMMAND_APPLIED];
+  const described = show && (machine as { readonly [DESCRIBE]?: Describe })[DESCRIBE]?.(entry.command, result);
+  if (described) show?.({ ...described, index, requestId: entry.requestId, statePath: 'replica.machine.data' });
 }

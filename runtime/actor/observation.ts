@@ -58,3 +58,22 @@ export function findUnrecordable(
   }
   return undefined;
 }
+
+/** A command of a user's state machine that a replica has applied. Explanations show it instead of the replica's protocol. */
+export interface AppliedCommand {
+  readonly index: number;
+  /** The messages that have asked for the command have this `requestId` too. */
+  readonly requestId: string;
+  readonly name: string;
+  readonly input: unknown;
+  readonly outcome: { readonly returned: unknown } | { readonly thrown: string };
+  /** The path of the user's state within the actor's state. */
+  readonly statePath: string;
+}
+
+/** The key of a context's method that takes an `AppliedCommand`. It exists only while a tool watches the actor. */
+export const COMMAND_APPLIED = Symbol.for('orrery.commandApplied');
+
+export interface CommandWatcher {
+  [COMMAND_APPLIED]?(command: AppliedCommand): void;
+}

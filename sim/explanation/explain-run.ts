@@ -125,7 +125,7 @@ function addDetails(
     close.states,
   );
   const queries = [...ofEnd, ...turns.flatMap((event) => queriesOf(failure, event, close))];
-  const origins = findOrigins(failure, turns, queries, watch);
+  const origins = turns.some(({ commands }) => commands) ? [] : findOrigins(failure, turns, queries, watch);
   const closer = origins.length === 0 ? undefined : watch(new DetailCapture(origins));
   return [
     ...detailed.map((event) => (event.isViolation && twin !== undefined ? { ...event, twin } : event)),

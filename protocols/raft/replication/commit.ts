@@ -4,7 +4,7 @@ import type { ReplyTo } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { entryAt, lastIndex, prefixHashAt, requestBytesAt, termAt, type LogEntry } from '../log/log.js';
-import { applyCommand, inputHashOf, storedResult } from '../machine-calls.js';
+import { applyCommand, showCommand, inputHashOf, storedResult } from '../machine-calls.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { configurationIndex } from '../configuration/active.js';
@@ -174,6 +174,7 @@ function effectOf(turn: RaftTurn, entry: LogEntry, index: number, notices: Plain
     return index;
   }
   const { result, notice } = applyCommand(turn, entry.command, index);
+  showCommand(turn, entry, index, result);
   if (notice !== undefined) notices.push(notice);
   return result;
 }

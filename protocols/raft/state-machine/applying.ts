@@ -3,6 +3,7 @@ import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { copyPlain, type Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { Applied } from '../machine.js';
+import type { Describe } from '../machine-calls.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { Transaction } from './drafts/transaction.js';
 import { continueReading, finishReading, startReading } from './encoded-slices.js';
@@ -113,6 +114,13 @@ function runAtomically(replica: MachineReplica, runOn: (state: unknown) => Run):
   }
   return run.result.thrown === undefined ? run : { result: { ...run.result, isUndone: true }, notices: [] };
 }
+
+export const describeCall: Describe = (command, result) => {
+  if (!isCall(command) || command.name === VERSION_15.name) return undefined;
+  const { thrown, ...returned } = copyPlain(result) as Outcome;
+  const outcome = thrown === undefined ? { returned: decode(returned) } : { thrown: thrown.message };
+  return { name: command.name, input: decode(copyPlain(command)), outcome };
+};
 
 export function runQuery({ version = 1, queries = {} }: AnyDefinition, replica: MachineReplica, call: Call): Plain {
   const { name } = call;

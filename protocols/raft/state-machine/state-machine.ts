@@ -1,6 +1,6 @@
 import { EXTENSION, type MemberExtension } from '../raft.js';
 import type { AnyStateMachine, StateMachine } from '../machine.js';
-import { INPUT_OF } from '../machine-calls.js';
+import { DESCRIBE, INPUT_OF } from '../machine-calls.js';
 import {
   validateDefinition,
   type AnyDefinition,
@@ -10,7 +10,7 @@ import {
 } from './definition.js';
 import { extendMember } from './member.js';
 import { imageMethodsOf } from './images.js';
-import { applyEntry, runQuery } from './applying.js';
+import { applyEntry, describeCall, runQuery } from './applying.js';
 import { newReplica, type MachineReplica } from './replica.js';
 import { inputOf, isCall } from './requests.js';
 
@@ -45,5 +45,11 @@ export function stateMachine<
     extend: (raft) => extendMember(raft, machine, given),
   };
   const { commands, queries = {} as Q } = definition;
-  return Object.assign(machine, { commands, queries, [EXTENSION]: extension, [INPUT_OF]: inputOf });
+  return Object.assign(machine, {
+    commands,
+    queries,
+    [EXTENSION]: extension,
+    [INPUT_OF]: inputOf,
+    [DESCRIBE]: describeCall,
+  });
 }

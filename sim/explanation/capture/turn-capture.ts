@@ -1,6 +1,7 @@
 import { nodeOf, type AnyAddress } from '../../../runtime/actor/address.js';
 import { copyPlain, type Message } from '../../../runtime/schema/data.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import { COMMAND_APPLIED, type CommandWatcher } from '../../../runtime/actor/observation.js';
 import type { RunResult, TraceRecord } from '../../run.js';
 import { shownAddress } from '../../process-nodes.js';
 import { copyState } from '../../properties/copy-state.js';
@@ -77,13 +78,14 @@ export class TurnCapture implements TurnWatcher {
     this.turn = undefined;
   }
 
-  methods(context: AnyContext): Partial<AnyContext> {
+  methods(context: AnyContext): Partial<AnyContext> & CommandWatcher {
     const sends = (to: AnyAddress, message: Message): void => {
       const copy = copyPlain(message);
       this.turn?.sent.push({ to: shownAddress(context.node, to), message: copy });
       if (nodeOf(to) === context.node) this.causes.sent(context.self, to, copy, this.stepNow());
     };
     return {
+      [COMMAND_APPLIED]: (command) => void (this.turn && (this.turn.commands ??= []).push(command)),
       storage: new Proxy(context.storage, {
         get:
           (_, method: string) =>

@@ -1,6 +1,7 @@
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import type { AppliedCommand } from '../../../runtime/actor/observation.js';
 
 /** An actor turn: one handler call for a message, timer or signal. It also records which step caused the call. */
 export interface Turn {
@@ -22,6 +23,8 @@ export interface Turn {
   readonly sent: Sent[];
   /** The storage write methods that the handler called, such as `put`. Absent if it wrote nothing. */
   writes?: string[];
+  /** The commands of a user's state machine that the handler applied. Absent if there were none. */
+  commands?: AppliedCommand[];
   /** The handler returned without throwing. */
   isDone: boolean;
 }

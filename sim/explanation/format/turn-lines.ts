@@ -1,4 +1,5 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
+import type { AppliedCommand } from '../../../runtime/actor/observation.js';
 import { topItems, kindOfPlace, relevanceOf } from '../story/relevance.js';
 import { cut, shortValue } from './short-value.js';
 import type { StateChange } from '../state/state-changes.js';
@@ -56,6 +57,7 @@ export class TurnWriter {
       const details = stepLines(event.process, room === ROOM.other ? PROCESS_ROOM.other : PROCESS_ROOM.key);
       return [stepHeadline(event.process), ...details, ...this.observations(event, room)];
     }
+    if (event.commands !== undefined) return this.commandLines(event, event.commands);
     const parts = [
       ['reads', [...this.inputs(event, room), this.reads(event, room)].join(' ').trimEnd()],
       sinceLastIncarnation === undefined
@@ -79,6 +81,7 @@ export class TurnWriter {
     const room = roomOf(event);
     const observed = this.observations(event, room).join('; ');
     if (event.process !== undefined) return [stepSummary(event.process), ...this.observations(event, room)].join('; ');
+    if (event.commands !== undefined) return this.commandLines(event, event.commands)[0] ?? '';
     if (event.note !== undefined) return event.note;
     return `${actorAddressOf(event.turn)} ${observed === '' ? this.handled(event, room) : observed}`;
   }
@@ -98,6 +101,29 @@ export class TurnWriter {
 
   value(value: unknown, lengthMax = VALUE_MAX): string {
     return value === undefined ? 'nothing' : shortValue(value, lengthMax, (part) => this.said(part) > 0);
+  }
+
+  /** Shows a replica's turn in the user's terms: the commands, and the changes of the machine's own state. */
+  private commandLines(event: TurnEvent, commands: readonly AppliedCommand[]): readonly string[] {
+    const { turn, evidence = [] } = event;
+    const calls = commands.map(({ name, input, outcome, index }) => {
+      const result =
+        'thrown' in outcome
+          ? `throws ${this.value(outcome.thrown, RELEVANT_VALUE_MAX)}`
+          : `returns ${this.value(outcome.returned, RELEVANT_VALUE_MAX)}`;
+      const call = `${name}(${input === undefined ? '' : this.value(input, ROOM.other.contents)})`;
+      return `applies ${call} at log index ${index}, which ${result}`;
+    });
+    const prefix = `${commands[0]?.statePath}.`;
+    const own = event.changes?.flatMap((change) =>
+      change.path.startsWith(prefix) ? { ...change, path: change.path.slice(prefix.length) } : [],
+    );
+    return [
+      `${actorAddressOf(turn)} ${calls[0]}`,
+      ...calls.slice(1),
+      ...(own === undefined ? [] : [`changes ${this.changes(own, ROOM.violating.changes) || 'nothing'}`]),
+      ...evidence.map((one) => `observes ${this.contents(one, ROOM.key.contents)}`),
+    ];
   }
 
   private handled({ turn, signalled = [], repeats }: TurnEvent, room: Room): string {

@@ -71,6 +71,20 @@ export function chooseProcessSteps(
   });
 }
 
+/** The steps that the property points to, and those of the requests and other tasks in which `callers` sent a command. */
+export function chooseStepsOfCallers(failure: Failure, callers: readonly Turn[]): readonly TurnEvent[] {
+  const history = new History([...failure.processSteps.values()].filter(({ atUs }) => atUs <= failure.untilUs));
+  const observers = [failure.focus, ...failure.evidenceTurns.slice(-EVIDENCE_STEPS_MAX)];
+  const steps = callers.flatMap((caller) => history.stepsAround(caller));
+  const turns = new Set([...observers, ...steps.map(({ step }) => failure.turns.get(step))]);
+  return [...turns].flatMap((turn) => {
+    if (turn === undefined || !failure.isOfProcess(turn)) return [];
+    const step = history.steps.get(turn.step);
+    const process = step === undefined ? emptyStep(turn) : history.detailsOf(step, undefined);
+    return { ...failure.eventOf(turn, false), process };
+  });
+}
+
 /** The steps of the statements in a finding's report, and those of the trial's outside calls and responses. */
 function stepsOfFinding(failure: Failure, history: History, crashes: readonly Moment[]): readonly TurnEvent[] {
   const statements = new Set(history.stepsOfStatements(failure.cause?.rows.map(({ step }) => step) ?? []));
@@ -104,6 +118,15 @@ class History {
   /** The node's last step that ran the user's code, up to this time. */
   lastBefore({ node, atUs }: Moment): ProcessStep | undefined {
     return this.past.findLast((step) => step.node === node && step.atUs <= atUs && step.lines.length > 0);
+  }
+
+  /** The step that sent a command, the start of its request if it has one, and the step that got the result. */
+  stepsAround(caller: Turn): readonly ProcessStep[] {
+    const sender = this.steps.get(caller.step) ?? this.lastBefore(caller);
+    if (sender === undefined) return [];
+    const steps = this.tasks.findLast((task) => task.steps.includes(sender))?.steps ?? [];
+    const request = steps.slice(0, 1).filter(({ received }) => received.length > 0);
+    return [...request, sender, ...steps.slice(steps.indexOf(sender) + 1).slice(0, 1)];
   }
 
   /** These steps, and for each the last step in which a database received a statement that it issued. */

@@ -131,3 +131,34 @@ test('an explanation shows the retry of a request whose response was lost, long 
   );
   expect(text.match(/n1 receives from c1: GET \/charge/g)).toHaveLength(2);
 });
+
+test('the explanation of a replicated service shows its commands and their requests, and not Raft', async () => {
+  const server = `import { createServer } from 'node:http';
+    import { hostname } from 'node:os';
+    import { startNode } from 'orrery/node';
+    import { raftClient, raftMember, stateMachine } from 'orrery/raft';
+    const bank = stateMachine({
+      init: () => ({ paid: new Map() }),
+      commands: { pay: ({ paid }, id) => paid.set(id, (paid.get(id) ?? 0) + 1).get(id) },
+    });
+    const peers = { n1: { host: 'n1', port: 7100 }, n2: { host: 'n2', port: 7100 } };
+    const actors = [raftMember(bank, { members: ['n1', 'n2'] })];
+    const node = await startNode({ node: hostname(), cluster: 'c', listen: peers.n1, peers, allowPlaintext: true, dataDirectory: 'data', actors });
+    const group = raftClient(node, bank);
+    createServer(async ({ url }, response) => response.end(String(await group.pay(url.slice(1))))).listen(80);`;
+  const client = `for (const [host, id] of [['n1', 't1'], ['n1', 't2'], ['n2', 't3'], ['n2', 't1']]) {
+      await new Promise((resolve) => setTimeout(resolve, 100));
+      if ((await (await fetch(\`http://\${host}/\${id}\`)).text()) !== '1') throw new Error(\`\${id} was paid twice\`);
+    }`;
+  const mains = { n1: 'server.mjs', n2: 'server.mjs', c1: 'client.mjs' };
+  const { text } = await explain({ 'server.mjs': server, 'client.mjs': client }, mains);
+  expect(text.match(/^(n\d receives from c1|changes).*|applies \S+/gm)).toEqual([
+    'n1 receives from c1: GET /t1',
+    'applies pay(t1)',
+    'changes paid.t1: nothing -> 1',
+    'n2 receives from c1: GET /t1',
+    'applies pay(t1)',
+    'changes paid.t1: 1 -> 2',
+  ]);
+  expect(text).not.toMatch(/append-entries|stateHash|Possible race/);
+});

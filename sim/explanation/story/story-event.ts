@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
-import type { Observation } from '../../../runtime/actor/observation.js';
+import type { AppliedCommand, Observation } from '../../../runtime/actor/observation.js';
 import type { PlannedFault } from '../../faults/plan.js';
 import type { DiskOperation } from '../capture/disk-log.js';
 import type { Cause } from '../../races/access/cause.js';
@@ -76,6 +76,8 @@ export interface TurnEvent {
   readonly repeats?: number;
   /** For a violation of linearizability: what this event means for one of the operations involved. */
   readonly note?: string;
+  /** Set if the event stands for these commands of a user's state machine, and not for the rest of its turn. */
+  readonly commands?: readonly AppliedCommand[];
   /** Set if the actor is a process. The details that only actors have are then absent. */
   readonly process?: ProcessDetails;
 }

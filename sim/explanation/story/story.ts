@@ -2,9 +2,18 @@ import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { chooseTurns } from './choose-turns.js';
 import type { DiskLog } from '../capture/disk-log.js';
+import type { Turn } from '../capture/turn.js';
+import { commandStoryOf, type CommandStory } from './commands.js';
 import type { Failure } from './failure.js';
-import { RECOVERING, type FaultEvent, type LossEvent, type NodeEvent, type StoryEvent } from './story-event.js';
-import { chooseProcessSteps } from '../process/choose-steps.js';
+import {
+  RECOVERING,
+  type FaultEvent,
+  type LossEvent,
+  type NodeEvent,
+  type StoryEvent,
+  type TurnEvent,
+} from './story-event.js';
+import { chooseProcessSteps, chooseStepsOfCallers } from '../process/choose-steps.js';
 import { isBetweenProcesses } from '../process/process-steps.js';
 
 /**
@@ -21,7 +30,10 @@ const NODE_EVENTS_MAX = 4;
  */
 export function eventsOf(failure: Failure, disks: DiskLog): readonly StoryEvent[] {
   const faults = faultsOf(failure);
-  const around = [...faults, ...lossesOf(failure), ...nodeEventsOf(failure, disks, failure.nodes)];
+  const commands = commandStoryOf(failure);
+  const isFolded = (turn: Turn | undefined): boolean => turn !== undefined && commands?.isFolded(turn) === true;
+  const losses = lossesOf(failure).filter(({ step }) => !isFolded(failure.turns.get(step)));
+  const around = [...faults, ...losses, ...nodeEventsOf(failure, disks, failure.nodes)];
   // Also show the crashes and restarts of nodes that a fault hit but the violation does not mention. These events do
   // not count towards `EVENTS_MAX`.
   const others = new Set(faults.flatMap(nodesHitBy).filter((node) => !failure.nodes.has(node)));
@@ -30,8 +42,20 @@ export function eventsOf(failure: Failure, disks: DiskLog): readonly StoryEvent[
     .filter((event) => event.kind === 'node')
     .filter(({ observation }) => observation.type === 'node-crashed');
   const hits = faults.flatMap((fault) => nodesHitBy(fault).map((node) => ({ node, atUs: fault.atUs })));
-  const turns = [...chooseTurns(failure, EVENTS_MAX - around.length), ...chooseProcessSteps(failure, crashes, hits)];
+  const ofActors = chooseTurns(failure, EVENTS_MAX - around.length);
+  const turns =
+    commands === undefined
+      ? [...ofActors, ...chooseProcessSteps(failure, crashes, hits)]
+      : withCommands(failure, ofActors, commands);
   return [...around, ...ofOthers, ...turns].sort(inOrder);
+}
+
+/** Replaces the turns of replicas with the commands and their callers. */
+function withCommands(failure: Failure, ofActors: readonly TurnEvent[], story: CommandStory): readonly TurnEvent[] {
+  const others = ofActors.filter(({ turn }) => !story.isFolded(turn));
+  const isMissing = (turn: Turn): boolean => !failure.isOfProcess(turn) && !others.some((one) => one.turn === turn);
+  const callers = [...new Set(story.callers)].filter(isMissing).map((turn) => failure.eventOf(turn, false));
+  return [...others, ...callers, ...story.events, ...chooseStepsOfCallers(failure, story.callers)];
 }
 
 /** Compares events by time. A dropped message follows the turn that sent it. */
