@@ -254,7 +254,9 @@ export class Guests implements Embedding {
 /** The calendar keeps its formats for all runs, so it must not use a process's `Intl`. */
 function onHostCalendar(calendar: Calendar): Calendar {
   return {
-    zoneDataVersion: calendar.zoneDataVersion,
+    get zoneDataVersion() {
+      return calendar.zoneDataVersion;
+    },
     nextTick: (...asked) => onHost(() => calendar.nextTick(...asked)),
     findFault: (...asked) => onHost(() => calendar.findFault(...asked)),
   };
