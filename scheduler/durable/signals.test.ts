@@ -110,3 +110,16 @@ it('a run that has not started, and any run with `force`, is cancelled immediate
   member.request({ type: 'cancel', executionId: 'order=a', force: true });
   expect([member.show('order=later').state, member.show('order=a').state]).toEqual(['CANCELLED', 'CANCELLED']);
 });
+
+it('a signal that comes after the last read of the inbox makes the function run again before it succeeds', () => {
+  const member = new DurableMember();
+  const returnAfter = (last: () => unknown): string => {
+    const work = member.attemptOf('order=a')!;
+    member.call(work, { kind: 'inbox', after: 0, wait: false, isLast: true });
+    last();
+    member.finish(work, { ok: true, value: null });
+    return member.show('order=a').state;
+  };
+  member.start('a');
+  expect([returnAfter(() => member.signal('order=a', 'late')), returnAfter(() => 0)]).toEqual(['RUNNING', 'SUCCEEDED']);
+});

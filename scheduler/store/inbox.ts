@@ -86,9 +86,24 @@ export function messagesOnEnd(after: RunRecord): readonly Operation[] {
 
 /** Add this to the transaction that suspends a run. It wakes the run if the inbox has a message after `seen`. */
 export function wakeIfUnread(runId: string, seen: number, marker: number | string): Operation {
-  const key = inboxPrefix(runId);
-  const isAllRead = { key, prefix: true, target: 'create', operator: '<', operand: seen + 1 } as const;
-  return { kind: 'txn', compare: [isAllRead], then: [], else: [putMarker(runId, String(marker))] };
+  return { kind: 'txn', compare: [isAllRead(runId, seen)], then: [], else: [putMarker(runId, String(marker))] };
+}
+
+function isAllRead(runId: string, seen: number): Compare {
+  return { key: inboxPrefix(runId), prefix: true, target: 'create', operator: '<', operand: seen + 1 };
+}
+
+/** Makes a transaction fail if the inbox has a message after `seen`. `hasMessage` explains a failed comparison. */
+export function unlessMessageCame(
+  runId: string,
+  seen: number,
+  { compare, then, else: reads }: Transaction,
+): Transaction {
+  return { compare: [...compare, isAllRead(runId, seen)], then, else: [...reads, probeInbox(runId, seen)] };
+}
+
+export function hasMessage(runId: string, results: readonly OperationResult[]): boolean {
+  return hasAnyKey([inboxPrefix(runId)], results);
 }
 
 /** Add this to the transaction that ends a durable run. */

@@ -127,9 +127,10 @@ export class AttemptJournal {
    * Reads the inbox now. A long poll does not return while the inbox is empty, so this cancels it, reads, and
    * subscribes again.
    */
-  async readInbox(): Promise<void> {
+  async readInbox(isLast = false): Promise<void> {
     this.#stopWaitingForMessages();
-    await this.#loadMessages();
+    // Only a member that sends `options` knows the field `isLast`. An older one would reject it.
+    await this.#loadMessages(isLast && this.work.options !== undefined ? { isLast } : {});
     assert(this.#listener !== undefined, 'an execution subscribes before it reads the inbox');
     this.subscribe(this.#listener);
   }
@@ -226,10 +227,10 @@ export class AttemptJournal {
     return pages;
   }
 
-  async #loadMessages(): Promise<void> {
+  async #loadMessages(options?: { readonly isLast?: boolean }): Promise<void> {
     const startedMs = this.nowMs();
     for (let hasMore = true; hasMore;) {
-      const page = await this.#call<'messages'>({ kind: 'inbox', after: this.seen, wait: false });
+      const page = await this.#call<'messages'>({ kind: 'inbox', after: this.seen, wait: false, ...options });
       this.#keep(page.messages);
       hasMore = page.hasMore;
     }

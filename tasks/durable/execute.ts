@@ -216,7 +216,7 @@ function portOf(
     get inboxReadMs() {
       return journal.inboxReadMs;
     },
-    readInbox: () => journal.readInbox(),
+    readInbox: (isLast) => journal.readInbox(isLast),
     subscribe: (listener) => journal.subscribe(listener),
     append: (append) => journal.append(append),
     prepareChild: (request) => prepareChild(handler, work, request),

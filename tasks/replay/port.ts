@@ -67,8 +67,11 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   subscribe(listener: (message: InboxMessage) => void): void;
   /** Every message that was stored before this time has been passed to the listener. Later ones may still be on their way. */
   readonly inboxReadMs: number;
-  /** Advances `inboxReadMs` to the time of this call. One read is in flight at a time. A rejection ends the execution. */
-  readInbox(): Promise<void>;
+  /**
+   * Advances `inboxReadMs` to the time of this call. One read is in flight at a time. A rejection ends the execution.
+   * @param isLast If a message comes between this read and the run's success, the function is replayed instead.
+   */
+  readInbox(isLast: boolean): Promise<void>;
   /** Resolves when the write is durable. One append is in flight at a time. A rejection ends the execution. */
   append(append: Append<Child>): Promise<void>;
   /** Validates a child's input and builds its definition. A rejection fails the `run.call`. */

@@ -458,7 +458,7 @@ class Execution {
   #readInbox(): undefined {
     if (this.#isReadingInbox) return;
     this.#isReadingInbox = true;
-    this.#port.readInbox().then(
+    this.#port.readInbox(this.#hasLookedForLateSignals).then(
       () => {
         this.#isReadingInbox = false;
         this.#changes.notify();

@@ -70,8 +70,11 @@ export const journalCallType = t.variants({
     /** Reads the journal of the run whose compensation this run resumes. */
     ofRetriedRun: t.optional(t.bool),
   },
-  /** Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`. */
-  inbox: { ...callFields, after: t.int, wait: t.bool },
+  /**
+   * Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`.
+   * With `isLast`, a success counts only if no message comes after this read. Otherwise the run starts again.
+   */
+  inbox: { ...callFields, after: t.int, wait: t.bool, isLast: t.optional(t.bool) },
   /** Adds at least one record to a journal that has `at` records. All changes are one transaction. Reply: `appended`. */
   append: {
     ...callFields,

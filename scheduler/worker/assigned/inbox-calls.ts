@@ -113,7 +113,10 @@ export function inboxRead(
 
 function reply(state: RunnerState, call: InboxCall, page: InboxPage): void {
   if (call.wait && page.messages.length === 0) return;
-  holderOf(state, call)!.inboxCall = undefined;
+  const attempt = holderOf(state, call);
+  if (attempt === undefined) return;
+  attempt.inboxCall = undefined;
+  if (call.isLast === true) attempt.finalSequence = page.messages.at(-1)?.sequence ?? call.after;
   state.journal.replies.push({ kind: 'messages', ...idOf(call), ...page });
 }
 

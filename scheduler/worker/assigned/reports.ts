@@ -7,7 +7,14 @@ import type { RunRecord, Stored } from '../../model/run/records.js';
 import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
-import { hasCancellation, hasRequiredSignal, unlessCancelled, unlessSignalIsRequired } from '../../store/inbox.js';
+import {
+  hasCancellation,
+  hasMessage,
+  hasRequiredSignal,
+  unlessMessageCame,
+  unlessCancelled,
+  unlessSignalIsRequired,
+} from '../../store/inbox.js';
 import { detachInput } from '../../store/inputs.js';
 import { lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
@@ -26,6 +33,7 @@ import {
   type RunnerState,
 } from './state.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
+import { requeued } from '../../model/durable/durable-run.js';
 import { operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
 import { isTooLarge, settleLoans, withGrowth } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
@@ -66,6 +74,8 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     let report = always;
     if (mayBeSignalled) report = unlessSignalIsRequired(after.executionId, always);
     else if (mayBeCancelled) report = unlessCancelled(after.executionId, always);
+    if (after.state === 'SUCCEEDED' && attempt.finalSequence !== undefined)
+      report = unlessMessageCame(after.executionId, attempt.finalSequence, report);
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
     if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
     else transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
@@ -96,6 +106,9 @@ export function reportSettled(context: RunnerContext, state: RunnerState, id: At
     const { execution, after } = refused;
     if (after.state === 'SUCCEEDED' && hasRequiredSignal(id.executionId, outcome.results))
       refused.after = withUnreadSignal(execution, after, context.random('retry-jitter'));
+    // Only the function knows whether the new message matters, so it is replayed.
+    else if (after.state === 'SUCCEEDED' && hasMessage(id.executionId, outcome.results))
+      refused.after = requeued(execution, after.finishedMs);
     else if (after.state === 'FAILED' && hasCancellation(id.executionId, outcome.results))
       refused.after = withCancellation(after);
     if (refused.after !== after) return machine.report(context, state, refused);

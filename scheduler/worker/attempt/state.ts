@@ -71,6 +71,8 @@ export interface Attempt {
   progress?: Progress;
   /** For a durable run that has suspended: the sequence of the last message that its function was given. */
   seenSequence?: number;
+  /** For a durable run that must not succeed if a later message comes: the sequence of the last one that it has read. */
+  finalSequence?: number;
   /** For a durable run: the size of the records that this attempt has read and appended. */
   journalBytes?: number;
   /** See `AttemptResult`. */
