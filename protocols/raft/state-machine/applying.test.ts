@@ -102,10 +102,10 @@ describe('a command', () => {
     const replica = replicaWith({ count: 0, map: new Map([[1, 2]]) });
     const run = (state, input) => {
       state.count += input.pop();
-      state.copy = clone(state.map);
+      state.copy = input.length > 0 ? clone(state) : clone(state.map);
       if (input.length > 0) fail();
     };
-    apply(replica, run, [10, 10]);
+    expect(apply(replica, run, [10, 10]).result.thrown.message).toBe('no');
     apply(replica, run, [1]);
     expect(replica.data).toEqual({ count: 1, map: new Map([[1, 2]]), copy: new Map([[1, 2]]) });
   });

@@ -98,16 +98,17 @@ function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: 
   return notices.length === 0 ? { result } : { result, notice: notices };
 }
 
+/** It matches the whole message, so that a caller's input in another error's message causes no copy of the state. */
+const CLONING_ERROR = /^(#<\w+>|\[object \w+\]|Symbol\([\w ]+\)) could not be cloned\.$/;
+
 /** Runs a command so that it changes nothing and sends no notices if it throws. */
 function runAtomically(replica: MachineReplica, runOn: (state: unknown) => Run): Run {
-  const transaction = new Transaction((object) => {
-    for (const writer of [replica.saving, replica.hashing.running?.writer]) if (writer) preserve(writer, object);
-  });
+  const transaction = new Transaction((object) => preserve([replica.saving, replica.hashing.running?.writer], object));
   let run = transaction.run(replica.data, runOn);
   if (run.result.thrown === undefined) transaction.commit();
   else transaction.abort();
   // V8's serialiser refuses drafts, as in `v8.serialize(state)`. Such a command gets a real copy of the whole state.
-  if (run.result.thrown?.message.includes('could not be cloned')) {
+  if (CLONING_ERROR.test(run.result.thrown?.message ?? '')) {
     const copy = fromGraph(toGraph(replica.data, 'state'));
     run = runOn(copy);
     if (run.result.thrown === undefined) replica.data = copy;

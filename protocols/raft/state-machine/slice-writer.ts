@@ -17,7 +17,7 @@ export type Slice = {
   readonly locks: Head[];
 };
 
-/** The progress of reading a value in slices. It shows the value as it was at the start, if writers call `preserve`. */
+/** The progress of reading a value in slices. It shows the value as it was at the start, if `preserve` precedes each change. */
 export interface SliceWriter {
   /** The value's name in errors. */
   readonly root: string;
@@ -62,13 +62,16 @@ export function isComplete({ current, objects }: SliceWriter): boolean {
   return current === objects.length;
 }
 
-/** Call this before changing an object. It copies the object at most once, and only if the writer still needs it. */
-export function preserve(writer: SliceWriter, object: object): void {
-  const number = writer.numbers.get(object) ?? Infinity;
-  const isRead = number < writer.current || (number === writer.current && writer.contents !== undefined);
-  if (isRead || writer.preserved.has(object)) return;
-  const kind = kindOf(object);
-  if (kind !== undefined) writer.preserved.set(object, contentsOf(object, kind));
+/** Call this before changing an object. It copies the object at most once, and only if a writer still needs it. */
+export function preserve(writers: readonly (SliceWriter | undefined)[], object: object): void {
+  let contents: Contents | undefined;
+  for (const writer of writers) {
+    if (writer === undefined || writer.preserved.has(object)) continue;
+    const number = writer.numbers.get(object) ?? Infinity;
+    const isRead = number < writer.current || (number === writer.current && writer.contents !== undefined);
+    const kind = isRead ? undefined : kindOf(object);
+    if (kind !== undefined) writer.preserved.set(object, (contents ??= contentsOf(object, kind)));
+  }
 }
 
 /** Throws TypeError, with the path from `root`, if a part of the value would not come back as it is. */
