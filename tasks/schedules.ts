@@ -119,7 +119,7 @@ export class Schedules {
 
   /**
    * Runs the task once for each scheduled time in a past range, including both ends. The limit is 10,000 runs. Resolves
-   * with the number of scheduled times once the request is durable. Rejects if an earlier backfill included one of them,
+   * with the number of scheduled times once the request is durable. Rejects if one of them already has a run,
    * unless `fresh` is set.
    */
   async backfill(

@@ -156,8 +156,8 @@ export const schedulerRequests = messages('scheduler-request', {
   /** Pauses, resumes or removes a schedule. Response: `schedule-changed`, `no-schedule` or `scheduler-failed`. */
   'change-schedule': { taskId: t.string, change: scheduleChangeType },
   /**
-   * Runs a schedule's ticks in the past range `(afterMs, endMs]` again, up to 10,000 of them. Only with `fresh` may the
-   * range overlap an earlier one. Response: `backfill-begun`, `rejected` (with an empty submission id), `no-schedule`
+   * Runs a schedule's ticks in the past range `(afterMs, endMs]`, up to 10,000 of them. Only with `fresh` may a
+   * tick get a second run. Response: `backfill-begun`, `rejected` (with an empty submission id), `no-schedule`
    * or `scheduler-failed`.
    */
   'backfill-schedule': { taskId: t.string, afterMs: t.int, endMs: t.int, fresh: t.optional(t.bool) },

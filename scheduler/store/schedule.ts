@@ -6,7 +6,6 @@ import { idleReasonOf, type CronSchedule, type TaskDefinition } from '../model/t
 import type { Cursor } from '../model/run/records.js';
 
 const SUBMISSIONS_REMEMBERED = 32;
-const BACKFILL_RANGES_MAX = 64;
 /** The year 3000, used as the start time of a schedule that must not fire. */
 export const NEVER_MS = 32_503_680_000_000;
 /**
@@ -19,8 +18,8 @@ const PAUSED = '=paused';
 const SINCE = '=since-';
 /** Stored like a submission id. Its suffix is the last tick that was planned before the clock went back. */
 const AHEAD = '=ahead-';
-/** Stored like a submission id. Its suffix is `AFTER_END`, the range of an operator's backfill. */
-const BACKFILLED = '=backfilled-';
+/** Stored like a submission id. Its suffix is `AFTER_END`, a period whose ticks have had runs. See `ran-ticks.ts`. */
+export const RAN = '=ran-';
 /** A schedule may be this far ahead of the clock because of latency or drift. It then just waits for the clock. */
 const AHEAD_TOLERANCE_MS = 5_000;
 
@@ -110,14 +109,7 @@ function keepsTimetable(cursor: Cursor, { schedule }: TaskDefinition): boolean {
 
 /** Removes a schedule: it has no ticks until its task is submitted again. Undefined while a change is in progress. */
 export function endedSchedule(cursor: Cursor, nowMs: number): Cursor | undefined {
-  const { backfill, submissions } = cursor;
-  if (backfill === undefined) return stopped(cursor, nowMs, ENDED);
-  // The rest of the backfill is discarded, so its ticks can be backfilled later.
-  const last = submissions.findLastIndex((id) => isBackfill(id) && rangeOf(id).endMs === backfill.endMs);
-  const reached = submissions.map((id, at) =>
-    at === last ? backfillId({ ...rangeOf(id), endMs: backfill.throughMs }) : id,
-  );
-  return stopped({ ...cursor, submissions: reached }, nowMs, ENDED);
+  return stopped(cursor, nowMs, ENDED);
 }
 
 /** Pauses a schedule. Its definition can still be changed. Undefined while a change is in progress. */
@@ -163,52 +155,8 @@ function stoppedSinceMs({ submissions }: Cursor): number | undefined {
 export function backfilledSchedule(cursor: Cursor, afterMs: number, endMs: number): Cursor | undefined {
   if (cursor.replaced !== null || cursor.backfill !== undefined) return undefined;
   const backfill = { ...timetableOf(cronOf(cursor)), generation: cursor.generation + 1, throughMs: afterMs, endMs };
-  const submissions = submissionsWith(
-    { ...cursor, submissions: withRoomForBackfill(cursor.submissions) },
-    backfillId({ afterMs, endMs }),
-  );
   // Uses two generation numbers: +1 identifies the backfill's ticks, and +2 the regular ticks from now on.
-  return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, submissions, backfill };
-}
-
-/** Whether an earlier backfill has included a tick in `(afterMs, endMs]`. */
-export function repeatsBackfill(calendar: Calendar, cursor: Cursor, afterMs: number, endMs: number): boolean {
-  for (const earlier of cursor.submissions.filter(isBackfill).map(rangeOf)) {
-    const tickMs = nextTickOf(calendar, cronOf(cursor), Math.max(afterMs, earlier.afterMs));
-    if (tickMs !== undefined && tickMs <= Math.min(endMs, earlier.endMs)) return true;
-  }
-  return false;
-}
-
-type Range = { readonly afterMs: number; readonly endMs: number };
-
-function isBackfill(id: string): boolean {
-  return id.startsWith(BACKFILLED);
-}
-
-function backfillId({ afterMs, endMs }: Range): string {
-  return `${BACKFILLED}${afterMs}_${endMs}`;
-}
-
-function rangeOf(id: string): Range {
-  const [afterMs = 0, endMs = 0] = id.slice(BACKFILLED.length).split('_').map(Number);
-  return { afterMs, endMs };
-}
-
-/** Joins the two closest ranges if there are too many. Forgetting one instead could run its ticks twice. */
-function withRoomForBackfill(ids: readonly string[]): readonly string[] {
-  const ranges = ids
-    .filter(isBackfill)
-    .map(rangeOf)
-    .sort((a, b) => a.afterMs - b.afterMs);
-  if (ranges.length < BACKFILL_RANGES_MAX) return ids;
-  const gapsMs = ranges.map(({ endMs }, at) => (ranges[at + 1]?.afterMs ?? Infinity) - endMs);
-  const pair = ranges.splice(gapsMs.indexOf(Math.min(...gapsMs)), 2);
-  const joined = {
-    afterMs: Math.min(...pair.map(({ afterMs }) => afterMs)),
-    endMs: Math.max(...pair.map(({ endMs }) => endMs)),
-  };
-  return [...[...ranges, joined].map(backfillId), ...ids.filter((id) => !isBackfill(id))];
+  return { ...cursor, generation: cursor.generation + 2, startMs: cursor.throughMs, backfill };
 }
 
 function stopped(cursor: Cursor, nowMs: number, mark: string): Cursor | undefined {
@@ -277,7 +225,7 @@ function submissionsWith(cursor: Cursor, submissionId: string): readonly string[
   const all = [...submissionIdsOf(cursor), submissionId];
   const latest = all.slice(-SUBMISSIONS_REMEMBERED);
   const declared = latest.some(isDeclared) ? [] : all.filter(isDeclared).slice(-1);
-  const lasting = all.slice(0, -SUBMISSIONS_REMEMBERED).filter((id) => id.startsWith(AHEAD) || isBackfill(id));
+  const lasting = all.slice(0, -SUBMISSIONS_REMEMBERED).filter((id) => id.startsWith(AHEAD) || id.startsWith(RAN));
   return [...declared, ...lasting, ...latest, ...(isPaused(cursor) ? cursor.submissions.filter(isMarker) : [])];
 }
 

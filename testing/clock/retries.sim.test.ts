@@ -281,8 +281,8 @@ it('refuses a backfill that would repeat a tick of an earlier one, unless it is 
   await backfill(3, 4);
   await scheduler.schedules.pause('daily');
   await scheduler.schedules.resume('daily');
-  await expect(backfill(1, 3)).rejects.toThrow('an earlier backfill included a tick');
-  await expect(backfill(2, 9)).rejects.toThrow('an earlier backfill included a tick');
+  await expect(backfill(1, 3)).rejects.toThrow(/already (has a run|have runs)/);
+  await expect(backfill(2, 9)).rejects.toThrow(/already (has a run|have runs)/);
   expect(days).toEqual([1, 2, 3]);
   await backfill(2, 3, { fresh: true });
   expect(days).toEqual([1, 2, 3, 2]);

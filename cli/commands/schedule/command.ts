@@ -99,7 +99,7 @@ function registerChanges(schedule: Command): void {
     .argument('<task>', "the schedule's task id")
     .requiredOption('--from <time>', 'start of the range, such as 2026-03-28T12:00Z', calendarTimeMs)
     .requiredOption('--to <time>', 'end of the range', calendarTimeMs)
-    .option('--fresh', 'also run the ticks of an earlier backfill again')
+    .option('--fresh', 'also run the ticks that already have a run, with new idempotency keys')
     .action(lazyAction(async () => (await import('./backfill-schedule.js')).backfillSchedule));
   addNodeOptions(schedule.command('diff'))
     .summary('show what a definitions file would change')

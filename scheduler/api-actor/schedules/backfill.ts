@@ -1,14 +1,8 @@
 import { readStore, transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import type { Cursor } from '../../model/run/records.js';
-import {
-  backfilledSchedule,
-  repeatsBackfill,
-  cronOf,
-  validateTimetables,
-  isEnded,
-  isPaused,
-} from '../../store/schedule.js';
+import { backfilledSchedule, cronOf, validateTimetables, isEnded, isPaused } from '../../store/schedule.js';
+import { findRepeatedTick } from '../../store/ran-ticks.js';
 import { BACKFILL_TICKS_MAX, countBackfillTicks } from '../../store/tick-timing.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { Calendar } from '../../../runtime/ports.js';
@@ -19,10 +13,10 @@ import type { BackfillContinuation } from '../continuations.js';
 
 type Span = RequestOf<'backfill-schedule'>;
 
-const REPEATED =
-  'an earlier backfill included a tick of this time range; choose another range, or pass `fresh` to run its ticks again';
+const INSTEAD =
+  'choose another time range, retry the runs that failed, or pass `fresh` to run ticks again with new idempotency keys';
 
-/** Runs the ticks of a past time range again. */
+/** Runs the ticks of a past time range. */
 export function backfill(context: ApiContext, state: ApiState, { taskId, afterMs, endMs, fresh }: Span): void {
   const span = { afterMs, endMs, ...(fresh && { fresh }) };
   const request = { kind: 'backfill-read', taskId, ...span, ticks: 0, generation: 0, ...callerOf(context) } as const;
@@ -45,9 +39,8 @@ export function backfillSettled(context: ApiContext, state: ApiState, settled: C
   }
   if (isPaused(found.value))
     return reject(context, request, 'the schedule is paused, so nothing would run; resume it first');
-  // The caller may be repeating a request whose response was lost, and the new runs would get new idempotency keys.
-  if (!request.fresh && repeatsBackfill(context.calendar, found.value, afterMs, endMs))
-    return reject(context, request, REPEATED);
+  const repeated = request.fresh ? undefined : findRepeatedTick(context.calendar, found.value, request);
+  if (repeated !== undefined) return reject(context, request, `${repeated}; ${INSTEAD}`);
   const after = backfilledSchedule(found.value, afterMs, endMs);
   // The planner is still applying the previous change to this schedule.
   if (after === undefined) return askToRetry(context, request);

@@ -2,6 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Calendar } from '../../../runtime/ports.js';
 import { newRun } from '../../model/run/run.js';
 import { hasStarted } from '../../model/run/attempt-effect.js';
+import { withRanTicks } from '../../store/ran-ticks.js';
 import { jitteredMs } from '../../store/tick-timing.js';
 import { tickRunId } from '../../model/run/ids.js';
 import type { CronSchedule } from '../../model/task.js';
@@ -123,7 +124,8 @@ function planDue(input: PlanInput): Plan | undefined {
     nominalMs = nextMs;
   }
   if (ticks.length === 0 && cursor === input.cursor) return undefined;
-  const plan = { ticks, runs, cursor: { ...cursor, throughMs, lastExecutionId } };
+  const submissions = withRanTicks(input.cursor, cursor.throughMs, ticks);
+  const plan = { ticks, runs, cursor: { ...cursor, throughMs, lastExecutionId, submissions } };
   return replacesLast ? { ...plan, replacesLast } : plan;
 }
 
@@ -273,7 +275,8 @@ function planBackfill(input: PlanInput): Plan | undefined {
     throughMs = nominalMs;
     nominalMs = nextTickOf(calendar, backfill, throughMs);
   }
-  const after = { ...cursor, lastExecutionId, backfill: { ...backfill, throughMs } };
+  const submissions = withRanTicks(cursor, backfill.throughMs, ticks);
+  const after = { ...cursor, lastExecutionId, submissions, backfill: { ...backfill, throughMs } };
   const isWaitedFor = isLastOpen && !mayOverlap && outcome === 'ran' && isLastOfBackfill(after);
   const isDone = (nominalMs === undefined || nominalMs > endMs) && !isWaitedFor;
   if (ticks.length === 0 && !isDone) return undefined;

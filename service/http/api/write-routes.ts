@@ -74,7 +74,7 @@ const pastMs = queryCount.describe('Milliseconds since the epoch.');
 const spanQuery = z.strictObject({
   fromMs: pastMs,
   toMs: pastMs,
-  fresh: z.stringbool().default(false).describe('Also runs the ticks of an earlier backfill again.'),
+  fresh: z.stringbool().default(false).describe('Also runs the ticks that already have a run.'),
 });
 
 export function writeRoutes(client: () => SchedulerClient, definitions: DefinitionsReader): readonly DescribedRoute[] {

@@ -78,7 +78,7 @@ function Actions({ schedule: { task, isPaused } }: Props): VNode {
           To <input type="datetime-local" name="to" required />
         </label>
         <label>
-          <input type="checkbox" name="fresh" /> Also repeat the ticks of an earlier backfill
+          <input type="checkbox" name="fresh" /> Also repeat the ticks that have already run
         </label>
       </Action>
       <Action label="Remove" icon={Trash2} isDangerous dialog={`Remove the schedule ${task}?`} perform={remove}>
