@@ -282,8 +282,9 @@ function restartedSchedule(cursor: Cursor, nowMs: number): Cursor {
  * newer time zone data or a newer JavaScript engine.
  */
 export function validateTimetables(cursor: Cursor, calendar: Calendar): string | undefined {
-  const { replaced, backfill } = cursor;
+  const { replaced, backfill, laterBackfills = [] } = cursor;
   const find = ({ expression, timeZone, rules }: Timetable): string | undefined =>
     calendar.findFault(expression, timeZone, rules);
-  return find(cronOf(cursor)) ?? (replaced === null ? undefined : find(replaced)) ?? (backfill && find(backfill));
+  const timetables = [cronOf(cursor), replaced, backfill, ...laterBackfills];
+  return timetables.map((timetable) => timetable && find(timetable)).find((error) => typeof error === 'string');
 }

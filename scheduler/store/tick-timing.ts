@@ -24,17 +24,30 @@ export function jitteredMs(calendar: Calendar, cursor: Cursor, nominalMs: number
 /**
  * Call when a schedule's times change while some of its ticks are overdue. Normally those ticks are discarded as
  * superseded. If the old misfire policy would have run some of them, this returns `changed` with a backfill that runs
- * them. Returns undefined if none would have run, if another backfill is in progress, or if the schedule is now
- * disabled or manual.
+ * them. Returns undefined if none would have run, or if the schedule is now disabled or manual.
  */
 export function withMissedTicks(calendar: Calendar, before: Cursor, changed: Cursor): Cursor | undefined {
   const { replaced } = changed;
-  if (replaced === null || changed.backfill !== undefined || validateTimetables(before, calendar) !== undefined)
+  if (replaced === null || validateTimetables(before, calendar) !== undefined)
     return undefined;
   if (idleReasonOf(changed.task.schedule) !== undefined) return undefined;
   const afterMs = runsAfterMs(calendar, before, replaced.endMs);
   if (afterMs === undefined) return undefined;
-  return { ...changed, replaced: { ...replaced, endMs: afterMs }, backfill: { ...replaced, throughMs: afterMs } };
+  const missed = { ...replaced, throughMs: afterMs };
+  return withBackfills({ ...changed, replaced: { ...replaced, endMs: afterMs } }, [...backfillsOf(changed), missed]);
+}
+
+type Backfill = NonNullable<Cursor['backfill']>;
+
+/** The backfill in progress, and then the backfills that wait for it. */
+export function backfillsOf({ backfill, laterBackfills = [] }: Cursor): readonly Backfill[] {
+  return backfill === undefined ? [] : [backfill, ...laterBackfills];
+}
+
+/** Replaces all backfills of a schedule. */
+export function withBackfills(cursor: Cursor, [backfill, ...laterBackfills]: readonly Backfill[]): Cursor {
+  const { backfill: _first, laterBackfills: _later, ...rest } = cursor;
+  return { ...rest, ...(backfill && { backfill }), ...(laterBackfills.length > 0 && { laterBackfills }) };
 }
 
 /**
@@ -84,11 +97,13 @@ function fromLastExpiredTick<R extends TickRange>(calendar: Calendar, range: R, 
  */
 export function withoutExpiredTicks(calendar: Calendar, changed: Cursor, oldestMs: number): Cursor {
   if (validateTimetables(changed, calendar) !== undefined) return changed;
-  const { replaced, backfill } = changed;
+  const { replaced } = changed;
   const shortened = { ...changed, replaced: replaced && fromLastExpiredTick(calendar, replaced, oldestMs) };
-  if (backfill === undefined || !isEnded(changed)) return shortened;
-  const rest = fromLastExpiredTick(calendar, backfill, oldestMs);
-  // An operator's backfill records every tick. Only a backfill after an outage can exceed this limit.
-  const isWhole = rest === backfill || countBackfillTicks(calendar, backfill) <= BACKFILL_TICKS_MAX;
-  return isWhole ? shortened : { ...shortened, backfill: rest };
+  if (!isEnded(changed)) return shortened;
+  const backfills = backfillsOf(changed).map((backfill) => {
+    const rest = fromLastExpiredTick(calendar, backfill, oldestMs);
+    // An operator's backfill records every tick. Only a backfill after an outage can exceed this limit.
+    return rest === backfill || countBackfillTicks(calendar, backfill) <= BACKFILL_TICKS_MAX ? backfill : rest;
+  });
+  return withBackfills(shortened, backfills);
 }

@@ -54,3 +54,15 @@ it('refuses to backfill a tick that is waiting for its turn', async () => {
   await advanceTo(2);
   await expect(backfill(1, 2)).rejects.toThrow('is still waiting');
 });
+
+it('runs the waiting ticks of a schedule whose times change during a backfill', async () => {
+  const { days, schedule, advanceTo, backfill } = await daily();
+  await schedule('0 12 * * *', 0.9 * DAY_MS);
+  await backfill(-2, 0);
+  await advanceTo(0.6);
+  await schedule('0 18 * * *');
+  await advanceTo(0.8);
+  await schedule('0 0 1 7 *');
+  await advanceTo(2);
+  expect(days).toEqual([-1.5, -0.5, 0.5, 0.75]);
+});

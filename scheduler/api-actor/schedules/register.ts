@@ -1,6 +1,7 @@
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { transact, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import type { Executor, TaskDefinition } from '../../model/task.js';
 import { observe } from '../../observations.js';
 import { scheduleKey } from '../../store/keys.js';
@@ -21,6 +22,8 @@ import { scheduleToStore } from '../submit/create.js';
 
 /** A small schedule may grow by this much in a full store, so that a deployment with a new cron expression can start. */
 const SMALL_CHANGE_BYTES = 256;
+/** Bounds the size of a schedule's record. A further change has to wait for the backfill in progress. */
+const LATER_BACKFILLS_MAX = 16;
 
 /**
  * Registers a schedule. If the task already has one, an identical definition is acknowledged as a duplicate, and a
@@ -98,6 +101,8 @@ export function registerSettled(context: ApiContext, state: ApiState, settled: C
   // The old definition may have missed some ticks, which the new one takes over.
   const stored =
     adopted ?? scheduleToStore(context, state, withMissedTicks(context.calendar, found.value, next) ?? next);
+  const laterMax = state.clusterVersion > OLDEST_VERSION ? LATER_BACKFILLS_MAX : 0;
+  if ((stored.laterBackfills?.length ?? 0) > laterMax) return askToRetry(context, request);
   const write = replaceSchedule(taskId, found.revision, stored);
   const transaction = { ...write, then: [...write.then, ...roomForTicks(state, task)] };
   transact(context, state.store, transaction, { ...request, generation: next.generation, triesLeft: triesLeft - 1 });

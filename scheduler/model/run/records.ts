@@ -241,6 +241,8 @@ export const cursorType = t.object({
   replaced: t.nullable(t.object(spanFields)),
   /** Set while past ticks are being backfilled. A backfill has its own generation. */
   backfill: t.optional(t.object(spanFields)),
+  /** The missed ticks of definitions that were replaced during `backfill`. Each range becomes the backfill in turn. */
+  laterBackfills: t.optional(t.array(t.object(spanFields))),
 });
 export type Cursor = Infer<typeof cursorType>;
 

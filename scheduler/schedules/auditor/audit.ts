@@ -2,6 +2,7 @@ import type { Calendar } from '../../../runtime/ports.js';
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import type { Cursor } from '../../model/run/records.js';
 import { cronOf, isEnded, nextTickOf, timetableOf, type Timetable } from '../../store/schedule.js';
+import { backfillsOf } from '../../store/tick-timing.js';
 
 /**
  * The range `(afterMs, throughMs]` of one schedule generation. Every scheduled tick in it must have a record in the
@@ -51,7 +52,7 @@ export function settledRanges(before: Cursor | undefined, after: Cursor, oldestM
     // Ticks before `oldestMs` need no record, because the planner skips ticks that are too old to keep.
     const [{ generation }, afterMs] = [before, Math.max(before.throughMs, oldestMs)];
     // The previous generation's missed ticks may still be running as a backfill.
-    const throughMs = after.backfill?.generation === generation ? after.backfill.throughMs : after.startMs;
+    const throughMs = backfillsOf(after).find((one) => one.generation === generation)?.throughMs ?? after.startMs;
     ranges.push({ ...timetableOf(cronOf(before)), generation, afterMs, throughMs, isInferred: true });
   }
   return nonEmpty(ranges);

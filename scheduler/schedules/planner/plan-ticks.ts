@@ -3,7 +3,7 @@ import type { Calendar } from '../../../runtime/ports.js';
 import { newRun } from '../../model/run/run.js';
 import { hasStarted } from '../../model/run/attempt-effect.js';
 import { withRanTicks } from '../../store/ran-ticks.js';
-import { jitteredMs } from '../../store/tick-timing.js';
+import { jitteredMs, withBackfills } from '../../store/tick-timing.js';
 import { tickRunId } from '../../model/run/ids.js';
 import type { CronSchedule } from '../../model/task.js';
 import type { Cursor, RunRecord, Tick, TickOutcome } from '../../model/run/records.js';
@@ -280,8 +280,7 @@ function planBackfill(input: PlanInput): Plan | undefined {
   const isWaitedFor = isLastOpen && !mayOverlap && outcome === 'ran' && isLastOfBackfill(after);
   const isDone = (nominalMs === undefined || nominalMs > endMs) && !isWaitedFor;
   if (ticks.length === 0 && !isDone) return undefined;
-  const { backfill: _, ...rest } = after;
-  return { ticks, runs, cursor: isDone ? rest : after };
+  return { ticks, runs, cursor: isDone ? withBackfills(after, after.laterBackfills ?? []) : after };
 }
 
 /** Records the unprocessed ticks of the schedule's previous definition as superseded. */
