@@ -55,7 +55,15 @@ export { Versions, type RolloutOptions, type VersionOptions } from './versions.j
 export type { FailureOptions, FailureRequest } from './reporting/failure-options.js';
 export type { RunFailure } from '../scheduler/model/index.js';
 export type { Handler, HandlerContext, LoggingHandler, TaskContext } from './handler.js';
-export type { LimitOptions, RetryOptions, ScheduleOptions, SubmitOptions, TaskOptions } from './task-options.js';
+export type {
+  LimitOptions,
+  RetryOptions,
+  ScheduleOptions,
+  SubmitManyOptions,
+  SubmitOptions,
+  TaskOptions,
+} from './task-options.js';
+export { PartlySubmitted } from './submit-all.js';
 export type { Quota, Route, StartLimit, TickOutcome } from '../scheduler/index.js';
 export {
   PermanentFailure,

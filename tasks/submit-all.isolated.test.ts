@@ -1,5 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { submitAll } from './submit-all.js';
+import { WEB_CLOCK } from './clock.js';
+import { SchedulerUnavailable } from './errors.js';
+import type { Run } from './runs.js';
+import { submitAll, submitRuns } from './submit-all.js';
 
 const INPUTS = Array.from({ length: 2_100 }, (_, n) => n);
 
@@ -25,4 +28,20 @@ test('rejects once and submits no further group if submissions fail', async () =
   });
   await expect(submitAll(INPUTS, submit)).rejects.toThrow('not 0');
   expect(submit).toHaveBeenCalledTimes(1_000);
+});
+
+test('if the iterable throws, the error reports the submissions that were in flight', async () => {
+  function* inputs(): Generator<string> {
+    yield* ['late', 'lost', 'unsent'];
+    throw new Error('the cursor broke');
+  }
+  const submit = async (id: string): Promise<Run<unknown>> => {
+    if (id !== 'late') throw new SchedulerUnavailable('no response', id === 'lost');
+    return new Promise((resolve) => setImmediate(resolve, { id }));
+  };
+  await expect(submitRuns(inputs(), submit, WEB_CLOCK)).rejects.toMatchObject({
+    runs: [{ id: 'late' }, undefined, undefined],
+    uncertain: [1],
+    cause: { message: 'the cursor broke' },
+  });
 });

@@ -148,6 +148,12 @@ export interface SubmitOptions {
   readonly transaction?: DatabaseClient;
 }
 
+/** The options of `Task.submitMany`. They apply to each input. */
+export interface SubmitManyOptions<Input> extends Omit<SubmitOptions, 'key'> {
+  /** Returns the deduplication key of an input. With keys, a batch is safe to repeat after any error. */
+  readonly keyOf?: (input: Input, index: number) => string;
+}
+
 /** Defines when a schedule is due. Also says how to handle late or overlapping ticks (a tick is one due time). */
 export interface ScheduleOptions {
   /**
@@ -397,6 +403,8 @@ export function scheduleOfSubmission(options: SubmitOptions, nowMs: number): Sch
   requireKnown(options, SUBMIT_OPTIONS);
   const { delayMs, at } = options;
   const atMs = at === undefined ? nowMs : timeMsOf('at', at);
+  if (at !== undefined && delayMs !== undefined)
+    throw new TaskRejected('at: cannot be combined with delayMs; remove one of them');
   const waitMs = Math.round(delayMs ?? atMs - nowMs);
   if (!Number.isFinite(waitMs)) throw new TaskRejected(`delayMs: expected a number of milliseconds, got ${delayMs}`);
   if (delayMs === undefined && waitMs > LIMITS.delayMs) {

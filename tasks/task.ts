@@ -17,7 +17,7 @@ import { TaskRejected } from './errors.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './workflows/fan-out.js';
 import { submitTask } from './requests.js';
 import type { Run } from './runs.js';
-import { submitAll } from './submit-all.js';
+import { submitAll, submitRuns } from './submit-all.js';
 import { Submittable, type Submitter } from './submittable.js';
 import {
   cronOf,
@@ -28,6 +28,7 @@ import {
   routedAs,
   scheduleOfSubmission,
   type ScheduleOptions,
+  type SubmitManyOptions,
   type SubmitOptions,
   type TaskOptions,
 } from './task-options.js';
@@ -188,26 +189,38 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
   }
 
   /**
-   * Submits one run per input, and resolves with the runs in order. If it rejects, some may have been submitted. With an
-   * order key or a debounce period, the inputs are submitted one at a time, which keeps their order even in a failover.
+   * Submits one run per input, and resolves with the runs in order. With an order key or a debounce period, the inputs
+   * are submitted one at a time, which keeps their order even in a failover.
+   * @throws PartlySubmitted if it fails after some inputs were submitted, or may have been. Otherwise like `submit`.
+   * @example
+   * ```ts
+   * const runs = await pay.submitMany(invoices, { keyOf: (invoice) => invoice.id });
+   * ```
    */
   async submitMany(
     inputs: Iterable<Input>,
-    options: Omit<SubmitOptions, 'key'> = {},
+    options: SubmitManyOptions<Input> = {},
   ): Promise<readonly Run<Result, Signals>[]> {
     if ((options as SubmitOptions).key !== undefined)
       throw new TaskRejected(
-        'key: would deduplicate all inputs into one run; call submit() with a separate key for each',
+        'key: would deduplicate all inputs into one run; pass keyOf, which gives each its own key',
       );
+    const { keyOf: keyOfInput, ...shared } = options;
+    if (keyOfInput !== undefined && typeof keyOfInput !== 'function')
+      throw new TaskRejected(`keyOf: expected a function, got ${typeof keyOfInput}`);
+    const optionsOf = (input: Input, index: number): SubmitOptions => {
+      if (keyOfInput === undefined) return shared;
+      const key = keyOfInput(input, index);
+      // `submit` would take undefined as no key, and the batch would then not be safe to repeat.
+      keyOf('keyOf', key);
+      return { ...shared, key };
+    };
     const { clock } = this.submitter;
     const dependsOnOrder = (options.orderKey ?? this.options.orderKey ?? this.options.debounceMs) !== undefined;
-    if (options.transaction === undefined && dependsOnOrder) {
-      const runs: Run<Result>[] = [];
-      for (const input of inputs) runs.push(await this.submit(input, options));
-      return runs;
-    }
-    if (options.transaction === undefined) return submitAll(inputs, (input) => this.submit(input, options), clock);
-    const tasks = await submitAll(inputs, async (input) => this.#define(input, options), clock);
+    const groupSize = dependsOnOrder ? 1 : undefined;
+    if (options.transaction === undefined)
+      return submitRuns(inputs, (input, index) => this.submit(input, optionsOf(input, index)), clock, groupSize);
+    const tasks = await submitAll(inputs, async (input, index) => this.#define(input, optionsOf(input, index)), clock);
     return submitInTransaction(this.submitter, options.transaction, tasks);
   }
 

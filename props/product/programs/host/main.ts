@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Scheduler, SchedulerUnavailable, TaskRejected } from '../../../../tasks/index.js';
+import { Scheduler, PartlySubmitted, SchedulerUnavailable, TaskRejected } from '../../../../tasks/index.js';
 import { compare, NO_FAILURE, report, reportLog, RESTART_CODE, type Failure } from '../../application/observations.js';
 import { application, CALL_PORT } from '../environment.js';
 import { Calls } from './calls.js';
@@ -56,7 +56,7 @@ const administration = {
 function failureOf(error: unknown): Failure {
   if (error instanceof SchedulerUnavailable) return error.mayHaveHappened ? 'unknown' : 'unavailable';
   if (error instanceof TaskRejected) return 'rejected';
-  return error instanceof DatabaseFailure ? 'unknown' : 'unexpected';
+  return error instanceof DatabaseFailure || error instanceof PartlySubmitted ? 'unknown' : 'unexpected';
 }
 
 /** Invokes the method that a line names, and returns the reply. After a failure, `value` is the error as a string. */
