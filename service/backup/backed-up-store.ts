@@ -2,10 +2,11 @@ import { clusterVersionOf, CLUSTER_VERSION_KEY, type KeyValue } from '../../prot
 import { ELECTION_PREFIX } from '../../protocols/raft/coordinator/elections.js';
 import { defaultStoreLimits, storeOfImage, type Store } from '../../protocols/store/index.js';
 import { NodeSetupError } from '../../runtime/node/index.js';
-import { KEYS, pausedInBackup } from '../../scheduler/store/index.js';
+import { KEYS, keys, pausedInBackup } from '../../scheduler/store/index.js';
 import { decodeCursor, NEWEST_VERSION } from '../../scheduler/model/index.js';
 import { readBackupFile } from './backup-file.js';
 import type { BackupRecord } from './take-backup.js';
+import { tasksToPause } from './tasks-to-pause.js';
 
 /** The contents of a backup, as the initial store of a new cluster. */
 export type BackedUpStore = {
@@ -14,10 +15,12 @@ export type BackedUpStore = {
   readonly takenMs: number;
   readonly store: Store;
   /** The ids of the schedules that the restore has paused. */
-  readonly paused: readonly string[];
+  readonly pausedSchedules: readonly string[];
+  /** The names of the tasks that the restore has paused. Tasks that were already paused are not among them. */
+  readonly pausedTasks: readonly string[];
 };
 
-export type RestoreOptions = { readonly pauseSchedules?: boolean | undefined };
+export type RestoreOptions = { readonly pauseSchedules?: boolean | undefined; readonly pauseTasks?: boolean };
 
 /** Fencing tokens are store revisions. A restore skips this many revisions, so new tokens are higher than old ones. */
 const REVISIONS_SKIPPED = 1_000_000_000;
@@ -26,7 +29,10 @@ const REVISIONS_SKIPPED = 1_000_000_000;
 const NOT_RESTORED_PREFIXES = Object.freeze([ELECTION_PREFIX, KEYS.clocks, KEYS.understoodVersions, KEYS.shortLeases]);
 
 /** Throws NodeSetupError if the file is damaged, is not a backup, or needs a newer build. */
-export function readBackup(file: string, { pauseSchedules = false }: RestoreOptions = {}): BackedUpStore {
+export function readBackup(
+  file: string,
+  { pauseSchedules = false, pauseTasks = true }: RestoreOptions = {},
+): BackedUpStore {
   const { digest, records } = readBackupFile(file);
   const newest = new Map<string, KeyValue>();
   const deleted = new Set<KeyValue>();
@@ -46,18 +52,23 @@ export function readBackup(file: string, { pauseSchedules = false }: RestoreOpti
   }
   checkVersion(file, newest.get(CLUSTER_VERSION_KEY));
   const present = [...newest.values()].filter((entry) => !deleted.has(entry) && outlivesNodes(entry));
-  const paused: string[] = [];
+  const pausedSchedules: string[] = [];
   const entries = present.map((entry) => {
     const cursor = pauseSchedules ? pausedScheduleIn(entry) : undefined;
     if (cursor === undefined) return entry;
-    paused.push(cursor.task.id);
+    pausedSchedules.push(cursor.task.id);
     return { ...entry, value: cursor };
   });
+  const stored = new Set(entries.map(({ key }) => key));
+  const pausedTasks = pauseTasks ? tasksToPause(entries).filter((name) => !stored.has(keys.pausedTaskKey(name))) : [];
+  const revision = endRevision + REVISIONS_SKIPPED;
+  const pauses = pausedTasks.map((name) => newEntry(keys.pausedTaskKey(name), {}, endRevision));
   return {
     digest,
     takenMs,
-    store: storeWith(entries, endRevision + REVISIONS_SKIPPED, takenMs),
-    paused: paused.sort(),
+    store: storeWith([...entries, ...pauses], revision, takenMs),
+    pausedSchedules: pausedSchedules.sort(),
+    pausedTasks,
   };
 }
 
@@ -78,16 +89,13 @@ function checkVersion(file: string, entry: KeyValue | undefined): void {
   );
 }
 
+function newEntry(key: string, value: KeyValue['value'], revision: number): KeyValue {
+  return { key, value, createRevision: revision, modRevision: revision, version: 1, leaseId: '' };
+}
+
 /** Builds the store deterministically, so that all members that restore the same file get identical stores. */
 function storeWith(present: readonly KeyValue[], revision: number, takenMs: number): Store {
-  const restored: KeyValue = {
-    key: KEYS.restored,
-    value: { takenMs },
-    createRevision: revision,
-    modRevision: revision,
-    version: 1,
-    leaseId: '',
-  };
+  const restored = newEntry(KEYS.restored, { takenMs }, revision);
   const entries = [...present.filter(({ key }) => key !== KEYS.restored), restored];
   return storeOfImage({
     limits: defaultStoreLimits,

@@ -3,14 +3,13 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { replicatedStore } from '../../protocols/replicated-store/index.js';
 import { foundingWrites } from '../../protocols/raft/founding.js';
-import type { Store } from '../../protocols/store/index.js';
 import { makeDirectory, syncDirectory } from '../../runtime/node/durable-files.js';
 import { NodeSetupError, openDirectoryDisk } from '../../runtime/node/index.js';
 import { writeAheadLog, type NodeStorage, type StorageWrite } from '../../runtime/storage/index.js';
 import type { NodeConfig } from '../config/config.js';
 import { membersOf } from '../config/topology.js';
 import { recordCoordinator } from '../membership/recorded-coordinator.js';
-import { readBackup, type RestoreOptions } from './backed-up-store.js';
+import { readBackup, type BackedUpStore, type RestoreOptions } from './backed-up-store.js';
 import { moveSync } from '../../runtime/node/platform.js';
 
 /** The temporary name of the log directory while the restore is writing it. */
@@ -18,11 +17,8 @@ const DRAFT = 'log.restoring';
 /** Files that do not count as data: the remains of an interrupted restore, and the `lost+found` of a new volume. */
 const NO_DATA = new Set([DRAFT, 'lost+found']);
 
-export type Restored = {
-  readonly store: Store;
-  readonly takenMs: number;
+export type Restored = Omit<BackedUpStore, 'digest'> & {
   readonly members: readonly string[];
-  readonly paused: readonly string[];
   /** False if the archive is shared, and already has this backup. */
   readonly needsArchive: boolean;
 };
@@ -56,10 +52,12 @@ export async function restoreBackup(
       `${dataDirectory} already contains data, and a restore never overwrites it; move it away, or set another "dataDirectory"`,
     );
   }
-  const { digest, takenMs, store, paused } = readBackup(file, options);
+  const { digest, ...backup } = readBackup(file, options);
+  const { takenMs, store, pausedSchedules, pausedTasks } = backup;
   const needsArchive = await needsArchiveRestore(config, takenMs);
   // Members with different origins refuse each other. Pausing changes the store, so it must change the origin too.
-  const origin = paused.length === 0 ? digest.slice(0, 16) : digest.slice(16, 32);
+  const variant = (pausedSchedules.length > 0 ? 1 : 0) + (pausedTasks.length > 0 ? 2 : 0);
+  const origin = digest.slice(16 * variant, 16 * (variant + 1));
   const writes = foundingWrites(replicatedStore(), store, {
     node,
     members,
@@ -74,7 +72,7 @@ export async function restoreBackup(
   moveSync(draft, join(dataDirectory, 'log'));
   syncDirectory(dataDirectory);
   recordCoordinator(config);
-  return { store, takenMs, members, paused, needsArchive };
+  return { ...backup, members, needsArchive };
 }
 
 /**

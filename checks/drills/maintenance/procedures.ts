@@ -75,7 +75,9 @@ export async function removeLeader(operator: Operator): Promise<void> {
 
 export async function restore(operator: Operator, backup: string): Promise<void> {
   const { cluster, founders } = operator;
-  await Promise.all(founders.map((node) => operator.orrery(`restore ${backup} --config ${node}.yaml`)));
+  await Promise.all(
+    founders.map((node) => operator.orrery(`restore ${backup} --config ${node}.yaml --no-pause-tasks`)),
+  );
   for (const node of founders) cluster.start(node);
   await cluster.untilServing(NEWEST_VERSION);
 }

@@ -77,7 +77,7 @@ async function restore(backup: string): Promise<void> {
   rmSync(DATA_FOLDER, { recursive: true, force: true });
   writeFileSync('/tmp/backup', backup, 'base64');
   prepareSettings();
-  process.argv.splice(2, Infinity, 'restore', '/tmp/backup', '--config', CONFIG_FILE);
+  process.argv.splice(2, Infinity, 'restore', '/tmp/backup', '--config', CONFIG_FILE, '--no-pause-tasks');
   await import(new URL('../../../../cli/main.js', import.meta.url).href);
   compare('the exit code of orrery restore', process.exitCode ?? 0, 0);
   changeState({ backup: '' });

@@ -22,7 +22,7 @@ import {
 const saved = readJson('saved.json');
 const pool = kind === 'postgresql' && newPool();
 configure();
-if (kind === 'backup') await printed(['restore', 'stored.backup']);
+if (kind === 'backup') await printed(['restore', 'stored.backup', '--no-pause-tasks']);
 if (pool) {
   await pool.query(readFileSync('dump.sql', 'utf8'));
   // The server has the real date.

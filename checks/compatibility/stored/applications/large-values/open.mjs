@@ -8,7 +8,7 @@ import { apiAs, application, configure, kind, LARGE, readArchive, sqlTool } from
 
 const [early, saved] = [readJson('early.json'), readJson('saved.json')];
 configure();
-if (kind === 'backup') await printed(['restore', 'stored.backup']);
+if (kind === 'backup') await printed(['restore', 'stored.backup', '--no-pause-tasks']);
 if (kind === 'postgresql') sqlTool('psql', '-Xq', '-v', 'ON_ERROR_STOP=1', '-f', 'dump.sql');
 const { scheduler, tasks, calls, drawn } = application(true);
 await scheduler.start();

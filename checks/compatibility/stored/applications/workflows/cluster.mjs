@@ -56,7 +56,7 @@ names.forEach((node, n) =>
   }),
 );
 if (mode === 'make') await createTokens();
-if (kind === 'backup') await printed(['restore', 'cluster.backup', '--config', 'm1.yaml']);
+if (kind === 'backup') await printed(['restore', 'cluster.backup', '--config', 'm1.yaml', '--no-pause-tasks']);
 const nodes = names.map((node) => startNode(`${node}.yaml`));
 await Promise.all(nodes.map((node, n) => serving(node, http[n])));
 const tokens = readJson('holders.json');

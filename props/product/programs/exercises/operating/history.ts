@@ -229,7 +229,14 @@ async function restore(own: Own, backup: Buffer): Promise<void> {
     }),
   );
   const { runCommandLine } = await import(new URL('../../../../../cli/command-line.js', import.meta.url).href);
-  await runCommandLine(['restore', '/tmp/own.backup', '--config', '/tmp/own.json', '--pause-schedules']);
+  await runCommandLine([
+    'restore',
+    '/tmp/own.backup',
+    '--config',
+    '/tmp/own.json',
+    '--pause-schedules',
+    '--no-pause-tasks',
+  ]);
 }
 
 /** A backup of a busy scheduler restores its runs, logs, tokens and schedules, and raises the fencing tokens. */
