@@ -24,16 +24,26 @@ import { cancel, NO_SUCH_RUN, runSettled, show } from './runs.js';
 import { noSchedule, unlessIdIsOverlong } from './overlong-ids.js';
 import { debounceSettled } from './submit/debounce.js';
 import { createUnlessKeyIsHeld, keySettled } from './submit/reusable-keys.js';
-import { listSchedules, listTicks, schedulesSettled, ticksSettled } from './schedules/list-schedules.js';
+import {
+  listSchedules,
+  listTicks,
+  schedulesSettled,
+  ticksSettled,
+  resultsSettled,
+} from './schedules/list-schedules.js';
 import { list, listingSettled } from './lists/listing.js';
 import { apiMessages, type ApiContext, type ApiMessage, type ApiState } from './state.js';
 import type { ApiContinuation } from './continuations.js';
 import { NO_FINISHED_RUN, retryRun, retrySettled } from './submit/retry-run.js';
-import { changeSchedule, changeSettled, runSchedule, runNowSettled } from './schedules/schedule-changes.js';
-import { resultsSettled } from './schedules/read-results.js';
+import {
+  changeSchedule,
+  changeSettled,
+  runSchedule,
+  runNowSettled,
+  sweepSettled,
+} from './schedules/schedule-changes.js';
 import { registerSettled } from './schedules/register.js';
 import { submissionSettled, submit, submitMany, submitRow } from './submit/submissions.js';
-import { sweepSettled } from './schedules/unstarted-runs.js';
 import { askToRetry, callerOf, fail, type Caller } from '../requests/responses.js';
 import { runCreator } from './submit/create.js';
 import { forgetOutboxRows, listOutboxRows, outboxSettled } from './submit/outbox.js';

@@ -1,9 +1,15 @@
 import type { Operation, OperationResult } from '../../../protocols/coordinator/index.js';
-import { readStore, transact, type Completed, type Transaction } from '../../../protocols/recipes/client/client.js';
+import {
+  readStore,
+  transact,
+  type Completed,
+  type Transaction,
+  type Settled,
+} from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { newRun } from '../../model/run/run.js';
-import { scheduleKey } from '../../store/keys.js';
-import { submittedRunId } from '../../model/run/ids.js';
+import { scheduleKey, lastPartOf, openTickRunsPrefix, WAITING_PLACES } from '../../store/keys.js';
+import { submittedRunId, tickGenerationOf } from '../../model/run/ids.js';
 import { foundIn, isUnchanged, put } from '../../store/operations.js';
 import { decodeCursor, type Cursor, type Stored } from '../../model/run/records.js';
 import {
@@ -17,11 +23,15 @@ import {
 } from '../../store/schedule.js';
 import type { RequestOf, SchedulerAnswer } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { cancelUnstartedRuns } from './unstarted-runs.js';
-import { askToRetry, callerOf, respond } from '../../requests/responses.js';
+import { askToRetry, callerOf, respond, fail } from '../../requests/responses.js';
 import { createManualRun } from '../submit/capacity.js';
 import { scheduleToStore, validateSubmissionId } from '../submit/create.js';
-import type { ChangeContinuation, RunNowContinuation } from '../continuations.js';
+import type { ChangeContinuation, RunNowContinuation, WaitingRun, Reply, SweepContinuation } from '../continuations.js';
+import { hasStarted } from '../../model/run/attempt-effect.js';
+import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
+import { startScan, nextPage, consumePage, withoutPages } from '../../store/pages.js';
+import { placeIn } from '../../store/places.js';
+import { cancellation } from '../runs.js';
 
 const CHANGES = Object.freeze({ pause: pausedSchedule, resume: resumedSchedule, remove: endedSchedule });
 
@@ -90,4 +100,72 @@ export function runNowSettled(context: ApiContext, state: ApiState, settled: Com
   const executionId = submittedRunId(task.id, submissionId);
   const times = { nominalMs: 0, createdMs, notBeforeMs: createdMs };
   createManualRun(context, state, continuation, newRun({ executionId, task, generation: 0, ...times }));
+}
+
+/**
+ * A backfill can leave thousands of pending runs. The API actor cancels this many, oldest first, before it responds. It
+ * cancels the rest in the background.
+ */
+const RUNS_BEFORE_REPLY = 100;
+
+/**
+ * Cancels all unstarted runs of a removed or paused schedule, then sends `reply`. This is idempotent. If a crash
+ * interrupts it, the caller's retry finishes the job.
+ */
+function cancelUnstartedRuns(
+  context: ApiContext,
+  state: ApiState,
+  generations: StoppedGenerations,
+  reply: Reply,
+): void {
+  const reading = startScan([openTickRunsPrefix(generations.taskId)]);
+  const progress = { reading, runs: [], checkedCount: 0, triesLeft: LOOKUPS_MAX };
+  proceed(context, state, { kind: 'unstarted-runs', step: 'page', generations, ...progress, reply });
+}
+
+export function sweepSettled(context: ApiContext, state: ApiState, settled: Settled<SweepContinuation>): void {
+  const { continuation: sweep } = settled;
+  const { step, reading, runs, triesLeft, reply } = sweep;
+  if (settled.kind === 'failed') {
+    const whole = step === 'page' && settled.error === 'invalid' && reading !== null && withoutPages(reading);
+    if (whole) proceed(context, state, { ...sweep, reading: whole });
+    else if (reply !== null) fail(context, reply, { ...settled, mayHaveHappened: true });
+    return;
+  }
+  if (step === 'page') return proceed(context, state, withPage(settled));
+  const next = { ...sweep, runs: runs.slice(1), checkedCount: sweep.checkedCount + 1, triesLeft: LOOKUPS_MAX };
+  const retry = triesLeft === 0 ? next : { ...sweep, triesLeft: triesLeft - 1 };
+  if (step === 'cancel') return proceed(context, state, settled.kind === 'done' ? next : retry);
+  const found = findRun(settled.results);
+  if (found.movedTo !== undefined && triesLeft > 0) {
+    return proceed(context, state, { ...retry, runs: runs.with(0, { ...runs[0]!, at: found.movedTo }) });
+  }
+  const isUnstarted = found.execution?.state === 'PENDING' && !hasStarted(found.execution);
+  const transaction = isUnstarted ? cancellation(context, state, found) : undefined;
+  if (transaction === undefined) proceed(context, state, next);
+  else transact(context, state.store, transaction, { ...sweep, step: 'cancel' });
+}
+
+function withPage({ continuation, results }: Completed<SweepContinuation>): SweepContinuation {
+  const { from, to } = continuation.generations;
+  const { entries, rest = null } = consumePage(continuation.reading!, results);
+  const runs = entries.flatMap((entry): readonly WaitingRun[] => {
+    const [executionId, at] = [lastPartOf(entry.key), placeIn(entry)];
+    const generation = tickGenerationOf(executionId);
+    if (generation === undefined || generation < from || generation > to) return [];
+    if (at === undefined) return [{ executionId }];
+    return WAITING_PLACES.some((prefix) => at.startsWith(prefix)) ? [{ executionId, at }] : [];
+  });
+  return { ...continuation, runs, reading: rest };
+}
+
+function proceed(context: ApiContext, { store }: ApiState, sweep: SweepContinuation): void {
+  const { reading, checkedCount, reply } = sweep;
+  const [run] = sweep.runs;
+  const mayReply = (run === undefined && reading === null) || checkedCount >= RUNS_BEFORE_REPLY;
+  if (mayReply && reply !== null) respond(context, reply, reply.message);
+  const next = mayReply ? { ...sweep, reply: null } : sweep;
+  if (run !== undefined)
+    readStore(context, store, lookupOperations(run.executionId, run.at), { ...next, step: 'read' });
+  else if (reading !== null) readStore(context, store, nextPage(reading), { ...next, step: 'page' });
 }
