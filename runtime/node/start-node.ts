@@ -19,7 +19,7 @@ import { explainFullDisk } from './directory/space.js';
 import { openDirectoryDisk, type DirectoryDisk } from './disk.js';
 import { CURRENT_FILE } from './journal/journal-files.js';
 import { ObservationJournal } from './journal/journal-writer.js';
-import { watchActors } from './leaks/find-leaks.js';
+import { leakSearch } from './leaks/search.js';
 import {
   isHostableNodeId,
   LocalClients,
@@ -212,7 +212,7 @@ class NodeHost implements RunningNode {
 
   #deploy(ports: NodePorts): readonly [ActorNode, NodeEntrance] {
     const { options, releases } = this;
-    const watched = watchActors();
+    const watched = leakSearch.getStore()?.();
     const deployment: Deployment = {
       node: options.node,
       actors: options.actors,

@@ -1,6 +1,7 @@
-import { AsyncLocalStorage, createHook } from 'node:async_hooks';
+import { createHook } from 'node:async_hooks';
 import { performance, sleep } from '../real-time.js';
 import { callsHere, type Leak } from './leak.js';
+import { leakSearch } from './search.js';
 import { WatchedActors } from './watched-actors.js';
 
 /** Descriptions, by Node's async resource type. */
@@ -28,9 +29,6 @@ interface Resource {
   readonly _repeat?: number | null;
 }
 
-/** The nodes started during a `findLeaks` call. */
-const search = new AsyncLocalStorage<WatchedActors[]>();
-
 /**
  * Runs a function that should stop everything it starts, and returns what it left running: actors and their timers,
  * Node timers, sockets, servers, child processes, threads and file watchers. Resources that other code creates in the
@@ -42,6 +40,11 @@ const search = new AsyncLocalStorage<WatchedActors[]>();
  */
 export async function findLeaks(run: () => unknown, graceMs = 1000): Promise<readonly Leak[]> {
   const nodes: WatchedActors[] = [];
+  const watchNode = (): WatchedActors => {
+    const watched = new WatchedActors();
+    nodes.push(watched);
+    return watched;
+  };
   const open = new Map<number, Omit<Leak, 'holdsProcess'> & { readonly resource: Resource }>();
   const places = new Map<number, Leak['madeAt']>();
   const hook = createHook({
@@ -49,7 +52,7 @@ export async function findLeaks(run: () => unknown, graceMs = 1000): Promise<rea
       const kind = type === 'Timeout' ? 'timer' : 'handle';
       const what = kind === 'timer' ? describeTimer(resource) : HANDLES[type];
       if (what === undefined && !DETOURS.includes(type)) return;
-      if (search.getStore() !== nodes && !places.has(causeId)) return;
+      if (leakSearch.getStore() !== watchNode && !places.has(causeId)) return;
       // Node creates some resources itself, such as accepted sockets. Such a resource gets the stack trace of the call
       // that caused it.
       const calls = callsHere();
@@ -71,7 +74,7 @@ export async function findLeaks(run: () => unknown, graceMs = 1000): Promise<rea
   void [process.stdout, process.stderr];
   hook.enable();
   try {
-    await search.run(nodes, run);
+    await leakSearch.run(watchNode, run);
     const untilMs = performance.now() + graceMs;
     do await sleep(POLL_MS);
     while (left().length > 0 && performance.now() < untilMs);
@@ -79,13 +82,6 @@ export async function findLeaks(run: () => unknown, graceMs = 1000): Promise<rea
   } finally {
     hook.disable();
   }
-}
-
-/** Returns a tracker for the actors of a node that is starting inside `findLeaks`, or undefined otherwise. */
-export function watchActors(): WatchedActors | undefined {
-  const nodes = search.getStore();
-  nodes?.push(new WatchedActors());
-  return nodes?.at(-1);
 }
 
 function describeTimer({ _repeat, _idleTimeout }: Resource): string {
