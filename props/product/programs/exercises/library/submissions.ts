@@ -90,8 +90,8 @@ async function retriedInputs(scheduler: Scheduler): Promise<void> {
     },
     { schema: schemaOf((input) => (input === 'invalid' ? undefined : [input])), retry: { initialMs: 600_000 } },
   );
-  // Four runs are cancelled, and each is retried with one of these. The schema wraps a valid input in an array.
-  const changes = [{}, { input: typed(2) }, { input: null }, { input: 'invalid' }];
+  // Three runs are cancelled, and each is retried with one of these. The schema wraps a valid input in an array.
+  const changes = [{}, { input: typed(2) }, { input: null }];
   const submit = (_change: unknown, index: number) => task.submit(typed(1), { key: `k${index}` });
   await task.pause();
   const runs = await request.run('request', () => Promise.all(changes.map(submit)));
@@ -99,9 +99,10 @@ async function retriedInputs(scheduler: Scheduler): Promise<void> {
   expect('the retry of an open run', await outcomeOf(run.retry()), 'TaskRejected');
   await Promise.all(runs.map((one) => one.cancel()));
   await task.resume();
+  expect('a retry with an invalid input', await outcomeOf(run.retry({ input: 'invalid' })), 'TaskRejected');
   const retries = await request.run('request', () => Promise.all(runs.map((one, index) => one.retry(changes[index]))));
   expect('a second retry', await outcomeOf(run.retry({ input: typed(2) })), 'TaskRejected');
-  expect('the results of retries', await resultsOf(retries), [[typed(1)], [typed(2)], [null], 'FAILED']);
+  expect('the results of retries', await resultsOf(retries), [[typed(1)], [typed(2)], [null]]);
   expect('the idempotency keys of retries', keys.size, 3);
   expect('the retried run', await endOf(run), 'CANCELLED');
 }
