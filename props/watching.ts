@@ -15,6 +15,7 @@ import type { IntruderObservation } from './scheduler/workloads/intruder.js';
 import type { ScriptObservation } from './scheduler/durable/scripted-executor.js';
 import type { GossipObservation } from '../protocols/gossip/index.js';
 import type { EndOfRun, Lookout, Monitor } from '../sim/properties/property.js';
+import { firstViolation } from '../sim/protocol-checks/watching.js';
 import type { ReplicaUserObservation } from './gossip/workloads/replica-user.js';
 import type { RangeObservation } from './lease/workloads/range-watcher.js';
 import type { TreeObservation } from './lease/workloads/tree-client.js';
@@ -86,13 +87,7 @@ export function reachedBy(type: string): () => Lookout {
   return () => ({ watches: [type], observe: () => true });
 }
 
-export function firstViolation<T>(items: Iterable<T>, check: (item: T) => string | undefined): string | undefined {
-  for (const item of items) {
-    const violation = check(item);
-    if (violation !== undefined) return violation;
-  }
-  return undefined;
-}
+export { firstViolation };
 
 /** A property that needs no observations, and only checks the state at the end of the run. */
 export function checkedAtEnd(check: (end: EndOfRun) => string | undefined): () => Monitor {

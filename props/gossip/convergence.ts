@@ -11,7 +11,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { EndOfRun, Monitor } from '../../sim/index.js';
 import { ForgottenKeys } from './forgotten-keys.js';
 import { observed } from './observed.js';
-import { describeVersion, isNewer } from './registers.js';
+import { describeVersion, isNewer } from '../../sim/protocol-checks/gossip/registers.js';
 import { ELECTION } from './workloads/replica-user.js';
 import { withExemptions, type Excuses } from '../exemptions.js';
 import { watching, firstViolation } from '../watching.js';

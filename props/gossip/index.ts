@@ -1,5 +1,8 @@
 import { checksInSet, propertiesInSet } from '../../sim/properties/property-set.js';
 import type { Properties } from '../../sim/properties/property.js';
+import { GOSSIP_CHECKS, GossipGroups } from '../../sim/protocol-checks/gossip/groups.js';
+import { perGroup } from '../../sim/protocol-checks/groups.js';
+import { checkedWritesHold } from './checked-writes.js';
 import {
   accurateAfter,
   coreSeesCoreAlive,
@@ -10,31 +13,17 @@ import {
   viewsAgree,
   writesSurvive,
 } from './convergence.js';
-import { incarnationsGrow, noResurrection, precedenceHolds, suspicionsEnd, tombstonesKept } from './membership.js';
-import { checkedWritesHold, tokensGrow, versionsAreWrittenOnce, versionsGrow } from './registers.js';
 import { gossipCoverage } from './sometimes.js';
 import { siblingsSurvive } from './siblings.js';
-
-import { registerTombstonesKept } from './register-tombstones.js';
 
 export { replicaUser } from './workloads/replica-user.js';
 
 const SET = 'gossip-properties';
 
-/** Safety properties of any gossip group, regardless of its workload. */
+/** Safety properties of any gossip group, regardless of its workload. They also apply without being listed. */
 export const gossipSafety: Properties['always'] = checksInSet(
   SET,
-  Object.freeze({
-    'incarnations-grow': incarnationsGrow,
-    'precedence-holds': precedenceHolds,
-    'no-resurrection': noResurrection,
-    'suspicions-end': suspicionsEnd,
-    'tombstones-kept': tombstonesKept,
-    'register-tombstones-kept': registerTombstonesKept,
-    'versions-grow': versionsGrow,
-    'versions-are-written-once': versionsAreWrittenOnce,
-    'tokens-grow-at-each-node': tokensGrow,
-  }),
+  Object.freeze(perGroup(GossipGroups, GOSSIP_CHECKS)),
 );
 
 /**

@@ -10,11 +10,3 @@ type Observed = GossipObservation | ReplicaUserObservation;
 export function observed(record: ObservedRecord): Observed {
   return record.observation as Observed;
 }
-
-/**
- * Names a node together with the number of times it has started. That number is the runtime's `incarnation`, which is
- * unrelated to SWIM's incarnation number.
- */
-export function describeNode({ node, incarnation }: ObservedRecord): string {
-  return `${node} (start ${incarnation})`;
-}

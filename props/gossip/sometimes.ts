@@ -1,7 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Lookout, Properties } from '../../sim/index.js';
 import { isCheckable } from './convergence.js';
-import { describeNode } from './observed.js';
+import { describeNode } from '../../sim/protocol-checks/gossip/observed.js';
 import { reachedBy, watching } from '../watching.js';
 
 // `sometimes` properties: situations that at least one seed must reach. Otherwise the other properties would pass

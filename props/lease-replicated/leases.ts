@@ -1,9 +1,9 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
-import { leaseObservation, checkingAgainst, checkingStore } from '../lease/observed-store.js';
+import { leaseObservation, checkingAgainst, checkingStore } from '../../sim/protocol-checks/lease/observed-store.js';
 import { marginOf } from '../lease/workloads/workload.js';
-import { raftObservation } from '../raft/observed-log.js';
+import { raftObservation } from '../../sim/protocol-checks/raft/observed-log.js';
 import { keeperLeaseGone } from './workloads/lease-keeper.js';
 import { ObservedPrimary } from './observed-primary.js';
 

@@ -1,6 +1,6 @@
 import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { leaseObservation } from '../lease/observed-store.js';
+import { leaseObservation } from '../../sim/protocol-checks/lease/observed-store.js';
 
 /** A lease as measured by the clock of the current primary. */
 export interface CountedLease {

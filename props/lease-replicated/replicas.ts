@@ -1,7 +1,7 @@
 import { RAFT_ACTOR, type RaftState } from '../../protocols/raft/index.js';
 import { stateHash, type Store } from '../../protocols/store/index.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
-import { checkingStore } from '../lease/observed-store.js';
+import { checkingStore } from '../../sim/protocol-checks/lease/observed-store.js';
 import { shortValue } from '../../sim/explanation/format/short-value.js';
 import { changesBetween } from '../../sim/explanation/state/state-changes.js';
 import { checkedAtEnd } from '../watching.js';

@@ -1,5 +1,5 @@
 import type { Lookout } from '../../sim/properties/property.js';
-import { leaseObservation } from '../lease/observed-store.js';
+import { leaseObservation } from '../../sim/protocol-checks/lease/observed-store.js';
 import { storeReports } from '../lease/sometimes.js';
 
 // `sometimes` properties: situations that at least one seed must reach. Otherwise the other properties would pass

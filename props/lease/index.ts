@@ -1,22 +1,10 @@
 import { checksInSet, propertiesInSet } from '../../sim/properties/property-set.js';
 import type { Properties } from '../../sim/properties/property.js';
-import {
-  candidatesEndThemselves,
-  leaderReadsTrue,
-  leaseExclusivity,
-  observersSeeLeaders,
-  ownerAtTheStore,
-  proclaimsUnderOwnKey,
-  tokensGrow,
-} from './elections.js';
-import {
-  acknowledgedSurvives,
-  olderTokensRefused,
-  readsLinearizable,
-  revisionsMonotone,
-  transactionsOnce,
-} from './history.js';
-import { deadLeasesEnd, keptBeforeItsEnd, keysEndWithLease, leaseTimeCountsOn, neverExpiresEarly } from './leases.js';
+import { perGroup } from '../../sim/protocol-checks/groups.js';
+import { LEASE_CHECKS, LeaseGroups } from '../../sim/protocol-checks/lease/groups.js';
+import { leaderReadsTrue, proclaimsUnderOwnKey } from './elections.js';
+import { olderTokensRefused, readsLinearizable } from './history.js';
+import { deadLeasesEnd } from './leases.js';
 import {
   lockIsTaken,
   membersSeeEachOther,
@@ -28,7 +16,7 @@ import {
 import { leaseCoverage } from './sometimes.js';
 import { registersLinearizable } from './registers.js';
 import { pastReadTruly, transactionsAtomic } from './trees.js';
-import { rangesWatched, watchesStartWhereRequested, watchesCatchUp, watchGuarantees } from './watches.js';
+import { rangesWatched, watchesCatchUp, watchesStartWhereRequested } from './watches.js';
 
 export { onAnotherNode } from './sometimes.js';
 export { simulateSlowWrite } from './workloads/slow-write.js';
@@ -38,25 +26,11 @@ export { bearableDriftPpm, drawLeaseWorkload, drawReads, drawUse, marginOf } fro
 
 const SET = 'lease-properties';
 
-/** Safety properties of any cluster that uses a lease store, regardless of its workload. */
-export const leaseSafety: Properties['always'] = checksInSet(
-  SET,
-  Object.freeze({
-    'lease-exclusivity': leaseExclusivity,
-    'owner-at-the-store': ownerAtTheStore,
-    'tokens-grow': tokensGrow,
-    'candidates-end-themselves': candidatesEndThemselves,
-    'observers-see-leaders': observersSeeLeaders,
-    'lease-never-expires-early': neverExpiresEarly,
-    'lease-time-counts-on': leaseTimeCountsOn,
-    'kept-before-its-end': keptBeforeItsEnd,
-    'keys-end-with-lease': keysEndWithLease,
-    'revisions-monotone': revisionsMonotone,
-    'transactions-once': transactionsOnce,
-    'acknowledged-survives': acknowledgedSurvives,
-    'watch-guarantees': watchGuarantees,
-  }),
-);
+/**
+ * Safety properties of any cluster that uses a lease store. They check each store with its members separately, and also
+ * apply without being listed.
+ */
+export const leaseSafety: Properties['always'] = checksInSet(SET, Object.freeze(perGroup(LeaseGroups, LEASE_CHECKS)));
 
 /** Properties of the `lease` scenario, with its lock workers, clients and watchers. */
 export const leaseProperties: Properties = propertiesInSet(

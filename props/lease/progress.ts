@@ -3,7 +3,7 @@ import type { Member } from '../../protocols/lease/member/state.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import { checkedAtEnd, checkedOnHealedNodes } from '../watching.js';
 import { LEADER_WATCHER } from './workloads/leader-watcher.js';
-import { checkingStore } from './observed-store.js';
+import { checkingStore } from '../../sim/protocol-checks/lease/observed-store.js';
 
 /** There must be some progress in this final period of the run. */
 const RECENT_MS = 4000;

@@ -1,5 +1,10 @@
 import type { Lookout, Properties } from '../../sim/properties/property.js';
-import { leaseObservation, ObservedStore, STORE_TYPES, type StoreObservation } from './observed-store.js';
+import {
+  leaseObservation,
+  ObservedStore,
+  STORE_TYPES,
+  type StoreObservation,
+} from '../../sim/protocol-checks/lease/observed-store.js';
 import { reachedBy, watching } from '../watching.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 

@@ -1,5 +1,10 @@
 import type { Monitor } from '../../sim/properties/property.js';
-import { leaseObservation, ObservedStore, STORE_TYPES, checkingStore } from './observed-store.js';
+import {
+  leaseObservation,
+  ObservedStore,
+  STORE_TYPES,
+  checkingStore,
+} from '../../sim/protocol-checks/lease/observed-store.js';
 import { TREE_PAIR, TREE_PREFIX, type TreeObservation } from './workloads/tree-client.js';
 
 type TreeRead = Extract<TreeObservation, { type: 'tree-read' }>;

@@ -8,7 +8,7 @@ import { acknowledgedSurvives, linearizable } from './clients.js';
 import { journal } from './workloads/journal.js';
 import type { ConnectivityCase } from './partial-connectivity.js';
 import { probingClient, type ProbingClientParams } from './workloads/probing-client.js';
-import { electionSafety, stateMachineSafety } from './safety.js';
+import { electionSafety, stateMachineSafety } from '../../sim/protocol-checks/raft/safety.js';
 
 export interface Timing {
   readonly electionTimeoutMs: { readonly min: number; readonly max: number };

@@ -1,5 +1,7 @@
 import { checksInSet, propertiesInSet } from '../../sim/properties/property-set.js';
 import type { Properties } from '../../sim/properties/property.js';
+import { perGroup } from '../../sim/protocol-checks/groups.js';
+import { RAFT_CHECKS, RaftGroups } from '../../sim/protocol-checks/raft/groups.js';
 import { disksAreKnownByMajorities } from './disks.js';
 import { exactlyOnce } from './exactly-once.js';
 import { followsModel } from './model/index.js';
@@ -13,28 +15,10 @@ import {
   askedAfterHealing,
   operationsComplete,
 } from './clients.js';
-import {
-  electionSafety,
-  leaderAppendOnly,
-  leaderCommitsOwnTerm,
-  leaderCompleteness,
-  logMatching,
-  receivedVotesAreDurable,
-  stateMachineSafety,
-  termsStartWithCandidates,
-  votesAndTermsHold,
-} from './safety.js';
-import {
-  committedIsOnMajority,
-  configurationsChangeSafely,
-  leaderWasElected,
-  snapshotsKeepConfigurations,
-} from './membership.js';
 import { membershipCoverage } from './membership-sometimes.js';
 import { changesDoWhatWasAsked } from './requested-changes.js';
 import { nothingIsLeftOver } from './leaks.js';
 import { promotedHadCaughtUp } from './promotions.js';
-import { logsMatchReports } from './reported-logs.js';
 import { leaderChanged, requestRepeated, journalCoverage } from './sometimes.js';
 import { reachedBy } from '../watching.js';
 
@@ -46,33 +30,22 @@ export { leaderReturns } from './leader-returns.js';
 
 const SET = 'raft-properties';
 
-/** Safety properties of any Raft cluster, regardless of its state machine. */
-export const raftSafety: Properties['always'] = checksInSet(
-  SET,
-  Object.freeze({
-    'election-safety': electionSafety,
-    'leader-was-elected': leaderWasElected,
-    'configurations-change-safely': configurationsChangeSafely,
-    'snapshots-keep-configurations': snapshotsKeepConfigurations,
-    'leader-append-only': leaderAppendOnly,
-    'log-matching': logMatching,
-    'logs-are-as-told': logsMatchReports,
-    'leader-completeness': leaderCompleteness,
-    'state-machine-safety': stateMachineSafety,
-    'terms-begin-with-candidates': termsStartWithCandidates,
-    'votes-and-terms-hold': votesAndTermsHold,
-    'received-votes-are-durable': receivedVotesAreDurable,
-    'leader-commits-own-term': leaderCommitsOwnTerm,
-    'committed-is-on-majority': committedIsOnMajority,
-    'follows-model': followsModel,
-  }),
-);
+const safety = { ...perGroup(RaftGroups, RAFT_CHECKS), 'follows-model': followsModel };
+
+/**
+ * Safety properties of any Raft group, regardless of its state machine. They check each group separately. All except
+ * `follows-model` also apply without being listed.
+ */
+export const raftSafety: Properties['always'] = checksInSet(SET, Object.freeze(safety));
 
 /** Additional properties for scenarios with membership changes. */
 export const membershipProperties: Properties = propertiesInSet(
   SET,
   Object.freeze({
-    always: { 'promoted-had-caught-up': promotedHadCaughtUp, 'changes-do-what-was-asked': changesDoWhatWasAsked },
+    always: {
+      ...perGroup(RaftGroups, { 'promoted-had-caught-up': promotedHadCaughtUp }),
+      'changes-do-what-was-asked': changesDoWhatWasAsked,
+    },
     eventually: { 'changes-complete': changesComplete },
     sometimes: membershipCoverage,
   }),
@@ -87,12 +60,12 @@ export const lostDiskProperties: Properties = propertiesInSet(
   SET,
   Object.freeze({
     always: {
-      'election-safety': electionSafety,
-      'leader-was-elected': leaderWasElected,
-      'disks-are-known-by-majorities': disksAreKnownByMajorities,
-      'log-matching': logMatching,
-      'leader-completeness': leaderCompleteness,
-      'state-machine-safety': stateMachineSafety,
+      'election-safety': safety['election-safety'],
+      'leader-was-elected': safety['leader-was-elected'],
+      ...perGroup(RaftGroups, { 'disks-are-known-by-majorities': disksAreKnownByMajorities }),
+      'log-matching': safety['log-matching'],
+      'leader-completeness': safety['leader-completeness'],
+      'state-machine-safety': safety['state-machine-safety'],
       'follows-model': followsModel,
       'acknowledged-survives': acknowledgedSurvives,
       'exactly-once': exactlyOnce,

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { RaftParameters } from '../../protocols/raft/index.js';
 import type { Monitor } from '../../sim/properties/property.js';
-import { raftObservation } from './observed-log.js';
+import { raftObservation } from '../../sim/protocol-checks/raft/observed-log.js';
 
 interface Leadership {
   readonly node: NodeId;

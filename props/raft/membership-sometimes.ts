@@ -2,7 +2,7 @@ import type { RaftConfigured } from '../../protocols/raft/index.js';
 import type { Lookout, Shared, Properties } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/scenario.js';
 import { watching, reachedBy } from '../watching.js';
-import { ObservedLeaders } from './observed-log.js';
+import { ObservedLeaders } from '../../sim/protocol-checks/raft/observed-log.js';
 
 // `sometimes` properties for scenarios with membership changes.
 

@@ -2,7 +2,7 @@ import type { Monitor, Shared } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/scenario.js';
 import type { RaftObservation } from '../../protocols/raft/index.js';
 import { watching } from '../watching.js';
-import { ObservedLeaders } from './observed-log.js';
+import { ObservedLeaders } from '../../sim/protocol-checks/raft/observed-log.js';
 
 const PROMOTION_MIN_PERCENT = 90;
 

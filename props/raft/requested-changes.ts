@@ -1,7 +1,7 @@
 import type { ConfigurationChange, RaftObservation } from '../../protocols/raft/index.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import type { Transition } from './workloads/administrator.js';
-import { raftObservation } from './observed-log.js';
+import { raftObservation } from '../../sim/protocol-checks/raft/observed-log.js';
 
 type Parts = Pick<Extract<RaftObservation, { type: 'raft-configured' }>, 'index' | 'voters' | 'outgoing' | 'learners'>;
 

@@ -1,7 +1,7 @@
 import type { Lookout, Shared, Properties } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/scenario.js';
 import { watching, reachedBy } from '../watching.js';
-import { ObservedLeaders, ObservedLogs, raftObservation } from './observed-log.js';
+import { ObservedLeaders, ObservedLogs, raftObservation } from '../../sim/protocol-checks/raft/observed-log.js';
 
 // `sometimes` properties: situations that at least one seed must reach. Otherwise the other properties would pass
 // without testing anything.

@@ -10,7 +10,7 @@ export type {
   MembershipObservation,
   RegisterObservation,
   StandingObservation,
-} from './observations.js';
+} from '../../runtime/observations/gossip.js';
 export { membershipActor, membershipSpec } from './membership/actor.js';
 export { MEMBERSHIP_ACTOR } from './membership/sending.js';
 export { leaveAnswers, membershipMessages, viewMessages, type LeaveAnswer, type View } from './membership/messages.js';

@@ -33,7 +33,7 @@ export type {
   RaftTruncated,
   RaftVoted,
   RaftVoteReceived,
-} from './observations.js';
+} from '../../runtime/observations/raft.js';
 export type { RaftStep, RaftStepMessage } from './narration/steps.js';
 export type { RaftState, Replica, Role } from './state.js';
 export type { Progress } from './replication/progress.js';

@@ -8,7 +8,7 @@ import type { AnyStateMachine } from './machine.js';
 import type { RaftAnswer, RaftMessage, RaftMessageOf } from './messages.js';
 import type { LogEntry } from './log/log.js';
 import type { RaftStep } from './narration/steps.js';
-import type { RaftObservation } from './observations.js';
+import type { RaftObservation } from '../../runtime/observations/raft.js';
 import type { RaftParameters } from './parameters.js';
 import { raftMember } from './raft.js';
 import type { RaftState } from './state.js';

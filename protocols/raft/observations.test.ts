@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { prefixHashAt } from './log/log.js';
 import { MemberUnderTest } from './member.fixture.js';
 import type { RaftMessageOf } from './messages.js';
-import type { RaftObservation } from './observations.js';
+import type { RaftObservation } from '../../runtime/observations/raft.js';
 
 // Property checks see a group only through these observations, both in simulation and in production.
 

@@ -8,6 +8,6 @@ export { propose, query, raftAddress } from './raft-requests.js';
 export { keepAlive, type KeepAliveReplies } from './keep-alive.js';
 export { newLessor, type Lessor, type LessorOptions, type LessorContinuation } from './lessor.js';
 export { replicatedStore, type QueryAnswer, type StoreNotice, type StoreSummary } from './machine.js';
-export type { LessorObservation } from './observations.js';
+export type { LessorObservation } from '../../runtime/observations/replicated-lease.js';
 export { processDueLeases, handleStatus, pinLease, unpinLease } from './lease-clock.js';
 export { lessorTimerFields, onLessorTimers } from './timers.js';

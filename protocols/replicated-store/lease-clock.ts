@@ -14,7 +14,7 @@ import {
 } from '../store/index.js';
 import { propose, query } from './raft-requests.js';
 import type { Lessor, LessorContext, LessorContinuation } from './lessor.js';
-import type { LessorObservation } from './observations.js';
+import type { LessorObservation } from '../../runtime/observations/replicated-lease.js';
 
 const AGAIN_AFTER_MS = 100;
 const PROMOTION_TIMER = 'promotion';

@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import type { SchedulerObservation } from '../../scheduler/index.js';
 import type { Log } from './log.js';
-import type { StoreObservation } from '../../protocols/lease/observations.js';
+import type { StoreObservation } from '../../runtime/observations/lease.js';
 import type { RaftObservation } from '../../protocols/raft/index.js';
 
 const REMEDIES = Object.freeze({

@@ -5,7 +5,7 @@ import type { Setup } from '../setup.js';
 import { inspectReferences, inspectShape, recordingLookups } from './inspect-monitor.js';
 import type { Usage } from './usage.js';
 import { returnedBy, thrownBy, type Finding } from './broken-property.js';
-import type { EndOfRun, Gauge, Lookout, Monitor, Observer, Shared, Violation } from './property.js';
+import type { EndOfRun, Gauge, Lookout, Monitor, Observer, Properties, Shared, Violation } from './property.js';
 import { watchesType, SharedObservers } from './shared-observers.js';
 
 interface Watched {
@@ -19,6 +19,12 @@ interface Watching {
   readonly detector: Lookout;
 }
 
+/**
+ * Called with the first observation of each type. Returns `always` properties that apply from then on, although the
+ * scenario does not list them. They must watch no type that has occurred before.
+ */
+export type AutomaticProperties = (type: string) => NonNullable<Properties['always']>;
+
 type Place = Pick<Violation, 'step' | 'atMs' | 'foundAtEnd'>;
 
 /** Checks one run against its scenario's properties. It creates new monitors for each run. */
@@ -30,7 +36,9 @@ export class Judge {
   exemptions: Record<string, { checked: number; excused: number }> | undefined;
 
   private readonly shared = new SharedObservers();
-  private readonly watched: readonly Watched[];
+  private readonly listed: readonly Watched[];
+  /** The listed properties, followed by the automatic ones. */
+  private readonly watched: Watched[];
   private readonly following: readonly Watched[];
   private lookouts: readonly Watching[] = [];
   private readonly observing = new Map<string, readonly Watched[]>();
@@ -45,12 +53,14 @@ export class Judge {
     private readonly setup: Setup,
     isProgressRequired = true,
     private readonly usage?: Usage,
+    private readonly automatic?: AutomaticProperties,
   ) {
     const { always = {}, eventually = {}, sometimes = {} } = scenario.properties;
-    this.watched = [
+    this.listed = [
       ...this.makeMonitors('always', always),
       ...(isProgressRequired ? this.makeMonitors('eventually', eventually) : []),
     ];
+    this.watched = [...this.listed];
     this.following = this.watched.filter(({ monitor }) => monitor.follow !== undefined);
     this.lookouts = Object.entries(sometimes).flatMap(([name, make]) => {
       this.reached[name] = 0;
@@ -63,16 +73,20 @@ export class Judge {
 
   observe(record: ObservedRecord): void {
     const { type } = record.observation;
+    const observing = getOrInsert(this.observing, type, () => this.monitorsOfNewType(type));
     for (const observer of this.shared.observersOf(type)) this.notify(observer, record);
-    const observing = getOrInsert(this.observing, type, () =>
-      this.watched.filter(({ monitor }) => watchesType(monitor, type)),
-    );
     for (const watched of observing) {
       const message = this.ask(watched, record);
       if (message !== undefined) this.add(watched.property, watched.kind, placeOf(record), returnedBy(message));
     }
     if (this.lookouts.length > 0) this.checkLookoutsFor(type, record);
     if (this.gauge !== undefined) this.measure(this.gauge, record);
+  }
+
+  private monitorsOfNewType(type: string): readonly Watched[] {
+    for (const [property, make] of Object.entries(this.automatic?.(type) ?? {}))
+      this.watched.push({ property, kind: 'always', monitor: make(this.setup, this.shared) });
+    return this.watched.filter(({ monitor }) => watchesType(monitor, type));
   }
 
   follow(record: ObservedRecord): void {
@@ -138,7 +152,7 @@ export class Judge {
     if (usage === undefined) return;
     usage.addNames('observation', this.observing.keys());
     const observers = new Set([...this.observing.values()].flat());
-    for (const watched of this.watched) {
+    for (const watched of this.listed) {
       const { property, kind, monitor } = watched;
       const name = `${kind}.${property}`;
       const hasFollowed = this.hasFollowed && monitor.follow !== undefined;

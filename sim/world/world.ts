@@ -4,6 +4,7 @@ import { FaultLedger } from '../faults/fault-ledger.js';
 import { Judge } from '../properties/judge.js';
 import { whyProgressIsNotRequired } from '../properties/progress-required.js';
 import type { EndOfRun, Violation } from '../properties/property.js';
+import { automaticProperties } from '../protocol-checks/automatic.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import {
   DEFAULT_MAX_STEPS,
@@ -99,7 +100,8 @@ export class World {
     this.core = [...prepared.core, ...prepared.unlessHit.map(({ node }) => node)];
     this.livenessSkipReason = this.whyNotOwed();
     this.usage = settings.trackUsage === true ? new Usage() : undefined;
-    this.checker = new Judge(scenario, setup, this.livenessSkipReason === undefined, this.usage);
+    const automatic = automaticProperties(scenario, this.ledger.counts);
+    this.checker = new Judge(scenario, setup, this.livenessSkipReason === undefined, this.usage, automatic);
     this.census = settings.countStates === true ? new StateCensus(scenario, setup) : undefined;
     this.healWindow = this.windowFrom(timing.faultUs);
     this.phases = new Phases(prepared);

@@ -1,6 +1,7 @@
 import type { KeptRegression } from '../../../sim/artifact/regressions.js';
 import type { Violation } from '../../../sim/properties/property.js';
 import { Usage } from '../../../sim/properties/usage.js';
+import { isAutomatic } from '../../../sim/protocol-checks/automatic.js';
 import type { RunResult } from '../../../sim/run.js';
 import type { Scenario } from '../../../sim/scenario.js';
 import { PropertyUsage } from '../../../sim/usage/property-findings.js';
@@ -83,9 +84,10 @@ async function describeFailureAtEnd(
 }
 
 /** Says why the property that once failed could not have failed in this run. */
-function whyUnchecked({ properties }: Scenario, { property, kind }: Violation, whole: RunResult): string | undefined {
+function whyUnchecked(scenario: Scenario, { property, kind }: Violation, whole: RunResult): string | undefined {
   // These are the simulator's own checks, which every run has.
-  if (kind === 'crash') return undefined;
+  if (kind === 'crash' || isAutomatic(scenario, property)) return undefined;
+  const { properties } = scenario;
   const section = (['always', 'eventually'] as const).find((name) => Object.hasOwn(properties[name] ?? {}, property));
   if (section === undefined) return `the scenario no longer has the property ${property}`;
   if (section === 'eventually' && whole.progressNotOwed !== undefined)

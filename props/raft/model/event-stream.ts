@@ -1,6 +1,7 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { RaftStep, RaftStepMessage } from '../../../protocols/raft/index.js';
 import type { Monitor } from '../../../sim/properties/property.js';
+import { RaftMembers } from '../../../sim/protocol-checks/raft/members.js';
 import { NO_VOTE, type TraceChange, type TraceEvent, type TraceMessage } from './event.js';
 import { RaftModel } from './raft-model.js';
 
@@ -74,11 +75,13 @@ function messageOf({
 
 /** Checks that every step of every member is allowed by the executable Raft model. */
 export function followsModel(): Monitor {
-  const model = new RaftModel();
+  const models = new RaftMembers(() => new RaftModel());
   return {
     follow(record) {
       const event = eventOf(record);
-      return event === undefined ? undefined : model.accept(event);
+      if (event === undefined) return undefined;
+      const { voters, outgoing } = record.observation as RaftStep;
+      return models.join(record, [...voters, ...outgoing]).accept(event);
     },
   };
 }

@@ -8,7 +8,7 @@ import {
 import { boundsInto, operationsInto, resultsOutOf, transactionInto, type StoreCommand } from '../../store/index.js';
 import type { LeaseAnswer, LeaseRequest } from '../client-messages.js';
 import type { StoreAnswer, StoreRequest } from '../messages.js';
-import type { MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { request } from './requests.js';
 import { nextRequestId, type Member, type MemberContext, type Pending, type Continuation } from './state.js';
 import { announceStart, scheduleRound, findClientWatch, startWatch, stopWatch } from './watches.js';

@@ -1,7 +1,7 @@
 import type { AnyAddress } from '../../../runtime/actor/address.js';
 import { watchClient, type KeyValue, type OperationResult, type WatchEvent } from '../../coordinator/index.js';
 import type { LeaseAnswer } from '../client-messages.js';
-import type { MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { failAll } from './client-requests.js';
 import { electionPrefix } from './keys.js';
 import { leaderOf } from './leadership.js';

@@ -11,7 +11,7 @@ import {
 } from '../../coordinator/index.js';
 import { compareOutOf, type Outcome } from '../../store/index.js';
 import type { LeaseAnswer } from '../client-messages.js';
-import type { MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { candidacyKey, electionPrefix } from './keys.js';
 import { executeOwn, readOwn } from './requests.js';
 import { liveSession, type Candidacy, type LiveSession, type Member, type MemberContext } from './state.js';

@@ -1,7 +1,7 @@
 import type { KeyValue, OperationResult } from '../../coordinator/index.js';
 import { compareOutOf, type Outcome } from '../../store/index.js';
 import type { ElectionLeader, LeaseAnswer, LeaseRequest } from '../client-messages.js';
-import type { MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { answerAll, executeForClient, hasRoom, type ClientContinuation } from './client-requests.js';
 import { guardOf } from './elections.js';
 import { electionPrefix } from './keys.js';

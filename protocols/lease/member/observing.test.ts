@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fingerprintOf } from '../../store/index.js';
-import type { MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { IsolatedMember } from './isolated-member.fixture.js';
 
 // Property checks see a member only through these observations, both in simulation and in production.

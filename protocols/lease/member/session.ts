@@ -2,7 +2,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { CoordinatorAnswer } from '../../coordinator/index.js';
 import type { Outcome } from '../../store/index.js';
 import type { StoreAnswer, StoreRequest } from '../messages.js';
-import type { MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { endCandidacies, enterWaiting } from './elections.js';
 import { endLease, register } from './membership.js';
 import { executeOwn } from './requests.js';

@@ -3,7 +3,8 @@ import type { CoordinatorAnswer } from '../../coordinator/index.js';
 import type { Change } from '../../store/index.js';
 import type { LeaseAnswer } from '../client-messages.js';
 import type { StoreAnswer, StoreRequest } from '../messages.js';
-import { observedEvents, type MemberObservation } from '../observations.js';
+import type { MemberObservation } from '../../../runtime/observations/lease.js';
+import { observedEvents } from '../observations.js';
 import { changesWatching, watchingServer } from './servers.js';
 import type { Member, MemberContext, MemberWatch, WatchFilter } from './state.js';
 

@@ -3,7 +3,7 @@ import { LATE_REQUEST } from '../../coordinator/index.js';
 import { keepAlive, processDueLeases, propose, query, type QueryAnswer } from '../../replicated-store/index.js';
 import { findCommandFault, timeLeftMs, type Outcome, type StoreCommand } from '../../store/index.js';
 import { positionField, type StoreAnswer } from '../messages.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import { observeApplied } from '../server/observing.js';
 import { findReadFault } from '../server/reading.js';
 import { knowsWatch, takeRound, takeWatch } from '../server/sessions.js';

@@ -2,7 +2,7 @@ import type { ReplyTo } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { KeepAliveReplies } from '../../replicated-store/index.js';
 import type { StoreAnswer } from '../messages.js';
-import type { ReplicaObservation } from './observations.js';
+import type { ReplicaObservation } from '../../../runtime/observations/replicated-lease.js';
 import type { Continuation, ReplicaContext, ReplicaServer } from './state.js';
 
 export function continuationOf(tag: Plain): Continuation | undefined {

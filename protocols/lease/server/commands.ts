@@ -15,7 +15,7 @@ import {
   type StoreCommand,
   type StoreEntry,
 } from '../../store/index.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import { observeApplied, observeCheckpoint } from './observing.js';
 import type { ServerMessage } from './server-messages.js';
 import { publish, publishAll } from './sessions.js';

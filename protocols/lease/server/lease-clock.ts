@@ -10,7 +10,7 @@ import {
   timesLeft,
   timesToNote,
 } from '../../store/index.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import { checkpoint, execute } from './commands.js';
 import type { ServerMessage } from './server-messages.js';
 import type { LeaseServer } from './state.js';

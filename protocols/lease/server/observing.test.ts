@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.js';
 import { fingerprintOf } from '../../store/index.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import { advance, ask, execute, grant, put, single } from '../replicated/stores.fixture.js';
 
 // Property checks see a store only through these observations, both in simulation and in production.

@@ -1,6 +1,7 @@
 import type { Context } from '../../../runtime/actor/context.js';
 import type { Applied, LeaseCheckpoint, StoreCommand } from '../../store/index.js';
-import { observedEvents, type StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
+import { observedEvents } from '../observations.js';
 
 type ObservingContext = Pick<Context, 'nowMs' | 'observe'>;
 

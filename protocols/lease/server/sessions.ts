@@ -14,7 +14,7 @@ import {
   type WatchInterest,
 } from '../../store/index.js';
 import type { StoreAnswer, StoreRequest, WatchSpec } from '../messages.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import type { Session, WatchServer } from './state.js';
 
 type Round = Extract<StoreRequest, { type: 'store-watch' }>;

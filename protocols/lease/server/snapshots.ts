@@ -7,7 +7,7 @@ import {
   thawEntries,
   type Store,
 } from '../../store/index.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import type { ServerMessage } from './server-messages.js';
 import { warnIfLarge } from './state-size.js';
 import type { LeaseServer } from './state.js';

@@ -1,7 +1,7 @@
 import type { Context } from '../../../runtime/actor/context.js';
 import type { StoreUsage } from '../../coordinator/index.js';
 import { DEFAULT_MAX_STATE_BYTES, isExhausted } from '../../store/index.js';
-import type { StoreObservation } from '../observations.js';
+import type { StoreObservation } from '../../../runtime/observations/lease.js';
 import type { ServerMessage } from './server-messages.js';
 import type { LeaseServer } from './state.js';
 

@@ -3,7 +3,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import type { Configuration } from '../configuration/configuration.js';
 import { entryAt, lastIndex, termAt } from '../log/log.js';
 import type { RaftMessage, RaftMessageOf } from '../messages.js';
-import type { RaftObservation } from '../observations.js';
+import type { RaftObservation } from '../../../runtime/observations/raft.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import { stepMessageOf } from './step-message.js';
 import type { Narration, RaftStep, RaftStepName } from './steps.js';

@@ -5,7 +5,7 @@ import { HandDrivenNode } from '../../../runtime/actor/hand-driven-node.fixture.
 import { configurationOf, type Configuration } from '../configuration/configuration.js';
 import { entryAt, type LogEntry } from '../log/log.js';
 import type { RaftMessage } from '../messages.js';
-import type { RaftObservation } from '../observations.js';
+import type { RaftObservation } from '../../../runtime/observations/raft.js';
 import type { RaftParameters } from '../parameters.js';
 import { raftMember } from '../raft.js';
 import { makeSnapshot } from '../snapshots/snapshot.js';

@@ -3,6 +3,7 @@ import { partsToTry } from '../../minimise/delta-debugging.js';
 import { Judge } from '../../properties/judge.js';
 import type { EndOfRun, Monitor, Violation } from '../../properties/property.js';
 import type { CulpritWithOperations, RelatedOperation } from '../../properties/related-operations.js';
+import { protocolProperty } from '../../protocol-checks/automatic.js';
 import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { traceEndReads, type ActorReads } from '../state/end-reads.js';
@@ -39,7 +40,7 @@ export function findEvidence(
   endOfRun: EndOfRun | undefined,
 ): Evidence {
   const { kind, property, message, step, foundAtEnd } = violation;
-  const monitor = kind === 'crash' ? undefined : properties[kind]?.[property];
+  const monitor = kind === 'crash' ? undefined : (properties[kind]?.[property] ?? protocolProperty(property));
   if (monitor === undefined) return NO_EVIDENCE;
   const records = (result.trace ?? []).flatMap((one) => (one.kind === 'observation' ? [one.record] : []));
   const end = foundAtEnd === undefined ? undefined : endOfRun;

@@ -1,8 +1,13 @@
-import type { NodeId } from '../../runtime/actor/address.js';
-import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
-import type { GossipCoordinatorState } from '../../protocols/gossip/index.js';
-import type { EndOfRun, Monitor } from '../../sim/index.js';
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { EndOfRun, Monitor } from '../../properties/property.js';
+import { COORDINATOR_ACTOR } from '../watching.js';
 import { describeNode, observed } from './observed.js';
+
+/** The parts of a coordinator's state that the check reads. Only gossip's coordinator has them. */
+interface CoordinatorState {
+  readonly options?: { readonly registerTombstoneMs?: number };
+  readonly replica: { readonly held: ReadonlyMap<string, { readonly register: { readonly deleted: boolean } }> };
+}
 
 /**
  * Returns the longest acceptable lifetime, in microseconds, of a tombstone with a TTL of `ms`. It allows 0.2% for clock
@@ -43,8 +48,8 @@ export function registerTombstonesKept(): Monitor {
     },
     end(end: EndOfRun) {
       for (const node of end.core) {
-        const state = end.state(node, COORDINATOR_ACTOR) as GossipCoordinatorState | undefined;
-        if (state === undefined) continue;
+        const state = end.state(node, COORDINATOR_ACTOR) as CoordinatorState | undefined;
+        if (state?.options?.registerTombstoneMs === undefined) continue;
         const limitUs = longestUs(state.options.registerTombstoneMs);
         for (const [key, { register }] of state.replica.held) {
           if (!register.deleted || key.startsWith(ELECTION_PREFIX)) continue;

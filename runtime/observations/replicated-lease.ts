@@ -1,3 +1,5 @@
+import type { ObservedEvent } from './lease.js';
+
 type TimesLeft = readonly { readonly leaseId: string; readonly remainingMs: number }[];
 
 /** Observations of the lessor. `atMs` is the node's monotonic clock, which resets on restart. */
@@ -32,3 +34,20 @@ export type LessorObservation =
     }
   /** The primary proposed the expiry of an overdue lease. */
   | { readonly type: 'lease-due'; readonly term: number; readonly leaseId: string; readonly atMs: number };
+
+/**
+ * Observations of a replicated store server, in addition to those in `lease.ts`. Observations of
+ * log entries are marked `recovered` to show that they may be duplicates, because every replica applies and reports
+ * every entry. `atMs` is the server's monotonic clock, which resets on restart.
+ */
+export type ReplicaObservation =
+  | LessorObservation
+  /** The replica was restored from a snapshot: its own at startup, or the leader's. */
+  | {
+      readonly type: 'replica-restored';
+      readonly logIndex: number;
+      readonly revision: number;
+      readonly leases: readonly { readonly leaseId: string; readonly ttlMs: number; readonly remainingMs: number }[];
+      /** All revisions in the retained history. */
+      readonly changes: readonly { readonly revision: number; readonly events: readonly ObservedEvent[] }[];
+    };

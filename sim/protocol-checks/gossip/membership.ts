@@ -1,8 +1,8 @@
-import type { NodeId } from '../../runtime/actor/address.js';
-import { MEMBERSHIP_ACTOR, type MembershipState, type StandingObservation } from '../../protocols/gossip/index.js';
-import type { Monitor } from '../../sim/index.js';
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { StandingObservation } from '../../../runtime/observations/gossip.js';
+import type { Monitor } from '../../properties/property.js';
+import { MEMBERSHIP_ACTOR, watching } from '../watching.js';
 import { describeNode, observed } from './observed.js';
-import { watching } from '../watching.js';
 
 // Safety properties of membership, checked from observations only. The precedence rules are reimplemented here from the
 // paper (SWIM section 4.2), so that the check does not share bugs with the implementation.
@@ -29,16 +29,18 @@ function overrides(later: StandingObservation, earlier: StandingObservation): bo
 function checkChanges(
   check: (later: StandingObservation, earlier: StandingObservation | undefined) => string | undefined,
 ): Monitor {
-  const known = new Map<string, StandingObservation>();
+  const known = new Map<string, { readonly node: NodeId; readonly status: StandingObservation }>();
   return {
     observe(record) {
       const seen = observed(record);
+      // The actor can start again while its node stays up.
+      if (seen.type === 'member-started') forgetNode(known, record.node);
       // Once a node has deleted its record of a dead member, any status is acceptable for that member.
       if (seen.type === 'member-forgotten') known.delete(`${describeNode(record)} for ${seen.member}`);
       if (!isStatusChange(seen)) return undefined;
       const name = `${describeNode(record)} for ${seen.member}`;
-      const problem = check(seen, known.get(name));
-      known.set(name, seen);
+      const problem = check(seen, known.get(name)?.status);
+      known.set(name, { node: record.node, status: seen });
       return problem === undefined ? undefined : `on ${name}: ${problem}`;
     },
   };
@@ -130,8 +132,15 @@ function shortestUs(ms: number): number {
 /** Garbage collection of a tombstone may be this late, because its timer can be queued behind other work. */
 const COLLECTED_LATE_US = 3_000_000;
 
-function forgetNode(gone: Map<string, { readonly node: NodeId }>, node: NodeId): void {
-  for (const [name, entry] of gone) if (entry.node === node) gone.delete(name);
+/** The parts of the membership actor's state that the check reads. */
+interface MembershipState {
+  readonly seeds: ReadonlySet<NodeId>;
+  readonly members: ReadonlyMap<NodeId, unknown>;
+  readonly options: { readonly tombstoneMs: number };
+}
+
+function forgetNode(entries: Map<string, { readonly node: NodeId }>, node: NodeId): void {
+  for (const [name, entry] of entries) if (entry.node === node) entries.delete(name);
 }
 
 /**

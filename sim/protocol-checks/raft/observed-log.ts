@@ -1,7 +1,7 @@
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import type { RaftObservation } from '../../protocols/raft/index.js';
-import type { Observer } from '../../sim/properties/property.js';
-import { getOrInsert } from '../../runtime/collections/lists.js';
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
+import type { RaftObservation } from '../../../runtime/observations/raft.js';
+import type { Observer } from '../../properties/property.js';
 
 export function raftObservation(record: ObservedRecord): RaftObservation | undefined {
   const { type } = record.observation;

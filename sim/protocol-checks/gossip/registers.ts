@@ -1,7 +1,7 @@
-import type { NodeId } from '../../runtime/actor/address.js';
-import type { Monitor } from '../../sim/index.js';
-import { describeNode } from './observed.js';
+import type { NodeId } from '../../../runtime/actor/address.js';
+import type { Monitor } from '../../properties/property.js';
 import { watching } from '../watching.js';
+import { describeNode } from './observed.js';
 
 // Safety properties of registers, checked from observations. A write is observed only once it is durable.
 
@@ -58,18 +58,6 @@ export function versionsAreWrittenOnce(): Monitor {
     if (!isRecovered && written.has(version)) return `${describeNode(record)} wrote ${version} a second time`;
     written.add(version);
     return undefined;
-  });
-}
-
-/** Checks that a conditional write replaces exactly the version that it expected. */
-export function checkedWritesHold(): Monitor {
-  const overOf = new Map<string, number>();
-  return watching(['register-written', 'checked-write-done'], (seen, record) => {
-    const write = `${seen.key} ${seen.counter} ${seen.writer}`;
-    if (seen.type === 'register-written') return void overOf.set(write, seen.overCounter);
-    const over = overOf.get(write);
-    if (seen.expected === 0 || over === seen.expected) return undefined;
-    return `${describeNode(record)}: a write of ${seen.key} expected version ${seen.expected}, but replaced ${over ?? 'an unknown version'}`;
   });
 }
 

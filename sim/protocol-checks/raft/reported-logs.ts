@@ -1,4 +1,4 @@
-import type { Monitor } from '../../sim/properties/property.js';
+import type { Monitor } from '../../properties/property.js';
 import { watching } from '../watching.js';
 
 /**

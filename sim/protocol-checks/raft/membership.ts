@@ -1,13 +1,15 @@
-import type { Monitor, Observer, Shared } from '../../sim/properties/property.js';
-import { configurationOf, isVoter, type Configuration } from '../../protocols/raft/index.js';
-import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import type { Setup } from '../../sim/scenario.js';
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import type { RaftConfigured } from '../../../runtime/observations/raft.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import type { Monitor, Observer, Shared } from '../../properties/property.js';
+import type { Setup } from '../../setup.js';
 import { watching } from '../watching.js';
-import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { ObservedLeaders, ObservedLogs, raftObservation, UNKNOWN_HASH } from './observed-log.js';
 
 // Safety properties of quorums and configurations, checked from observations only. Each member reports its
 // configuration at startup.
+
+type Configuration = Pick<RaftConfigured, 'voters' | 'outgoing' | 'learners'>;
 
 /**
  * Returns true if the matching nodes are a majority, or in a joint configuration a majority of each half. It is defined
@@ -51,7 +53,7 @@ class ObservedConfigurations implements Observer {
     const observation = raftObservation(record);
     if (observation?.type !== 'raft-configured') return;
     const { index, voters, outgoing, learners } = observation;
-    const configuration = { ...configurationOf(voters), outgoing, learners };
+    const configuration = { voters: voters.toSorted(), outgoing, learners };
     this.inForce.set(record.node, { index, configuration });
     this.seen.set(described(configuration), configuration);
   }
@@ -117,7 +119,8 @@ export function leaderWasElected(_setup: Setup, shared: Shared): Monitor {
       if (observation.type === 'raft-became-candidate' && placed !== undefined) {
         // A node that is no longer a voter may still campaign until its removal is committed. It may be the only node
         // whose log is complete enough to win (Raft thesis §4.2.2).
-        const votes = isVoter(placed.configuration, node) || placed.index > (commits.get(node) ?? 0);
+        const { voters, outgoing } = placed.configuration;
+        const votes = voters.includes(node) || outgoing.includes(node) || placed.index > (commits.get(node) ?? 0);
         if (!votes) return `${node} started an election in term ${observation.term}, but is not a voter`;
       }
       if (observation.type !== 'raft-became-leader' || own === undefined) return undefined;

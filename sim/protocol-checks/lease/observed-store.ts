@@ -1,10 +1,12 @@
-import { COORDINATOR_ACTOR } from '../../protocols/coordinator/index.js';
-import { LEASE_STORE_ACTOR, type LeaseObservation, type ObservedEvent } from '../../protocols/lease/index.js';
-import type { ReplicaObservation } from '../../protocols/lease/replicated/index.js';
-import { isWithin, type WatchInterest } from '../../protocols/store/index.js';
-import type { ObservedRecord, Declared } from '../../runtime/actor/observation.js';
-import type { Monitor, Observer } from '../../sim/properties/property.js';
-import { append } from '../../runtime/collections/lists.js';
+import type { Declared, ObservedRecord } from '../../../runtime/actor/observation.js';
+import { append } from '../../../runtime/collections/lists.js';
+import type { LeaseObservation, ObservedEvent } from '../../../runtime/observations/lease.js';
+import type { ReplicaObservation } from '../../../runtime/observations/replicated-lease.js';
+import type { Monitor, Observer } from '../../properties/property.js';
+import { COORDINATOR_ACTOR, LEASE_STORE_ACTOR } from '../watching.js';
+
+/** The keys and the kinds of events that a watch asks for. */
+export type WatchInterest = Pick<Declared<LeaseObservation, 'watch-started'>, 'prefix' | 'from' | 'end' | 'without'>;
 
 /** What a lease store and its members report. */
 export type StoreObservation = LeaseObservation | ReplicaObservation;
@@ -141,5 +143,6 @@ export function sameEvents(left: readonly ObservedEvent[], right: readonly Obser
 }
 
 export function isObservedOfInterest(interest: WatchInterest, { key, kind }: ObservedEvent): boolean {
-  return isWithin(interest, key) && interest.without?.includes(kind) !== true;
+  const { prefix, from = '', end, without = [] } = interest;
+  return key.startsWith(prefix) && key >= from && (end === undefined || key < end) && !without.includes(kind);
 }

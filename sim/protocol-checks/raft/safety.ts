@@ -1,7 +1,7 @@
-import type { Monitor, Shared } from '../../sim/properties/property.js';
-import type { Setup } from '../../sim/scenario.js';
-import { watching, firstViolation } from '../watching.js';
-import { getOrInsert } from '../../runtime/collections/lists.js';
+import { getOrInsert } from '../../../runtime/collections/lists.js';
+import type { Monitor, Shared } from '../../properties/property.js';
+import type { Setup } from '../../setup.js';
+import { firstViolation, watching } from '../watching.js';
 import { ObservedLeaders, ObservedLogs, UNKNOWN_HASH } from './observed-log.js';
 
 // The five properties in Figure 3 of the Raft paper, and the invariants that they depend on, checked from observations
