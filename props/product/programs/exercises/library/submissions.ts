@@ -98,6 +98,7 @@ async function retriedInputs(scheduler: Scheduler): Promise<void> {
   const run = itemAt(runs, 0);
   expect('the retry of an open run', await outcomeOf(run.retry()), 'TaskRejected');
   await Promise.all(runs.map((one) => one.cancel()));
+  expect('a retry with an invalid input', await outcomeOf(run.retry({ input: 'invalid' })), 'TaskRejected');
   await task.resume();
   expect('a retry with an invalid input', await outcomeOf(run.retry({ input: 'invalid' })), 'TaskRejected');
   const retries = await request.run('request', () => Promise.all(runs.map((one, index) => one.retry(changes[index]))));
