@@ -17,6 +17,7 @@ import {
   NOTIFICATION_RETRY,
   storedKey,
   validateClasses,
+  validateDistinctClasses,
   validateFields,
   validateSharedKey,
   validateUserKey,
@@ -257,10 +258,13 @@ export function checkedOptions<Options extends TaskOptions>(given: Options, know
   requireKnown(options.retry ?? {}, RETRY_OPTIONS, 'retry');
   requireConditions(given.rollout);
   if (options.onFailure !== undefined) notificationOf(options.onFailure);
-  if (options.retry?.immediately === undefined) return options;
+  if (options.retry === undefined) return options;
   const validate = (value: unknown, name: string): string | undefined =>
     t.array(t.string).check(value, name) ?? validateClasses(name, value as readonly string[]);
-  return { ...options, retry: withStoredName(options.retry, 'immediately', 'retry.immediately', validate) };
+  const retry = withStoredName(options.retry, 'immediately', 'retry.immediately', validate);
+  const error = validateDistinctClasses(retry);
+  if (error !== undefined) throw new TaskRejected(`retry: ${error}`);
+  return { ...options, retry };
 }
 
 /** Renames `concurrency` to its stored name, `atOnce`. Throws `TaskRejected` if it is invalid or both are given. */

@@ -65,13 +65,19 @@ export class Task<Input, Result, Signals = AnySignals> extends Submittable {
 
   /** Returns a copy of this task that runs once per shard (`context.shard`), with results in shard order. */
   sharded(shards: Shards): Task<Input, Result[]> {
-    return new Task(this.name, this.options, this.submitter, this.schema, shardsOf(shards), this.kind);
+    return this.#fannedOut(shardsOf(shards));
   }
 
   /** Returns a copy of this task that runs once on every matching live worker, with results keyed by node name. */
   broadcast(options: BroadcastOptions = {}): Task<Input, Readonly<Record<string, Result>>> {
     requireKnown(options, { concurrency: true, atOnce: true, graceMs: true });
-    return new Task(this.name, this.options, this.submitter, this.schema, broadcastOf(options)[0], this.kind);
+    return this.#fannedOut(broadcastOf(options)[0]);
+  }
+
+  #fannedOut<Results>(fanOut: FanOut): Task<Input, Results> {
+    if (this.fanOut !== undefined)
+      throw new TaskRejected(`${this.name}: is already sharded or broadcast; call this on the original task`);
+    return new Task(this.name, this.options, this.submitter, this.schema, fanOut, this.kind);
   }
 
   /** Marks the definition as durable, or wraps it in the workflow that runs its shards or its broadcast. */

@@ -86,7 +86,7 @@ export {
 } from './namespaces/names.js';
 export { QUOTA_RANGES, quotaType, type Quota } from './namespaces/quota.js';
 export { backoffMs, type RetryAdvice } from './retry/backoff.js';
-export { FAILURE_CLASS, PERMANENT_FAILURE, validateClasses } from './retry/failure-classes.js';
+export { FAILURE_CLASS, PERMANENT_FAILURE, validateClasses, validateDistinctClasses } from './retry/failure-classes.js';
 export { DEFAULT_STABLE, rollBackRuleOf, type RollBackRule } from './rollout.js';
 export {
   ANY_ROUTE,

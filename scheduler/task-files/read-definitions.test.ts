@@ -330,6 +330,11 @@ test.each([
   expect(errorsOf(schedule(fields))[0]).toContain(reason);
 });
 
+test('reports a failure class that is in two lists', () => {
+  const file = 'tasks: [{ id: a, schedule: now, run: { shell: x }, retry: { never: [64], later: [64] } }]';
+  expect(errorsOf(file)).toEqual([expect.stringContaining('64 is in two of')]);
+});
+
 test('reports an impossible cron at the expression, and an unknown time zone at timeZone', () => {
   const cron = (fields: string): string => `tasks: [{ id: a, schedule: { ${fields} }, run: { shell: x } }]`;
   expect(errorsOf(cron('cron: "0 0 0 30 2 *"'))[0]).toMatch(

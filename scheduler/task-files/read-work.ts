@@ -1,6 +1,12 @@
 import { fileNames } from '../model/field-spec.js';
 import { FIELDS } from '../model/fields.js';
-import { areClasses, CLASSES_FORM, FAILURE_CLASS, RETRY_TIMES } from '../model/retry/failure-classes.js';
+import {
+  areClasses,
+  CLASSES_FORM,
+  FAILURE_CLASS,
+  RETRY_TIMES,
+  validateDistinctClasses,
+} from '../model/retry/failure-classes.js';
 import {
   DEFAULT_RETRY,
   DEFAULT_SIMULATE,
@@ -45,6 +51,8 @@ function readRetry(reader: FieldReader, field: Field): Retry {
     const classes = fields.get(time === 'atOnce' ? 'immediately' : time);
     if (classes !== undefined) retry = { ...retry, [time]: readClasses(reader, classes) };
   }
+  const error = validateDistinctClasses(retry);
+  if (error !== undefined) reader.report(field, error);
   return retry;
 }
 

@@ -28,6 +28,9 @@ it('rejects options that would be ignored, before any effect', async () => {
   const { scheduler, paid, pay } = await open();
   await expect(pay.submit(1, { delayMs: 1, at: new Date() })).rejects.toThrow('at: cannot be combined with delayMs');
   await expect(pay.submitMany([1], { keyOf: () => undefined as never })).rejects.toThrow('keyOf: expected a string');
+  expect.soft(() => pay.sharded(2).broadcast()).toThrow('already sharded or broadcast');
+  const retry = { never: ['429'], immediately: ['429'] };
+  expect.soft(() => scheduler.task('pay', { retry })).toThrow('retry: 429 is in two of');
   await scheduler.advance('1m');
   expect(paid).toEqual([]);
 });

@@ -37,3 +37,10 @@ export function areClasses(names: readonly string[]): boolean {
 export function validateClasses(field: string, names: readonly string[]): string | undefined {
   return areClasses(names) ? undefined : `${field}: write ${CLASSES_FORM}`;
 }
+
+/** A class in two lists would get only the first list's treatment. */
+export function validateDistinctClasses(retry: Pick<Retry, RetryTime>): string | undefined {
+  const names = RETRY_TIMES.flatMap((time) => [...new Set([retry[time] ?? []].flat())]);
+  const repeated = names.find((name, index) => names.indexOf(name) < index);
+  return repeated === undefined ? undefined : `${repeated} is in two of never, later and immediately; keep it in one`;
+}
