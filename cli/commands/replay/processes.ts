@@ -17,14 +17,14 @@ export interface ConsoleLine {
   readonly text: string;
 }
 
+/** The lines that processes have printed, also in the handlers of their actors. */
 export function consoleOf(narration: readonly ObservedRecord[]): readonly ConsoleLine[] {
-  return [...processStepsOf(narration).values()].flatMap(({ atUs, step, notes }) =>
-    notes.flatMap(({ kind, text }) =>
-      kind === 'stdout' || kind === 'stderr'
-        ? text.split('\n').map((line) => ({ atMs: atUs / 1000, step, stream: kind, text: line }))
-        : [],
-    ),
-  );
+  return narration.flatMap(({ node, step, atUs, observation }) => {
+    if (observation.type !== 'process-output') return [];
+    const { stream, text } = observation as unknown as Pick<ConsoleLine, 'stream' | 'text'>;
+    const lines = text.replace(/\n$/, '').split('\n');
+    return lines.map((line) => ({ atMs: atUs / 1000, step: `${node}:${step}`, stream, text: line }));
+  });
 }
 
 /** Prints the last lines that the processes wrote to their consoles. */
