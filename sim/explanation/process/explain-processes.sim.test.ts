@@ -162,3 +162,20 @@ test('the explanation of a replicated service shows its commands and their reque
   ]);
   expect(text).not.toMatch(/append-entries|stateHash|Possible race/);
 });
+
+test('an explanation shows the commands of two groups whose members have the same name', async () => {
+  const server = `import { createServer } from 'node:http';
+    import { hostname } from 'node:os';
+    import { startNode } from 'orrery/node';
+    import { raftClient, raftMember, stateMachine } from 'orrery/raft';
+    const shard = stateMachine({ init: () => ({ paid: [] }), commands: { pay: ({ paid }, id) => paid.push(id) } });
+    const actors = [raftMember(shard, { members: [hostname()] })];
+    const node = await startNode({ node: hostname(), cluster: 'c', listen: { host: '127.0.0.1', port: 0 }, peers: {}, dataDirectory: 'data', actors });
+    createServer(async ({ url }, response) => response.end(String(await raftClient(node, shard).pay(url.slice(1))))).listen(80);`;
+  const client = `await new Promise((resolve) => setTimeout(resolve, 100));
+    for (const host of ['n1', 'n2']) await fetch(\`http://\${host}/t1\`);
+    throw new Error('t1 was paid on both shards');`;
+  const mains = { n1: 'server.mjs', n2: 'server.mjs', c1: 'client.mjs' };
+  const { text } = await explain({ 'server.mjs': server, 'client.mjs': client }, mains);
+  expect(text.match(/\S+ applies \S+/g)).toEqual(['n1/raft applies pay(t1)', 'n2/raft applies pay(t1)']);
+});

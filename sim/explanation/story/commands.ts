@@ -50,8 +50,11 @@ export function commandStoryOf(failure: Failure): CommandStory | undefined {
 function firstApplied(past: readonly Turn[]): readonly FirstApplied[] {
   const byEntry = new Map<string, FirstApplied>();
   for (const turn of past.toSorted((a, b) => a.atUs - b.atUs)) {
-    for (const command of turn.commands ?? [])
-      getOrInsert(byEntry, `${turn.actor} ${command.index}`, () => ({ command, turn }));
+    for (const command of turn.commands ?? []) {
+      // The members of several groups may have one name, so the index alone does not identify an entry.
+      const { index, requestId, name } = command;
+      getOrInsert(byEntry, `${turn.actor} ${index} ${name} ${requestId}`, () => ({ command, turn }));
+    }
   }
   return [...byEntry.values()];
 }
