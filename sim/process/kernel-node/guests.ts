@@ -10,10 +10,13 @@ import type { NodeEvent } from '../../../runtime/node/node-options.js';
 import type { Calendar, NodePorts, WorkPort } from '../../../runtime/ports.js';
 import type { Embedding } from '../../world/host/machine.js';
 import { onHost } from '../globals.js';
+import { drainMicrotasks } from '../microtasks.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { Device, OperatingSystem, Process } from '../process.js';
+import { EarlyMail } from './early-mail.js';
 import { Inbox, type Origin } from './inbox.js';
 import { isKeepAlive, Peers } from './peers.js';
+import { hasSettledPromise, watchPromises } from './settled-promises.js';
 
 /** The process's side of its node. Every method is called in a turn of the process. */
 export interface GuestListener {
@@ -53,6 +56,7 @@ export class Guests implements Embedding {
   readonly packages: Embedding['packages'];
   readonly inbox: Inbox;
   readonly peers: Peers;
+  readonly #early: EarlyMail;
   #ports: NodePorts | undefined;
   /** The guests' process, while they run. */
   #running: Process | undefined;
@@ -61,8 +65,11 @@ export class Guests implements Embedding {
   /** Set while the process's globals are installed for its actors. */
   #restoreGlobals: (() => void) | undefined;
   #actorInTurn = '';
+  /** The guest whose handler has settled a promise since the globals were installed. */
+  #promiseSettler: string | undefined;
   /** Set from a halt until the end of that event, when the runtime is off the stack and the guests can be removed. */
   #isHalting = false;
+  #isStopping = false;
   /** The nodes that are not peers, and for which a dropped message has been reported. */
   readonly #strangers = new Set<NodeId>();
   readonly #deadLetters = new DeadLetterNotices((event) => this.#report(event));
@@ -73,6 +80,7 @@ export class Guests implements Embedding {
   ) {
     this.inbox = new Inbox(system);
     this.peers = new Peers(system);
+    this.#early = new EarlyMail(system.host, (envelope) => this.#drop(envelope));
     this.packages = packagesFor(system, this);
   }
 
@@ -94,11 +102,13 @@ export class Guests implements Embedding {
       specs.map((spec) => host.watchActor?.(spec) ?? spec),
     );
     this.peers.keepAlive(() => this.#running !== undefined);
+    for (const envelope of this.#early.takeAll()) if (!this.intercept(envelope)) host.deliver(envelope);
   }
 
   /** Calls the guests' `stopping` handlers after this turn, and then `stopped` in the process. */
   stop(stopped: () => void): void {
     this.system.host.callActors(0, (actors) => {
+      this.#isStopping = true;
       if (this.#running !== undefined) stopGuests(actors);
       this.#running = undefined;
       this.inbox.post('the node has stopped', stopped);
@@ -132,7 +142,10 @@ export class Guests implements Embedding {
           this.#startTurn(actor);
           ports.guard?.enter(node, actor, step);
         },
-        leave: () => ports.guard?.leave(),
+        leave: () => {
+          if (this.#restoreGlobals !== undefined && hasSettledPromise()) this.#promiseSettler ??= this.#actorInTurn;
+          ports.guard?.leave();
+        },
       },
       network: { send: (envelope) => this.#route(envelope, ports) },
       work: {
@@ -159,7 +172,8 @@ export class Guests implements Embedding {
       deadLetter: (letter) => {
         if (this.#isProcessClient(letter.from)) return this.#post('dead letter', (listener) => listener.lost(letter));
         ports.deadLetter?.(letter);
-        if (this.#running !== undefined) this.#deadLetters.note(letter);
+        // Actors stop one after another, so dead letters between them are expected during a stop.
+        if (this.#running !== undefined && !this.#isStopping) this.#deadLetters.note(letter);
       },
       halted: (reason) => (this.#running === undefined ? ports.halted(reason) : this.#halt(reason, ports)),
     };
@@ -171,13 +185,17 @@ export class Guests implements Embedding {
     const isForProcess = actorPathOf(envelope.to) === PROCESS_ACTOR;
     const isKept = isKeepAlive(envelope, host.node);
     if (isForProcess && !isKept) return false;
+    if (this.#isEarly(envelope)) {
+      this.#early.hold(envelope);
+      return true;
+    }
     const sender = nodeOf(envelope.from);
     const isAdmitted = this.#running !== undefined && (this.peers.has(sender) || !host.nodes.includes(sender));
     if (isAdmitted) this.peers.noteReceived(envelope);
     if (isKept) return true;
     if (isAdmitted && this.#isProcessClient(envelope.to)) this.#passToProcess(envelope);
-    else if (isAdmitted || !this.system.device(GuestHistory).expectsGuests || this.#isResident(envelope)) return false;
-    else this.#ports?.deadLetter?.({ reason: 'not-up', detail: '', ...envelope });
+    else if (isAdmitted || this.#listener === undefined || this.#isResident(envelope)) return false;
+    else this.#drop(envelope);
     return true;
   }
 
@@ -190,9 +208,21 @@ export class Guests implements Embedding {
   /** A guest sees its process's globals, such as `process.env`. They stay installed until the process or the simulator runs. */
   #startTurn(actor: string): void {
     this.#actorInTurn = actor;
-    if (this.#running !== undefined && this.#isGuest(actor))
-      this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
-    else this.#returnGlobals();
+    if (this.#running === undefined || !this.#isGuest(actor)) return this.#returnGlobals();
+    this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
+    watchPromises();
+  }
+
+  /** Whether a message may be for a guest that has not started yet. */
+  #isEarly(envelope: Envelope): boolean {
+    if (this.#listener !== undefined) return false;
+    if (this.system.host.actors().status === 'opening') return true;
+    return this.system.device(GuestHistory).expectsGuests && !this.#isResident(envelope);
+  }
+
+  #drop(envelope: Envelope): void {
+    if (!isKeepAlive(envelope, this.system.host.node))
+      this.#ports?.deadLetter?.({ reason: 'not-up', detail: '', ...envelope });
   }
 
   #route(envelope: Envelope, ports: NodePorts): void {
@@ -230,8 +260,17 @@ export class Guests implements Embedding {
   }
 
   #returnGlobals(): void {
+    if (this.#promiseSettler !== undefined) this.#refusePromise(this.#promiseSettler);
     this.#restoreGlobals?.();
-    this.#restoreGlobals = undefined;
+    this.#restoreGlobals = this.#promiseSettler = undefined;
+  }
+
+  /** Fails the run, and lets the promise's callbacks finish while the process's globals are still installed. */
+  #refusePromise(actor: string): void {
+    const text = `actor ${actor} settled a promise; a handler can reach its process only through its context, so use context.reply() or context.observe()`;
+    const failure = { property: 'process-unsupported', text, place: '' };
+    this.system.process?.end({ code: 1, signal: null, failure });
+    drainMicrotasks();
   }
 
   #isGuest(actorPath: string): boolean {
@@ -241,7 +280,7 @@ export class Guests implements Embedding {
   /** Whether a message is for an actor that the scenario has put on this node. */
   #isResident({ to }: Envelope): boolean {
     const path = actorPathOf(to);
-    return !this.#isGuest(path) && this.system.host.actors().actorPaths().includes(path);
+    return path !== PROCESS_ACTOR && !this.#isGuest(path) && this.system.host.actors().actorPaths().includes(path);
   }
 
   /** Whether an address belongs to a local client or to `RunningNode.ask`. */

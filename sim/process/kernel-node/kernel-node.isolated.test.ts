@@ -77,6 +77,11 @@ describe('startNode does the same on the kernel and on a real machine', () => {
        show([seen, node.signal.reason.message, node.stateOf('probe')]);`,
     ],
     [
+      'dead letters during a stop',
+      `const stopping = (context) => context.send('n1/probe', { type: 'ignore' });
+       await (await start([{ ...probe(undefined, { signals: { stopping } }), name: 'first' }, probe()], { event: show })).stop();`,
+    ],
+    [
       'peers',
       `await outcome(start([], { peers: pair }));
        const node = await start([], { peers: { n1: { host: '127.0.0.1', port: 1 } } });
@@ -147,6 +152,20 @@ describe('a run fails', () => {
     expect(violation).toContain("an actor's handler ended the process");
   });
 
+  test.each([
+    ['resolve()', /^process-unsupported: n1: actor probe settled a promise/],
+    ['void Promise.resolve().then(leak)', /a promise in actor n1\/probe/],
+  ])('if a handler calls %s, and no callback gets the globals of the host', async (call, message) => {
+    const { violation } = await run(`
+      const { promise, resolve } = Promise.withResolvers();
+      const leak = () => void (globalThis.hasLeaked = true);
+      void promise.then(leak);
+      await (await start([probe(() => ${call})])).ask('probe', { type: 'act' });`);
+    threadGuard().takeEscapes();
+    expect('hasLeaked' in globalThis).toBe(false);
+    expect(violation).toMatch(message);
+  });
+
   test('if its node halts, even if the program ignores that', async () => {
     const { violation } = await run(`await start([probe(), probe()], { halted() {} }).catch(() => {});`);
     expect(violation).toMatch(/^node-halted: .*two actors named probe/);
@@ -202,4 +221,26 @@ test('nodes reach each other only while each is a peer of the other', async () =
     } else for (const ms of [0, 2000, 5500]) await sleep(ms).then(check);`;
   const { lines } = await run(program, ['n1', 'n2'], {}, { faultMs: 10_000 });
   expect(lines).toEqual(['[false,"timeout"]', '[true,1]', '[false,"timeout"]']);
+});
+
+test.each([
+  [200, '[true,1]'],
+  [5200, '[true,"timeout"]'],
+])('a message waits up to 5 s for a peer that starts its node after %i ms', async (delayMs, line) => {
+  const program = `
+    if (hostname() === 'n2') await sleep(${delayMs});
+    const node = await startInPair([probe()]);
+    if (hostname() === 'n1') {
+      const total = await node.ask('n2/probe', { type: 'add', n: 1 }, { timeoutMs: 6000 }).then(({ total }) => total, ({ code }) => code);
+      show([node.isConnectedTo('n2'), total]);
+    }`;
+  expect((await run(program, ['n1', 'n2'])).lines).toEqual([line]);
+});
+
+test('clockJumped is called when the wall clock jumps', async () => {
+  const jump = { name: 'jump', fault: 'clock-jump', at: { ms: 500 }, target: { kind: 'node', node: 'n1' } };
+  const folder = writeProject({ 'main.mjs': `${PRELUDE} await start([], { clockJumped: () => show('jumped') });` });
+  const plan = { faults: [{ ...jump, params: { offsetMs: 5000 } }] };
+  const scenario = { ...processScenario(folder, { n1: 'main.mjs' }), faultMs: 3000, healMs: 0 };
+  expect((await simulate(scenario, { seed: 1, plan })).lines).toEqual(['"jumped"']);
 });

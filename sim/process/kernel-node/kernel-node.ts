@@ -4,6 +4,7 @@ import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { DeadLetterReason } from '../../../runtime/actor/dead-letter.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
+import { ClockWatch } from '../../../runtime/node/clock-watch.js';
 import { printEvent, reportHalt } from '../../../runtime/node/default-log.js';
 import {
   LocalClients,
@@ -72,6 +73,7 @@ class KernelNode implements RunningNode {
   readonly #asks: PendingAsks;
   /** Keeps the process running, as the listening socket of a real node does. */
   #handle: Handle | undefined;
+  readonly #clockWatch: ClockWatch | undefined;
   #peers: NodeOptions['peers'] = {};
   #isOpen = false;
   #haltedBecause: string | undefined;
@@ -89,12 +91,18 @@ class KernelNode implements RunningNode {
     setMaxListeners(0, this.signal);
     this.setPeers(options.peers);
     this.#actors = process.system.host.actors();
-    this.#clients = new LocalClients(this.node, (envelope) => guests.send(envelope), 'copy');
+    const clock = { wallUs: () => process.wallUs(), monotonicUs: () => process.uptimeUs() };
+    this.#clockWatch = options.clockJumped && new ClockWatch(clock, () => options.clockJumped?.());
+    const receive = (envelope: Envelope): void => {
+      this.#clockWatch?.check();
+      guests.send(envelope);
+    };
+    this.#clients = new LocalClients(this.node, receive, 'copy');
     this.#asks = new PendingAsks({
       node: this.node,
       incarnation: () => this.incarnation,
       lamport: () => this.#actors.lamport,
-      receive: (envelope) => guests.send(envelope),
+      receive,
       send: (envelope) => this.#sendToPeer(envelope),
     });
   }
@@ -170,6 +178,7 @@ class KernelNode implements RunningNode {
     // The actors' last replies reach the process meanwhile.
     await this.#afterIo('the node has closed its log');
     this.#asks.failPending();
+    this.#clockWatch?.close();
     this.#handle?.setOpen(false);
   }
 

@@ -8,7 +8,7 @@ import { required } from '../../../runtime/assert.js';
 import type { StartOptions } from '../../../runtime/node/node-options.js';
 import { followProcesses, type VirtualTime } from '../../../runtime/node/real-time.js';
 import type { Embedding } from '../../world/host/machine.js';
-import { onHost, runningProcess } from '../globals.js';
+import { Globals, onHost, runningProcess } from '../globals.js';
 import { refusedFunction } from '../host/host-modules.js';
 import type { OperatingSystem, Process } from '../process.js';
 import { GuestHistory, type Guests } from './guests.js';
@@ -49,6 +49,8 @@ export function sharedPackages(system: OperatingSystem, guests: Guests): Embeddi
     const exports = onHost(() => load(path) as object);
     if (name !== 'orrery/node') return { ...exports };
     system.device(GuestHistory).expectsGuests = true;
+    // See sim/races/operations/programs/replica.ts.
+    process.local(Globals).object[Symbol.for('orrery.needsNodeId')] = true;
     return {
       ...exports,
       ...Object.fromEntries(REFUSED.map((key) => [key, refusedFunction(process, `${key}()`, REMEDY)])),
