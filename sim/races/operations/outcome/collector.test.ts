@@ -9,7 +9,7 @@ function digestOf(requests: string): string {
   const collector = new Collector({ nodes: [], epochMs: 0 });
   for (const [method, url, body = ''] of requests.split(', ').map((request) => request.split(' '))) {
     const observation = { type: 'sink-request', method, url, body, isForm: false, idempotencyKey: '', headers: {} };
-    collector.observe({ node: 'crm', observation, atUs: 0 });
+    collector.observe({ node: 'crm', actor: 'process', observation, atUs: 0 });
   }
   return new Comparison(new Noise(), new AcceptList([])).digest(collector.outcome.rows);
 }

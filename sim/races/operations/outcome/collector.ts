@@ -2,6 +2,7 @@ import { append } from '../../../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
 import { HEADER, uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
+import { PROCESS_ACTOR } from '../../../process-nodes.js';
 import type { Setup } from '../../../setup.js';
 import type { Result, SinkBytes, SinkRequest } from '../programs/protocol.js';
 import { required } from '../../../../runtime/assert.js';
@@ -45,9 +46,11 @@ export class Collector {
     };
   }
 
-  observe({ node, observation, atUs }: ObservedRecord): void {
+  observe({ node, actor, observation, atUs }: ObservedRecord): void {
     const { type } = observation;
-    if (type === 'setup-ended') this.isSetUp = true;
+    // The state of the actors that a process has started is neither compared nor restored.
+    if (actor !== '' && actor !== PROCESS_ACTOR) this.rows.push(uncomparedRow(`${this.hostNameOf(node)}/${actor}`));
+    else if (type === 'setup-ended') this.isSetUp = true;
     else if (type === 'operation-ended') this.results.push(observation as Result);
     else if (type === 'sink-request') this.addRequest(node, observation as SinkRequest, atUs);
     else if (type === 'sink-bytes')
