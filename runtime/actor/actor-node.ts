@@ -278,33 +278,44 @@ export class ActorNode implements TurnHost {
     this.ports.halted(reason);
   }
 
-  /**
-   * Runs the turns of one event. After a yield, an event gives each ready actor only one turn. That keeps a burst of
-   * inputs from overflowing a mailbox, and from continuing the long exchange once for each input.
-   */
   private runOrYield(): void {
     // A port can call back into the node synchronously, while `runTurns` is further up the stack. Its loop will also
     // handle the newly queued messages.
     if (this.isRunning) return;
     const { yieldsAfterTurns = YIELDS_AFTER_TURNS } = this.options;
-    const maxTurns = this.hasYielded ? Math.min(this.dispatcher.size, yieldsAfterTurns) : yieldsAfterTurns;
-    this.runTurns(Math.min(maxTurns, TURNS_WITHOUT_YIELD_MAX + 1));
-    if (this.dispatcher.size === 0 || this.hasYielded || this.status !== 'up') return;
-    if (maxTurns === Infinity)
+    if (this.hasYielded) return this.keepUpWithInput(yieldsAfterTurns);
+    this.runTurns(Math.min(yieldsAfterTurns, TURNS_WITHOUT_YIELD_MAX + 1));
+    if (this.dispatcher.size === 0 || this.status !== 'up') return;
+    if (yieldsAfterTurns === Infinity)
       return this.halt(`endless loop: more than ${TURNS_WITHOUT_YIELD_MAX} turns in one event`);
     this.hasYielded = true;
     this.ports.timers.set(CONTINUE_TOKEN, 0);
   }
 
-  private runTurns(maxTurns: number): void {
+  /**
+   * Handles an input that arrives after a yield. Each ready actor gets a turn, and the node goes on until no more letters
+   * wait than before the input. So a burst of inputs neither overflows a mailbox nor continues the long exchange for long.
+   * An input that starts a long exchange itself may leave one letter.
+   */
+  private keepUpWithInput(yieldsAfterTurns: number): void {
+    const { mail } = this;
+    const readyCount = this.dispatcher.size;
+    this.runTurns(TURNS_WITHOUT_YIELD_MAX, (turns) =>
+      turns < yieldsAfterTurns ? turns >= readyCount && mail.backlogGrowth <= 0 : mail.backlogGrowth <= 1,
+    );
+  }
+
+  private runTurns(maxTurns: number, isEnough?: (turns: number) => boolean): void {
     if (this.isRunning) return;
     this.isRunning = true;
     try {
       for (let turns = 0; turns < maxTurns && this.status !== 'halted';) {
+        if (isEnough?.(turns) === true) return;
         const cell = this.dispatcher.next();
         if (cell === undefined) return;
         const letter = cell.mailbox.shift();
         if (letter === undefined || !cell.isAlive) continue;
+        this.mail.backlogGrowth--;
         if (cell.mailbox.length > 0) this.dispatcher.markReady(cell);
         if (letter.kind === 'message' && !this.pending.claimTimer(cell, letter)) continue;
         this.runTurn(cell, letter);
@@ -312,6 +323,7 @@ export class ActorNode implements TurnHost {
       }
     } finally {
       this.isRunning = false;
+      this.mail.backlogGrowth = 0;
     }
   }
 

@@ -20,6 +20,8 @@ type Mail = Pick<Envelope, 'from' | 'incarnation' | 'correlation' | 'traceparent
 /** Delivers messages and signals to the mailboxes of a node's actors, and counts dead letters. */
 export class LocalMail {
   readonly deadLetterCounts = new Map<DeadLetterReason, number>();
+  /** The letters that were delivered since the node last stopped running turns, minus those that it has taken since. */
+  backlogGrowth = 0;
 
   constructor(private readonly host: LocalMailHost) {}
 
@@ -64,6 +66,7 @@ export class LocalMail {
       if (overflow === 'drop-newest') return;
     }
     cell.mailbox.push(letter);
+    this.backlogGrowth++;
     this.host.dispatcher.markReady(cell);
   }
 
@@ -77,6 +80,7 @@ export class LocalMail {
   unstash(cell: ActorCell): void {
     if (cell.stashed.length === 0) return;
     cell.mailbox.unshift(cell.stashed);
+    this.backlogGrowth += cell.stashed.length;
     cell.stashed = [];
     this.host.dispatcher.markReady(cell);
   }

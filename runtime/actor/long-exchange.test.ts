@@ -24,6 +24,30 @@ describe('a long exchange', () => {
     expect([bench.sent.length, bench.node.deadLetters, bench.timers.size]).toEqual([12_000, 0, 1]);
   });
 
+  it.each([10, 2000])('loses no message if each input of a burst causes %i for one actor', (parts) => {
+    const splitter = actor(messages('splitter', { whole: {}, part: {} }), {
+      init: () => ({ parts: 0 }),
+      on: {
+        whole(context) {
+          for (let n = 0; n < parts; n++) context.send('n1/b', { type: 'part' });
+        },
+        part: (_context, state) => void state.parts++,
+      },
+    });
+    const others = ['a', 'b'].map((name) => ({ name, definition: splitter, params: null }));
+    const bench = new HandDrivenNode([...players({ rounds: 0 }), ...others]);
+    for (let n = 0; n < 20_000 / parts; n++) bench.tell('n1/a', { type: 'whole' });
+    bench.advance(0);
+    expect([bench.node.deadLetters, bench.node.stateOf('b')]).toEqual([0, { parts: 20_000 }]);
+    expect(bench.node.step).toBeLessThan(70_000);
+  });
+
+  it('runs only 1,000 turns for an input that starts another', () => {
+    const bench = new HandDrivenNode(players({ rounds: 0 }));
+    bench.tell('n1/left', { type: 'play', rounds: 0 } as never);
+    expect(bench.node.step).toBe(2000);
+  });
+
   it('keeps the order of messages and output commit across yields', () => {
     const relay = actor(messages('relay', { go: {}, item: { n: t.int } }), {
       init: () => ({}),
