@@ -10,17 +10,17 @@ export interface Write<Request, Reply> {
 }
 
 /**
- * Retries a write so that it takes effect at most once. Once an attempt may have taken effect, all later ones send the
- * same request, with the same position. If the store refuses that request as late, the outcome stays unknown.
+ * Retries a write so that it takes effect at most once. All attempts send the same request until the store refuses it as
+ * late. If no attempt can have taken effect, the request is then built again. Otherwise the outcome stays unknown.
  */
 export function writeOnce<Request, Reply>(
   what: string,
   options: RetryOptions,
   { prepare, send }: Write<Request, Reply>,
 ): Promise<Reply> {
-  let request: Request;
+  let request: Request | undefined;
   return retry(what, options, async (attempt, mayHaveHappened) => {
-    if (!mayHaveHappened) {
+    if (request === undefined) {
       const prepared = prepare(attempt);
       // Without a wait, the request is sent before the caller's next statement.
       request = prepared instanceof Promise ? await prepared : prepared;
@@ -29,8 +29,10 @@ export function writeOnce<Request, Reply>(
       return await send(request, attempt);
     } catch (error) {
       if (!isLateRefusal(error)) throw error;
-      if (!mayHaveHappened && !error.mayHaveHappened)
+      if (!mayHaveHappened && !error.mayHaveHappened) {
+        request = undefined;
         throw new RequestError('unavailable', 'this node is too far behind the other writers', false);
+      }
       const message = `${what} may have taken effect: its reply was lost, and too many other writes came before the retry; read the state to find out`;
       throw new FinalRequestError('unavailable', message, true);
     }

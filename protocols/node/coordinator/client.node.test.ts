@@ -174,6 +174,14 @@ describe('a client', () => {
     await client.put('k/a', 1);
   });
 
+  it('writes once if the network duplicates a write, and one copy is refused', async () => {
+    const refusal = { type: 'failed', error: 'unavailable', detail: 'no leader is known' };
+    let writes = 0;
+    intercept((type, reply) => (type === 'txn' && ++writes === 1 ? refusal : reply));
+    await client.put('k', 1);
+    expect(await client.get('k')).toMatchObject({ version: 1 });
+  });
+
   it('makes concurrent writes wait, and refuses those that have waited too long without sending them', async () => {
     const { promise: released, resolve: release } = Promise.withResolvers();
     intercept((_type, reply) => released.then(() => reply));
