@@ -41,12 +41,18 @@ const ITEMS: readonly Action[] = Object.freeze<Action[]>([
   (array, _key, value, count) => array.splice(count - 2, count % 3, value),
   (array, _key, _value, count) => array.splice(count % 2, count),
   (array, _key, _value, count) => array.splice(count),
+  (array, key, value, count) => [array.splice(count, 1, key, value), array.indexOf(value)],
   (array, _key, _value, count) => (array.length = count),
   (array, _key, value, count) => (array[count] = value),
   (array, _key, _value, count) => delete array[count],
   (array) => array.reverse(),
   (array) => array.sort((left: unknown, right: unknown) => (typeof left).length - (typeof right).length),
-  (array, _key, value) => [array.indexOf(value), array.includes(value), [value].concat(array)],
+  (array, _key, value) => [
+    array.indexOf(value),
+    array.lastIndexOf(value),
+    array.includes(value),
+    [value].concat(array),
+  ],
 ]);
 
 const COLLECTION: readonly Action[] = Object.freeze<Action[]>([
@@ -71,6 +77,10 @@ const COLLECTION: readonly Action[] = Object.freeze<Action[]>([
     collection instanceof Set
       ? [collection.union(new Set([key])), new Set([key, value]).intersection(collection), new Set().union(collection)]
       : collection.getOrInsert(key, value),
+  (collection, key, value) =>
+    ['intersection', 'difference', 'isSubsetOf', 'isSupersetOf', 'isDisjointFrom'].map((name) =>
+      collection[name]?.(new Set([value, 'b', key])),
+    ),
 ]);
 
 function put(collection: any, key: unknown, value: unknown): unknown {

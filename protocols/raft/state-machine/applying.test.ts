@@ -1,7 +1,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { deserialize, serialize } from 'node:v8';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   firstState,
   modelOf,
@@ -12,6 +12,7 @@ import {
 import { anyValue } from '../../../props/values.fixture.js';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { applyEntry } from './applying.js';
+import { Transaction } from './drafts/transaction.js';
 import { readSlice, valueOf } from './graph.js';
 import { newReplica } from './replica.js';
 import { decode, encode } from './requests.js';
@@ -116,6 +117,53 @@ describe('a command', () => {
     apply(replica, (state) => void (state.settings = DEFAULTS));
     apply(replica, (state) => state.settings.tags.push(1));
     expect([DEFAULTS, replica.data.settings]).toEqual([{ tags: [] }, { tags: [1] }]);
+  });
+
+  it.each([
+    ['drafts', () => undefined],
+    ['a copy of the state', serialize],
+  ])("cannot change a module's typed array through %s", (_name, first) => {
+    const EMPTY = new Uint16Array(2);
+    const replica = replicaWith({});
+    apply(replica, (state) => void (first(state), (state.a = state.b = EMPTY)));
+    apply(replica, (state) => void (state.c = EMPTY));
+    apply(replica, (state) => state.a[0]++);
+    const [zeros, changed] = [new Uint16Array(2), Uint16Array.of(1, 0)];
+    expect([EMPTY, replica.data]).toEqual([zeros, { a: changed, b: changed, c: zeros }]);
+  });
+
+  it('can store a part of a typed array', () => {
+    const replica = replicaWith({ bytes: Buffer.from('abc') });
+    apply(replica, (state) => void (state.tail = state.bytes.subarray(1)));
+    expect(copyOf(replica.data).tail).toEqual(Buffer.from('bc'));
+  });
+
+  it.each([
+    ['object', (object) => (object.a = 1)],
+    ['array', (array) => array.push(1)],
+    ['array', (array) => array.shift()],
+    ['map', (map) => map.set('a', 1)],
+    ['map', (map) => map.clear()],
+    ['set', (set) => set.delete('a')],
+  ])("fails if it writes to an earlier command's %s", (name, write) => {
+    const replica = replicaWith(firstState());
+    let kept;
+    apply(replica, (state) => void (kept = state[name]));
+    expect(apply(replica, () => void write(kept)).result.thrown?.message).toMatch(/^a command kept an object/);
+  });
+
+  it.each([
+    ['splice', ({ array }) => array.splice(500, 1, 'a', 'b').length, 1],
+    ['indexOf', ({ array }) => array.indexOf(array.at(-1)), 999],
+    ['includes', ({ array }) => (array.push(1), array.includes(2)), false],
+    ['isSupersetOf', ({ set }) => set.isSupersetOf(new Set([1])), false],
+    ['intersection', ({ set }) => set.intersection(new Set([1])).size, 0],
+  ])('makes no draft of the items that %s passes', (_name, run, expected) => {
+    const items = Array.from({ length: 1000 }, () => ({}));
+    const viewOf = vi.spyOn(Transaction.prototype, 'viewOf');
+    onTestFinished(() => viewOf.mockRestore());
+    expect(apply(replicaWith({ array: items, set: new Set(items) }), run).result).toEqual({ value: expected });
+    expect(viewOf.mock.calls.length).toBeLessThan(10);
   });
 
   it.each([false, true])('reads no part of the state that it does not touch (throws: %s)', (throws) => {

@@ -5,9 +5,10 @@ import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { Applied } from '../machine.js';
 import type { Describe } from '../machine-calls.js';
 import type { AnyDefinition, Signature } from './definition.js';
+import { deepCopy } from './drafts/copying.js';
 import { Transaction } from './drafts/transaction.js';
 import { continueReading, finishReading, startReading } from './encoded-slices.js';
-import { fromGraph, toGraph, type Graph } from './graph.js';
+import { fromGraph, type Graph } from './graph.js';
 import { FOREIGN, isProvisional, migrated, type MachineReplica } from './replica.js';
 import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
 import { preserve } from './slice-writer.js';
@@ -109,9 +110,10 @@ function runAtomically(replica: MachineReplica, runOn: (state: unknown) => Run):
   else transaction.abort();
   // V8's serialiser refuses drafts, as in `v8.serialize(state)`. Such a command gets a real copy of the whole state.
   if (CLONING_ERROR.test(run.result.thrown?.message ?? '')) {
-    const copy = fromGraph(toGraph(replica.data, 'state'));
+    const copy = deepCopy(replica.data);
     run = runOn(copy);
-    if (run.result.thrown === undefined) replica.data = copy;
+    // The command may have stored an object of its module.
+    if (run.result.thrown === undefined) replica.data = deepCopy(copy);
   }
   return run.result.thrown === undefined ? run : { result: { ...run.result, isUndone: true }, notices: [] };
 }

@@ -11,22 +11,34 @@ export function indexOf(key: PropertyKey): number {
   return index < LENGTH_MAX && String(index) === key ? index : -1;
 }
 
+export type SearchMethod = 'includes' | 'indexOf' | 'lastIndexOf';
+
+/** Makes some of a command's writes in an array. */
+type Step = (array: unknown[], toState: ToState) => void;
+
 /**
- * The overlay of an array. Only its indexes and its length can be written. Item i has the position `i + offset` in the
- * base, so a queue's `shift` moves no items.
+ * The overlay of an array. Only its indexes and its length can be written. Item i has the position `i + offset` in
+ * `#items`, so a queue's `shift` moves no items.
  */
 export class ArrayOverlay implements Overlay<PropertyKey> {
   length: number;
+  /** The base, until a native method needs the items as they are now. Then it is a shallow copy. */
+  #items: unknown[];
+  /** The writes that have been made in the copy. `commit` repeats them in the base. */
+  readonly #steps: Step[] = [];
+  /** The values in the copy that are not from the state, so the command sees them as they are. */
+  #newValues: Set<unknown> | undefined;
   #offset = 0;
-  /** The base's items from this position on have been cut off. */
+  /** The items from this position on have been cut off. */
   #end: number;
   /** The written items by position. A hole is `DELETED`. */
-  readonly #written = new Map<number, unknown>();
+  #written = new Map<number, unknown>();
 
   constructor(
     private readonly base: unknown[],
     private readonly views: Views,
   ) {
+    this.#items = base;
     this.length = this.#end = base.length;
   }
 
@@ -35,7 +47,7 @@ export class ArrayOverlay implements Overlay<PropertyKey> {
     if (index < 0) return Object.hasOwn(this.base, key);
     const position = index + this.#offset;
     if (this.#written.has(position)) return this.#written.get(position) !== DELETED;
-    return position < this.#end && position in this.base;
+    return position < this.#end && position in this.#items;
   }
 
   /** The key must exist. */
@@ -44,7 +56,9 @@ export class ArrayOverlay implements Overlay<PropertyKey> {
     const index = indexOf(key);
     if (index < 0) return this.views.viewOf(Reflect.get(this.base, key));
     const position = index + this.#offset;
-    return this.#written.has(position) ? this.#written.get(position) : this.views.viewOf(this.base[position]);
+    if (this.#written.has(position)) return this.#written.get(position);
+    const item = this.#items[position];
+    return this.#newValues?.has(item) ? item : this.views.viewOf(item);
   }
 
   set(key: PropertyKey, value: unknown): void {
@@ -60,43 +74,78 @@ export class ArrayOverlay implements Overlay<PropertyKey> {
     return true;
   }
 
-  /** Replaces the first `count` items. */
-  replaceFront(count: number, front: readonly unknown[]): void {
+  /** Replaces `count` items, which must exist, from the index `from` on. It creates no drafts of the items that move. */
+  replace(from: number, count: number, added: readonly unknown[]): void {
+    if (from > 0) {
+      this.#flush();
+      return this.#runOnCopy((array, toState) => void array.splice(from, count, ...added.map(toState)));
+    }
     for (let index = 0; index < count; index++) this.#written.delete(index + this.#offset);
-    this.#offset += count - front.length;
-    this.length -= count - front.length;
-    for (let index = 0; index < front.length; index++)
-      this.#written.set(index + this.#offset, index in front ? front[index] : DELETED);
+    this.#offset += count - added.length;
+    this.length -= count - added.length;
+    for (const [index, value] of added.entries()) this.#written.set(index + this.#offset, value);
+  }
+
+  search(method: SearchMethod, [value, ...fromIndex]: readonly unknown[]): unknown {
+    this.#flush();
+    return this.#items[method](this.views.baseOf(value), ...(fromIndex as [number?]));
   }
 
   /** A key may come twice, and the indexes are not in order. */
   *keys(): Generator<PropertyKey, undefined> {
-    const baseKeys = Reflect.ownKeys(this.base);
-    for (const position of [...baseKeys.map(indexOf), ...this.#written.keys()]) {
+    for (const position of [...Object.keys(this.#items).map(indexOf), ...this.#written.keys()]) {
       const key = String(position - this.#offset);
       if (this.has(key)) yield key;
     }
-    yield* baseKeys.filter((key) => indexOf(key) < 0);
+    yield* Reflect.ownKeys(this.base).filter((key) => indexOf(key) < 0);
   }
 
   isChanged(): boolean {
-    const { length } = this.base;
-    return this.#written.size > 0 || this.#offset !== 0 || this.#end !== length || this.length !== length;
+    return this.#steps.length > 0 || this.#hasPendingWrites();
   }
 
   commit(toState: ToState): void {
-    const { base } = this;
-    const offset = this.#offset;
-    if (offset === 1) base.shift();
-    else if (offset > 1) base.splice(0, offset);
-    for (let left = -offset; left > 0; left -= ARGUMENTS_MAX)
-      base.unshift(...Array.from({ length: Math.min(left, ARGUMENTS_MAX) }));
-    base.length = Math.min(base.length, Math.max(0, this.#end - offset));
-    for (const [position, value] of this.#written) {
-      if (value === DELETED) Reflect.deleteProperty(base, position - offset);
-      else base[position - offset] = toState(value);
-    }
-    base.length = this.length;
+    for (const step of [...this.#steps, this.#pendingWrites()]) step(this.base, toState);
+  }
+
+  /** Whether the command sees anything other than `#items`. */
+  #hasPendingWrites(): boolean {
+    const { length } = this.#items;
+    return this.#written.size > 0 || this.#offset !== 0 || this.#end !== length || this.length !== length;
+  }
+
+  #pendingWrites(): Step {
+    const [offset, end, written, length] = [this.#offset, this.#end, this.#written, this.length];
+    return (array, toState) => {
+      if (offset === 1) array.shift();
+      else if (offset > 1) array.splice(0, offset);
+      for (let left = -offset; left > 0; left -= ARGUMENTS_MAX)
+        array.unshift(...Array.from({ length: Math.min(left, ARGUMENTS_MAX) }));
+      array.length = Math.min(array.length, Math.max(0, end - offset));
+      for (const [position, value] of written) {
+        if (value === DELETED) Reflect.deleteProperty(array, position - offset);
+        else array[position - offset] = toState(value);
+      }
+      array.length = length;
+    };
+  }
+
+  #flush(): void {
+    if (this.#hasPendingWrites()) this.#runOnCopy(this.#pendingWrites());
+  }
+
+  /** The step must include all pending writes. */
+  #runOnCopy(step: Step): void {
+    if (this.#items === this.base) this.#items = this.base.slice();
+    step(this.#items, (value) => {
+      const item = this.views.baseOf(value);
+      if (item === value) (this.#newValues ??= new Set()).add(value);
+      return item;
+    });
+    this.#steps.push(step);
+    this.#written = new Map();
+    this.#offset = 0;
+    this.length = this.#end = this.#items.length;
   }
 
   #resize(length: number): void {

@@ -94,6 +94,15 @@ const SET_OPERATIONS = Object.freeze([
   'isSupersetOf',
   'isDisjointFrom',
 ] as const);
+type SetOperation = (typeof SET_OPERATIONS)[number];
+
+/** For the operations that need to visit only the smaller Set: the operation with the same result when the Sets are swapped. */
+const SWAPPED: Partial<Record<SetOperation, SetOperation>> = Object.freeze({
+  intersection: 'intersection',
+  isSubsetOf: 'isSupersetOf',
+  isSupersetOf: 'isSubsetOf',
+  isDisjointFrom: 'isDisjointFrom',
+});
 
 class SetView extends Set<unknown> {
   static {
@@ -101,6 +110,8 @@ class SetView extends Set<unknown> {
     for (const name of SET_OPERATIONS) {
       Object.defineProperty(this.prototype, name, {
         value(this: SetView, other: ReadonlySetLike<unknown>): unknown {
+          const swapped = SWAPPED[name];
+          if (swapped !== undefined && other.size < this.size) return new Set().union(other)[swapped](this);
           return new Set(this.keys())[name](other);
         },
       });

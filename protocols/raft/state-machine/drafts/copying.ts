@@ -1,25 +1,29 @@
 import { setField } from '../../../../runtime/schema/set-field.js';
-import { CHECKED_FIELDS_MAX, emptyObjectOf, itemsIfDense, kindOf, lockOf, LOCKS } from '../contents.js';
+import { bytesOf, CHECKED_FIELDS_MAX, emptyObjectOf, itemsIfDense, kindOf, lockOf, LOCKS } from '../contents.js';
 
 type Convert = (value: unknown) => unknown;
+/** Returns the object that stands for a given one, or undefined to have it copied. */
+type Replace = (object: object) => object | undefined;
+
+/** Like `structuredClone`, but it accepts drafts, and keeps locks and Buffers. */
+export function deepCopy(value: unknown, replace: Replace = () => undefined): unknown {
+  return withCopies(replace, (copy) => copy(value));
+}
 
 /**
  * Calls `use` with a function that copies values deeply, and keeps shared objects and cycles across its calls. The copies
- * are complete when this function returns. Typed arrays and objects that cannot be stored are not copied.
- * @param replace Returns the object that stands for a given one, or undefined to have it copied.
+ * are complete when this function returns. Objects that cannot be stored are not copied.
  */
-export function withCopies<Result>(
-  replace: (object: object) => object | undefined,
-  use: (copy: Convert) => Result,
-): Result {
+export function withCopies<Result>(replace: Replace, use: (copy: Convert) => Result): Result {
   const copies = new Map<object, object>();
   const copy: Convert = (value) => {
-    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return value;
+    if (typeof value !== 'object' || value === null) return value;
     const known = replace(value) ?? copies.get(value);
     if (known !== undefined) return known;
     const kind = kindOf(value);
     if (kind === undefined) return value;
-    const empty = emptyObjectOf(kind, kind === 'Date' ? (value as Date).getTime() : null);
+    const bytes = ArrayBuffer.isView(value) ? bytesOf(value) : null;
+    const empty = emptyObjectOf(kind, kind === 'Date' ? (value as Date).getTime() : bytes);
     copies.set(value, empty);
     return empty;
   };
@@ -31,8 +35,8 @@ export function withCopies<Result>(
 
 function fill(source: object, target: object, copy: Convert): void {
   const items = Array.isArray(source) ? itemsIfDense(source) : undefined;
-  if (items !== undefined) {
-    for (const item of items) (target as unknown[]).push(copy(item));
+  if (items !== undefined || ArrayBuffer.isView(source)) {
+    for (const item of items ?? []) (target as unknown[]).push(copy(item));
     const lock = lockOf(source);
     if (lock !== undefined) (LOCKS[lock] as Convert)(target);
     return;

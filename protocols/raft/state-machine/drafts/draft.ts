@@ -17,6 +17,8 @@ export interface Views {
   viewOf(value: unknown): unknown;
   /** The reverse of `viewOf`. Any other value is returned as it is. */
   baseOf(value: unknown): unknown;
+  /** Call this before a write. It throws once the command has ended, because the write would be lost. */
+  assertRunning(): void;
 }
 
 /** The entries of an object as the command sees them: its writes, laid over the entries of the base. */

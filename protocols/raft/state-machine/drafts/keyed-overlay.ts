@@ -42,11 +42,13 @@ export class KeyedOverlay<Key> implements Overlay<Key> {
   }
 
   set(key: Key, value: unknown): void {
+    this.views.assertRunning();
     if (this.#isInBase(key)) (this.#replaced ??= new Map()).set(key, value);
     else (this.#added ??= new Map()).set(key, value);
   }
 
   delete(key: Key): boolean {
+    this.views.assertRunning();
     if (!this.#isInBase(key)) return this.#added?.delete(key) === true;
     (this.#replaced ??= new Map()).set(key, DELETED);
     this.#deletedCount++;
@@ -54,6 +56,7 @@ export class KeyedOverlay<Key> implements Overlay<Key> {
   }
 
   clear(): void {
+    this.views.assertRunning();
     this.#isCleared = true;
     this.#replaced = undefined;
     this.#added?.clear();

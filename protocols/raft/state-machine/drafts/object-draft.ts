@@ -1,5 +1,5 @@
 import { setField } from '../../../../runtime/schema/set-field.js';
-import { ArrayOverlay, indexOf } from './array-overlay.js';
+import { ArrayOverlay, indexOf, type SearchMethod } from './array-overlay.js';
 import { copyFields, isOrdinary } from './copying.js';
 import type { Draft, Overlay, ToState, Views } from './draft.js';
 import { KeyedOverlay, type Table } from './keyed-overlay.js';
@@ -35,7 +35,7 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
 
   constructor(
     readonly base: object,
-    views: Views,
+    private readonly views: Views,
   ) {
     const isArray = Array.isArray(base);
     this.#target = isArray ? new ArrayTarget() : new ObjectTarget();
@@ -58,10 +58,12 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
     if (overlay === undefined) return Reflect.get(target, key, receiver);
     if (overlay.has(key)) return overlay.get(key);
     if (overlay instanceof ArrayOverlay) {
-      // The built-in methods would move every item through the proxy.
+      // The built-in methods would pass every item through the proxy.
       if (key === 'splice') return (...args: unknown[]) => this.#splice(args);
       if (key === 'shift') return () => this.#splice([0, 1])[0];
       if (key === 'unshift') return (...items: unknown[]) => (this.#splice([0, 0, ...items]), (this.view as []).length);
+      if (key === 'includes' || key === 'indexOf' || key === 'lastIndexOf')
+        return (...args: unknown[]) => this.#search(key, args);
     }
     const prototype = this.getPrototypeOf();
     return prototype === null ? undefined : Reflect.get(prototype, key, receiver);
@@ -127,6 +129,7 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
 
   /** Returns the overlay if it can hold this write. */
   #overlayFor(key: PropertyKey, value?: unknown): Overlay<PropertyKey> | undefined {
+    this.views.assertRunning();
     const isLength = key === 'length' && typeof value === 'number' && value >>> 0 === value;
     const fits = Array.isArray(this.base) ? isLength || indexOf(key) >= 0 : key !== '__proto__';
     return fits && Object.isExtensible(this.base) ? this.#overlay : undefined;
@@ -150,7 +153,11 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
     return target;
   }
 
-  /** Like `Array.prototype.splice`, but it moves the items on the shorter side. */
+  #search(method: SearchMethod, args: readonly unknown[]): unknown {
+    if (this.#overlay instanceof ArrayOverlay) return this.#overlay.search(method, args);
+    return Reflect.apply(Array.prototype[method], this.view, args);
+  }
+
   #splice(args: readonly unknown[]): unknown[] {
     const { length } = this.view as unknown[];
     const clamp = (value: number, most: number): number => Math.max(0, Math.min(value, most));
@@ -158,13 +165,14 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
       .slice(0, 2)
       .map((arg) => Math.trunc(Number(arg)) || 0);
     const from = clamp(start < 0 ? length + start : start, length);
-    const overlay = this.#overlayFor('0');
-    if (!(overlay instanceof ArrayOverlay) || 2 * from > length)
-      return Reflect.apply(Array.prototype.splice, this.view, args) as unknown[];
     const count = clamp(wanted, length - from);
-    const front = (this.view as unknown[]).slice(0, from + count);
-    const removed = front.splice(from, count, ...args.slice(2));
-    overlay.replaceFront(from + count, front);
+    const added = args.slice(2);
+    const overlay = this.#overlayFor('0');
+    const movesItems = count !== added.length && from + count < length;
+    if (!(overlay instanceof ArrayOverlay) || !movesItems)
+      return Reflect.apply(Array.prototype.splice, this.view, args) as unknown[];
+    const removed = (this.view as unknown[]).slice(from, from + count);
+    overlay.replace(from, count, added);
     return removed;
   }
 }

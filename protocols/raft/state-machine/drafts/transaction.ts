@@ -1,6 +1,6 @@
 import { bytesOf, kindOf } from '../contents.js';
 import { dateDraft, mapDraft, setDraft } from './built-in-drafts.js';
-import { withCopies } from './copying.js';
+import { deepCopy, withCopies } from './copying.js';
 import type { Draft, Views } from './draft.js';
 import { ObjectDraft } from './object-draft.js';
 
@@ -16,6 +16,7 @@ export class Transaction implements Views {
   readonly #bases = new Map<object, object>();
   /** Native code must be able to use a typed array, so the command gets the real one. These are the bytes that it had. */
   readonly #savedBytes = new Map<ArrayBufferView, Uint8Array>();
+  #isRunning = true;
 
   /** @param beforeChange Is called before an object of the state may change. */
   constructor(private readonly beforeChange: (object: object) => void) {}
@@ -24,18 +25,14 @@ export class Transaction implements Views {
   run<Result>(state: unknown, command: (view: unknown) => Result): Result {
     const { structuredClone } = HOST;
     /* oxlint-disable orrery/no-module-state -- the global is restored before any other code can run */
-    HOST.structuredClone = (value, options) =>
-      structuredClone(
-        withCopies(
-          () => undefined,
-          (copy) => copy(value),
-        ),
-        options,
-      );
+    // A copy of a typed array would not share its buffer with the others, or with `options.transfer`.
+    const keepBytes = (object: object): object | undefined => (ArrayBuffer.isView(object) ? object : undefined);
+    HOST.structuredClone = (value, options) => structuredClone(deepCopy(value, keepBytes), options);
     try {
       return command(this.viewOf(state));
     } finally {
       HOST.structuredClone = structuredClone;
+      this.#isRunning = false;
     }
     /* oxlint-enable orrery/no-module-state */
   }
@@ -56,10 +53,17 @@ export class Transaction implements Views {
     return typeof value === 'object' && value !== null ? (this.#bases.get(value) ?? value) : value;
   }
 
+  assertRunning(): void {
+    if (this.#isRunning) return;
+    throw new TypeError(
+      'a command kept an object of the state, and it was changed after that command ended; get it from the state again',
+    );
+  }
+
   /** Makes the command's writes in the state. New objects are copied, so the state shares nothing with the command's module. */
   commit(): void {
     withCopies(
-      (object) => this.#bases.get(object),
+      (object) => (this.#savedBytes.has(object as ArrayBufferView) ? object : this.#bases.get(object)),
       (toState) => {
         for (const draft of this.#drafts.values()) {
           if (!draft.isChanged()) continue;
