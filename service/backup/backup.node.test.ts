@@ -82,7 +82,6 @@ it('a backup taken under load contains every acknowledged run, and a new cluster
   }
   expect(await client.ask({ verb: 'schedules', limit: 10 })).toMatchObject({ schedules: [{ task: { id: 'report' } }] });
   // The run that was in progress is retried.
-  await client.ask({ verb: 'change-task', name: 'long', change: 'resume' });
   await expect.poll(() => client.ask(showLong)).toMatchObject({ execution: { state: 'SUCCEEDED', attempt: 2 } });
   client.close();
 });

@@ -19,13 +19,13 @@ async function startShop(scheduler: Scheduler) {
     await run.waitFor('packed');
     await run.step('ship', call('ship'));
   });
-  const trip = scheduler.workflow('trip').step('book', [], call('book'));
+  const trip = scheduler.workflow('trip').step('book', [], call('book'), { undo: call('unbook') });
   const [mail, report] = [scheduler.handle('mail', call('mail')), scheduler.handle('report', call('report'))];
   await scheduler.start();
   return { calls, order, trip, mail, report };
 }
 
-it('a restored cluster holds its unfinished work, so that a refunded order can be cancelled again', async () => {
+it('a restored cluster holds its sagas, so that a refunded order can be cancelled again', async () => {
   const { scheduler, folder } = embeddedNode(RAFT);
   const old = await startShop(scheduler);
   await (await old.mail.submit(null)).result();
@@ -38,7 +38,7 @@ it('a restored cluster holds its unfinished work, so that a refunded order can b
 
   rmSync(join(folder, 'data'), { recursive: true });
   const { stdout } = await runHere(folder, 'restore', 'b', '--config', 'n1.json');
-  expect(stdout).toContain('paused tasks: order report trip\n');
+  expect(stdout).toContain('paused tasks: order trip\n');
   const restored = testScheduler({ config: join(folder, 'n1.json') }).scheduler;
   const { calls, order, mail } = await startShop(restored);
   for (const { id } of [refunded!, wanted!]) await restored.run(id).signal('packed', null);

@@ -9,7 +9,7 @@ Examples (run each on that member's machine, before starting any member):
   orrery restore monday.backup --config m2.yaml
   orrery restore monday.backup --config m3.yaml
 
-The restore pauses every task that has an unfinished run or an active schedule. Repeat the cancellations
+The restore pauses every task that has an unfinished run with steps to compensate. Repeat the cancellations
 that came after the backup, and then run "orrery task resume NAME" for each.
 Attempts that were running at backup time are retried, as if their worker had crashed.
 If a restore is interrupted, delete the data directory and run it again.
