@@ -158,7 +158,12 @@ export function findNotPlain(value: unknown, path = '$', depthLeft = PLAIN_DEPTH
   const problem = findProblem(value, depthLeft, meter);
   if (problem === undefined) return undefined;
   if (meter.problem !== undefined) return `${path}: ${meter.problem}`;
-  return path + problem + (problem.endsWith(NESTED) ? `; the limit is ${depthLeft} levels` : '');
+  // A caller with a lower depth may be checking a part of a value, so only it can name its limit.
+  return (
+    path +
+    problem +
+    (problem.endsWith(NESTED) && depthLeft === PLAIN_DEPTH_MAX ? `; the limit is ${depthLeft} levels` : '')
+  );
 }
 
 /** Returns the rest of the path and the reason. The path is built on the way back, so valid data allocates no strings. */

@@ -5,6 +5,7 @@ test('onGap is called once for each member whose logs are missing from any page'
   const pages = [['n2'], [], ['n2', 'n3']];
   const readLogs = async () => ({ lines: [], next: '', unreachable: pages.shift(), hasMore: pages.length > 0 });
   const gaps: unknown[] = [];
-  await readRunLogs(() => ({ readLogs }) as never, {} as never, 'a=1', { onGap: (gap) => gaps.push(gap) }).next();
+  const options = { onGap: (gap: unknown) => gaps.push(gap) };
+  await readRunLogs(() => ({ readLogs }) as never, {} as never, 'a=1', options, new AbortController().signal).next();
   expect(gaps).toEqual([{ member: 'n2' }, { member: 'n3' }]);
 });
