@@ -115,3 +115,29 @@ it('a full store does not reject a resent submission whose run it fails to look 
   readFails = true;
   expect(submit(0)).toMatchObject({ error: 'unavailable' });
 });
+
+it('counts the signal keys that outlast their runs as dedupe keys, and then still accepts duplicates', () => {
+  const actors = raftCoordinator.memberActors('n1', { members: ['n1'], stores: [] }, { maxStateBytes, ...raft });
+  const history = { retentionCount: 1, retentionLeastMs: 500, pruneEveryMs: 1_000 };
+  const node = new SingleNode(
+    { ...raftCoordinator, memberActors: () => actors },
+    ...schedulerActors(raftCoordinator.guarantees, history),
+  );
+  node.passMs(16_000, 100);
+  const task = { ...taskOf('hook'), dedupeKey: 'k', dedupeWhileOpen: true };
+  let submissions = 0;
+  const submit = (key: string) => {
+    const submissionId = `s${++submissions}`;
+    const signal = { id: submissionId, name: 'paid', value: null, key };
+    const answer = node.ask('n1/scheduler', { type: 'submit', submissionId, task, signal } as never);
+    node.passMs(100, 50);
+    for (const { workId } of node.node.works.splice(0)) node.node.node.workDone(workId, { ok: true, value: null });
+    for (const prepared of node.node.storage.prepared.values()) prepared.state = 'ready';
+    node.passMs(100, 50);
+    return answer;
+  };
+  let answer = submit('first');
+  while (answer?.type === 'accepted' && submissions < 400) answer = submit(`e${submissions}`);
+  expect(answer).toMatchObject({ type: 'rejected', reason: expect.stringContaining('dedupe keys') });
+  expect([submit('first'), submit('')]).toMatchObject([{ isDuplicate: true }, { type: 'accepted' }]);
+});

@@ -36,7 +36,7 @@ const WAS_NOT_DURABLE =
 const UNREAD_SIGNAL = 'the function returned without reading a signal';
 const UNREAD_REMEDY =
   'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step';
-const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, give each signal a key, or set dedupeWhileOpen`;
+const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, give duplicates the same key, send later signals with signal(), or set dedupeWhileOpen`;
 
 export const SWALLOWED_SIGNAL_REASON: string = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, await each waitFor, or pass it directly to the race`;
 

@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { waitOf } from '../model/durable/durable-run.js';
 import { messageIdOf, putMessage } from '../store/inbox.js';
-import { KEYS } from '../store/keys.js';
+import { KEYS, signalDedupeKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
+import { hashOf } from '../model/user-key.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
 
 const valuesIn = (member: DurableMember, runId: string) =>
@@ -39,6 +41,14 @@ it('a running attempt is told about a signal without polling', () => {
   expect(reply()).toBeUndefined();
   member.signal('order=a', 's');
   expect(reply()).toMatchObject({ messages: [{ body: { kind: 'signal', name: 'review', value: 's' } }] });
+});
+
+it('a signal key that was stored without a name still drops duplicates', () => {
+  const member = new DurableMember();
+  member.start('a');
+  const receipt = put(signalDedupeKey('order=a', hashOf('k')), { executionId: 'order=a', untilMs: 2 ** 50 });
+  member.write([receipt]);
+  expect(member.signal('order=a', 's', 's', { key: 'k' })).toMatchObject({ isDuplicate: true });
 });
 
 it('signals keep their order, and those with one dedupe key count once', () => {

@@ -8,7 +8,7 @@ export const signalType = t.object({
   name: t.string,
   value: t.plain,
   types: t.optional(t.plain),
-  /** A run gets one signal for each dedupe key for at least `DURABLE_LIMITS.signalKeyMs`. */
+  /** A run gets one signal for each name and dedupe key for at least `DURABLE_LIMITS.signalKeyMs`. */
   key: t.optional(t.string),
 });
 export type Signal = Infer<typeof signalType>;

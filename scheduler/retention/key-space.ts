@@ -5,6 +5,7 @@ import { put } from '../store/operations.js';
 /*
  * A dedupe marker stays for its whole time. So that markers cannot crowd out other work, they get a share of the store.
  * While that share is used up, retention keeps the key `keysFull`, and no run with a new dedupe key can be created.
+ * The signal keys that are kept equally long count as markers, and new ones are refused too.
  */
 
 /** With the finished runs, which take half of the rest, the store then stays below the level at which runs wait. */
@@ -28,7 +29,11 @@ export function addMarker(totals: MarkerTotals, storeKey: string): void {
 export type KeyShortage = { readonly count: number; readonly countMax: number };
 
 /** Undefined while there is plenty of room, or if the store does not report its size. */
-export function keyShortageOf({ count, bytes }: MarkerTotals, usage: StoreUsage | null): KeyShortage | undefined {
+export function keyShortageOf(
+  { markers, signalKeys }: Record<'markers' | 'signalKeys', MarkerTotals>,
+  usage: StoreUsage | null,
+): KeyShortage | undefined {
+  const [count, bytes] = [markers.count + signalKeys.count, markers.bytes + signalKeys.bytes];
   const bytesMax = KEYS_SHARE * (usage?.maxBytes ?? Infinity);
   return bytes < WARNING_SHARE * bytesMax ? undefined : { count, countMax: Math.floor((count * bytesMax) / bytes) };
 }

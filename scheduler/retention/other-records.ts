@@ -15,6 +15,7 @@ import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import { decode, decodeCursor, tickType } from '../model/run/records.js';
 import { endedMsOf, isEnded } from '../store/schedule.js';
 import { deleteResults } from '../store/schedule-results.js';
+import { addMarker } from './key-space.js';
 import { measuredMsIn, noteExpiry, type RetentionState, type Round } from './state.js';
 import { decodeRollout } from '../rollouts/record.js';
 import { rolledBackIn } from '../rollouts/status.js';
@@ -56,6 +57,9 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   const keptMs = options.retentionLeastMs;
   const key = expiringKeyIn(entry);
   if (key === undefined) return undefined;
+  // Most signal keys last a day. The others are kept like dedupe markers, and share their space.
+  if (isSignalDedupeKey(entry.key) && key.untilMs > round.nowMs + DURABLE_LIMITS.signalKeyMs)
+    addMarker(round.markers, entry.key);
   noteExpiry(round, key.untilMs + keptMs);
   if (key.untilMs > round.nowMs - keptMs) return undefined;
   // After a jump in cluster time, a receipt can look expired while its request is still being resent.

@@ -37,7 +37,7 @@ export function isToBeRemembered(runId: string): boolean {
  */
 const REVERSED_KEY_FACTOR = 100;
 
-/** Whether a run may have reversed some of its effects: it has steps, and has not succeeded. */
+/** Whether a run may have reversed some of its effects: it says so, or has steps and has not succeeded. */
 function mayBeReversed({ state, task, steps, isKeptLonger }: RunRecord): boolean {
   return isKeptLonger ?? (state !== 'SUCCEEDED' && (task.durable === true || steps !== undefined));
 }

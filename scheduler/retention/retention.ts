@@ -96,6 +96,7 @@ function newState(options: SchedulerOptions, durable?: Durable): RetentionState 
     trim: newTrim(),
     lastScan: null,
     markers: noMarkers(),
+    signalKeys: noMarkers(),
     reminder: newReminder(),
     ages: newRevisionAges(durable),
     pruned: { revision: 0, endedMs: 0 },

@@ -70,7 +70,7 @@ export function scanIfDue(context: RetentionContext, state: RetentionState, clea
   const { entries, count } = trim.runs;
   const isBusy = count > BUSY_FACTOR * Math.max(options.retentionCount, DEFAULT_SCHEDULER_OPTIONS.retentionCount);
   // Only a scan deletes markers.
-  const hasMarkers = state.markers.count > 0 || trim.areKeysRefused;
+  const hasMarkers = state.markers.count + state.signalKeys.count > 0 || trim.areKeysRefused;
   if ((hasMarkers || !isBusy) && isScanDue(state, cleanup)) return scan(context, state, 'executions', cleanup);
   // Runs beyond the count or size limit are deleted as soon as they are old enough.
   const hasExcess =
@@ -175,7 +175,10 @@ function endRound(context: RetentionContext, state: RetentionState, round: Round
   const { of, nowMs, keptRuns: runs, markers } = round;
   state.rounds.delete(of);
   const finish = (expiryMs: number): void => scanFinished(context, state, round.startedMs + expiryMs - nowMs);
-  if (of !== 'executions') return finish(round.expiryMs);
+  if (of !== 'executions') {
+    state.signalKeys = markers;
+    return finish(round.expiryMs);
+  }
   const { retentionCount, retentionBytes, retentionLeastMs } = state.options;
   state.roomFromMs = Math.max(startOfNewest(runs, retentionCount), startWithin(runs, retentionBytes));
   const oldFromMs = nowMs - retentionLeastMs;

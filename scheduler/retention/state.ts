@@ -160,6 +160,8 @@ export interface RetentionState extends KnowsTime {
   lastScan: { readonly guard: Compare; readonly atMs: number; dueMs: number } | null;
   /** The dedupe markers in the store. They are valid only if `lastScan` is of this planner. */
   markers: MarkerTotals;
+  /** The signal keys that are kept as long as a marker. */
+  signalKeys: MarkerTotals;
   readonly reminder: Reminder;
   readonly ages: RevisionAges;
   /** Covers the finished runs that this actor has deleted, or is about to. */

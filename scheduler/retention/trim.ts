@@ -135,14 +135,14 @@ export function startPass(context: RetentionContext, { store, trim, epochMs }: R
 /** Call when a scan has ended. A pass then starts or stops refusing new dedupe keys, if that is due. */
 export function markersCounted(context: RetentionContext, state: RetentionState): void {
   const { trim } = state;
-  const shortage = keyShortageOf(state.markers, state.store.usage);
+  const shortage = keyShortageOf(state, state.store.usage);
   if (trim.guard !== null && areKeysFull(shortage) !== trim.areKeysRefused) startPass(context, state);
 }
 
 /** Warns of a shortage of space for dedupe keys, and returns the write that brings `keysFull` up to date. */
 function reviewKeySpace(context: RetentionContext, state: RetentionState, pass: Pass): Operation | undefined {
   const isCounted = plainEqual(state.lastScan?.guard ?? null, pass.guard);
-  const shortage = keyShortageOf(state.markers, state.store.usage);
+  const shortage = keyShortageOf(state, state.store.usage);
   const isChanged = isCounted && areKeysFull(shortage) !== state.trim.areKeysRefused;
   if (isCounted && shortage !== undefined && (isChanged || pass.cleanup !== null))
     observe(context, { type: 'dedupe-keys-high', ...shortage });

@@ -47,7 +47,7 @@ export async function whySuperseded(ask: AskScheduler, run: RunRecord): Promise<
     const later = runs.find(supersedes);
     return (
       later &&
-      `the later run ${later.executionId} has the same key, so it may do or have done this work; check that run, or pass \`fresh\``
+      `the later run ${later.executionId} has the same key, so it may do or have done this work; check that run, and pass \`fresh\` or send a lost signal again with a new key`
     );
   };
   if (!hasReusableKey(task)) {

@@ -25,6 +25,7 @@ import {
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import type { CopyContinuation, CopyKeysContinuation, RetryKeyContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
+import { longKeyMs } from './signal-lines.js';
 import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
 import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 
@@ -155,7 +156,7 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   // A plain dedupe key lasts as long again. A reusable one does not, but its duplicates must find the retry while it
   // lasts. A signal's key then still leads to the run that got the signal, and from there to this retry.
   const [keyMs, idMs] = hasReusableKey(task)
-    ? [task.dedupeForMs ?? 0, DURABLE_LIMITS.signalKeyMs]
+    ? [task.dedupeForMs ?? 0, longKeyMs(state)]
     : [keyMsOf(run, state.options), 0];
   const successors = [...ids].map((id) =>
     put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),

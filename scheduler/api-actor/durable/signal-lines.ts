@@ -3,8 +3,9 @@ import { batchLimit, type Settled } from '../../../protocols/recipes/client/clie
 import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
+import { dedupedRunId, isResubmissionId, taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
 import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
@@ -46,29 +47,61 @@ type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'isCon
  * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key belongs to
  * one run. A retry gets a copy of the keys whose signals it has.
  */
-export function receiptsOf({ signal: { id, key = '' }, executionId, addressedTo }: Addressed): readonly string[] {
-  return [signalKey(addressedTo, `=${id}`), ...(key === '' ? [] : [signalDedupeKey(executionId, hashOf(key))])];
+export function receiptsOf({ signal, executionId, addressedTo }: Addressed): readonly string[] {
+  return [
+    signalKey(addressedTo, `=${signal.id}`),
+    ...keyHashesOf(signal).map((hash) => signalDedupeKey(executionId, hash)),
+  ];
+}
+
+/** A key belongs to one signal name. A member of version 14 knows only the first hash, which covers all names. */
+function keyHashesOf({ name, key = '' }: Signal): readonly string[] {
+  return key === '' ? [] : [hashOf(key), hashOf(JSON.stringify([name, key]))];
+}
+
+/** The index of the hash that this cluster stores. Both are read. */
+function formatOf({ clusterVersion }: ApiState): number {
+  return clusterVersion === OLDEST_VERSION ? 0 : 1;
+}
+
+/** How long a signal's key is remembered if a duplicate would otherwise be taken for a new signal. */
+export function longKeyMs({ options }: ApiState): number {
+  return Math.max(options.dedupeKeyMs, DURABLE_LIMITS.signalKeyMs);
+}
+
+/** Whether the signal adds a key that lasts `longKeyMs`. A submission that the conductor repeats has its key already. */
+export function addsLongKey({
+  signal,
+  submission,
+  isContinued,
+}: Pick<Addressed, 'signal' | 'submission' | 'isContinued'>): boolean {
+  if (submission !== undefined && isResubmissionId(submission.submissionId)) return false;
+  const isShared = submission !== undefined && sharedReceiptsOf(submission.execution.task, signal).length > 0;
+  return isShared || (isContinued === true && keyHashesOf(signal).length > 0);
 }
 
 /** One receipt is enough if a resent request reaches the same run again, as a submission does. */
-function receiptsToWrite(request: Addressed): readonly string[] {
-  const isRedirected = request.addressedTo !== request.executionId && request.submission === undefined;
-  return receiptsOf(request).slice(isRedirected ? 0 : -1);
+function receiptsToWrite(state: ApiState, request: Addressed): readonly string[] {
+  const { executionId, addressedTo, signal, submission } = request;
+  const hash = keyHashesOf(signal)[formatOf(state)];
+  const ofRequest = signalKey(addressedTo, `=${signal.id}`);
+  if (hash === undefined) return [ofRequest];
+  const isRedirected = addressedTo !== executionId && submission === undefined;
+  return [...(isRedirected ? [ofRequest] : []), signalDedupeKey(executionId, hash)];
 }
 
 /** Where a submission's signal key is remembered beyond its run, because the dedupe key can pass to another run. */
-export function sharedReceiptOf(task: TaskDefinition, signal: Signal | undefined): string | undefined {
-  const { key = '' } = signal ?? {};
-  if (key === '' || task.dedupeKey === '' || !hasReusableKey(task)) return undefined;
-  return signalDedupeKey(dedupedRunId(task.id, task.dedupeKey), hashOf(key));
+export function sharedReceiptsOf(task: TaskDefinition, signal: Signal | undefined): readonly string[] {
+  if (signal === undefined || task.dedupeKey === '' || !hasReusableKey(task)) return [];
+  return keyHashesOf(signal).map((hash) => signalDedupeKey(dedupedRunId(task.id, task.dedupeKey), hash));
 }
 
-function sharedReceiptWrites(request: Addressed, task: TaskDefinition, atMs: number): Operation[] {
+function sharedReceiptWrites(state: ApiState, request: Addressed, task: TaskDefinition, atMs: number): Operation[] {
   const { executionId, signal } = request;
-  const key = sharedReceiptOf(task, signal);
+  const key = sharedReceiptsOf(task, signal)[formatOf(state)];
   if (key === undefined || receiptsOf(request).includes(key)) return [];
   const lifetime = {
-    untilMs: atMs + DURABLE_LIMITS.signalKeyMs,
+    untilMs: atMs + longKeyMs(state),
     ...(request.isContinued !== true && { whileOpen: true }),
   };
   return [put(key, { executionId, ...lifetime } satisfies ExpiringKey)];
@@ -93,31 +126,46 @@ export function countsIn(results: readonly OperationResult[]): Pick<SignalLine, 
 }
 
 /** The writes that add a signal to a run that is being created. That run must read it, because no other would. */
-export function signalWrites({ executionId, task }: RunRecord, signal: Signal, atMs: number): readonly Operation[] {
+export function signalWrites(
+  state: ApiState,
+  { executionId, task }: RunRecord,
+  signal: Signal,
+  atMs: number,
+): readonly Operation[] {
   const request = { executionId, addressedTo: executionId, signal };
-  const writes = [...messageWrites(request, atMs, 0, REQUIRED_SIGNAL), ...sharedReceiptWrites(request, task, atMs)];
+  const writes = [
+    ...messageWrites(state, request, atMs, 0, REQUIRED_SIGNAL),
+    ...sharedReceiptWrites(state, request, task, atMs),
+  ];
   return task.durable === true ? writes : [...writes, putSignalRecord(executionId, false, atMs)];
 }
 
 /** The messages of one transaction are ordered by their ids, so an id includes the index in the group. */
-function idOf(request: Addressed, atMs: number, index: number, mark = markOf(request)): string {
-  const { id, key = '' } = request.signal;
-  const start = (isLongSignal(request.signal) ? LONG_SIGNAL : '') + mark;
-  return start + messageIdOf(atMs, index.toString(36) + (key === '' ? id : hashOf(key)));
+function idOf(state: ApiState, request: Addressed, atMs: number, index: number, mark = markOf(request)): string {
+  const { signal } = request;
+  const start = (isLongSignal(signal) ? LONG_SIGNAL : '') + mark;
+  return start + messageIdOf(atMs, index.toString(36) + (keyHashesOf(signal)[formatOf(state)] ?? signal.id));
 }
 
-function messageWrites(request: Addressed, atMs: number, index: number, mark?: string): readonly Operation[] {
+function messageWrites(
+  state: ApiState,
+  request: Addressed,
+  atMs: number,
+  index: number,
+  mark?: string,
+): readonly Operation[] {
   const { executionId, signal } = request;
   const { name, value, types } = signal;
   const [ofRequest] = receiptsOf(request);
-  const receipts = receiptsToWrite(request).map((key) => {
-    const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : DURABLE_LIMITS.signalKeyMs;
+  const keyMs = request.isContinued === true ? longKeyMs(state) : DURABLE_LIMITS.signalKeyMs;
+  const receipts = receiptsToWrite(state, request).map((key) => {
+    const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : keyMs;
     // The journal's limit bounds the keys of an open run, unless the run continues as new.
     const whileOpen = key !== ofRequest && request.isContinued !== true;
     return put(key, { executionId, untilMs: atMs + keptMs, ...(whileOpen && { whileOpen }) } satisfies ExpiringKey);
   });
   const body = { kind: 'signal', name, ...storedValue(value, types) } as const;
-  return [...putMessage(executionId, idOf(request, atMs, index, mark), { atMs, body }), ...receipts];
+  return [...putMessage(executionId, idOf(state, request, atMs, index, mark), { atMs, body }), ...receipts];
 }
 
 /** The run may never turn out to be durable. Its inbox is then deleted when this record expires. */
@@ -139,13 +187,18 @@ function markOf(request: Addressed): string {
 }
 
 /** Stores the submission that a signal came with. See `durable/unread-signals.ts`. */
-function submissionWrites(request: SignalContinuation, atMs: number, index: number): readonly Operation[] {
+function submissionWrites(
+  state: ApiState,
+  request: SignalContinuation,
+  atMs: number,
+  index: number,
+): readonly Operation[] {
   const { executionId, signal, submission } = request;
   if (submission === undefined) return [];
   const { task } = submission.execution;
-  const writes = sharedReceiptWrites(request, task, atMs);
+  const writes = sharedReceiptWrites(state, request, task, atMs);
   if (!isRepeatable(request)) return writes;
-  return [...writes, put(submissionsPrefix(executionId) + idOf(request, atMs, index), { task, signal })];
+  return [...writes, put(submissionsPrefix(executionId) + idOf(state, request, atMs, index), { task, signal })];
 }
 
 /** Adds a signal to a run that was found open. */
@@ -208,8 +261,8 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
   let bytes = 0;
   let size = 0;
   for (const [index, request] of waiting.slice(0, Math.min(room, batchLimit(context, GROUP_MAX))).entries()) {
-    const own = receiptsToWrite(request);
-    const writes = [...messageWrites(request, atMs, index), ...submissionWrites(request, atMs, index)];
+    const own = receiptsToWrite(state, request);
+    const writes = [...messageWrites(state, request, atMs, index), ...submissionWrites(state, request, atMs, index)];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
     if (own.some((key) => receipts.includes(key)) || then.length + writes.length > WRITES_MAX) break;
     // Only the first signal was checked against the limits for long signals and for a full store.
@@ -252,7 +305,7 @@ export function settleGroup(
     const found = kind === 'lost' ? results.slice(1, -2).flatMap((result) => foundIn(result) ?? []) : [];
     const again: SignalContinuation[] = [];
     for (const request of group) {
-      const receipt = found.find(({ key }) => receiptsToWrite(request).includes(key));
+      const receipt = found.find(({ key }) => receiptsOf(request).includes(key));
       if (kind === 'lost' && receipt === undefined) again.push(request);
       else confirm(context, request, expiringKeyIn(receipt)?.executionId ?? executionId, kind === 'lost');
     }

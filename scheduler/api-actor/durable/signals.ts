@@ -27,13 +27,14 @@ import {
   type Caller,
   type Submitter,
 } from '../../requests/responses.js';
+import { keysAreFull } from '../../retention/key-space.js';
 import { expiringKeyIn } from '../../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, KEYS, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
-import { confirm, countInbox, countsIn, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
+import { confirm, countInbox, countsIn, addsLongKey, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { needsDispatcher } from '../needs-dispatcher.js';
 
@@ -89,10 +90,13 @@ export function isSignalRefused(
   signal: Signal,
 ): boolean {
   const reason = state.options.assigns ? validateSignal(signal) : needsDispatcher('a signal');
-  if (reason === undefined) return false;
+  if (reason !== undefined) refuse(context, caller, reason);
+  return reason !== undefined;
+}
+
+function refuse(context: ApiContext, caller: Caller | Submitter, reason: string): void {
   if ('submissionId' in caller) rejectSubmission(context, caller, reason);
   else reject(context, caller, reason);
-  return true;
 }
 
 function validateSignal({ id, name, value, types = null, key = '' }: Signal): string | undefined {
@@ -109,11 +113,17 @@ function validateSignal({ id, name, value, types = null, key = '' }: Signal): st
   return `the signal's value has ${bytes} bytes, and the limit is ${LIMITS.valueBytes}; send a reference to the data instead`;
 }
 
+/** The signal's receipts, and then `keysFull` if the signal has a key. */
+function keysToRead(request: SignalContinuation): readonly string[] {
+  const receipts = receiptsOf(request);
+  return receipts.length > 1 ? [...receipts, KEYS.keysFull] : receipts;
+}
+
 function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinuation, place?: string): void {
   const { executionId, submission, triesLeft } = request;
   if (triesLeft === 0) return askToRetry(context, request);
   const reads: Operation[] = [
-    ...receiptsOf(request).map((key): Operation => ({ kind: 'get', key })),
+    ...keysToRead(request).map((key): Operation => ({ kind: 'get', key })),
     { kind: 'get', key: expiringKey(submission?.execution.executionId ?? executionId) },
     { kind: 'get', key: successorKey(executionId) },
     ...countInbox(executionId),
@@ -133,9 +143,10 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     return lookUp(context, state, state.store.isFull ? { ...request, reserveHolders } : request);
   }
   const { executionId, submission } = request;
-  const receipts = settled.results.slice(0, receiptsOf(request).length);
-  const results = settled.results.slice(receipts.length);
-  const [ofRequest, ofKey] = receipts.map((result) => expiringKeyIn(foundIn(result)));
+  const entries = settled.results.slice(0, keysToRead(request).length).map(foundIn);
+  const results = settled.results.slice(entries.length);
+  const [requestReceipt, anyNameReceipt, keyReceipt, keysFull] = entries;
+  const [ofRequest, ofKey] = [requestReceipt, anyNameReceipt ?? keyReceipt].map(expiringKeyIn);
   const [holder, successor] = results.slice(0, 2).map((result) => expiringKeyIn(foundIn(result)));
   const { open, done, execution: run, movedTo } = findRun(results.slice(4));
   const receipt = ofRequest ?? (open && ofKey);
@@ -145,6 +156,8 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     const isDurable = run.task.durable === true;
     const ancestors = [ownerOf(run) ?? executionId, ancestryOf(run).root];
     const addressed: SignalContinuation = run.continued === undefined ? request : { ...request, isContinued: true };
+    if (keysFull !== undefined && addsLongKey(addressed))
+      return refuse(context, submission ?? request, keysAreFull(keysFull));
     return storeSignal(context, state, addressed, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
   }
   const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
@@ -162,7 +175,9 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   // A submission gets the latest retry, because the earlier runs have failed.
   if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
   const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
-  respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(done && { code: 'ended', reason }) });
+  // A run that holds a key, or retries another, may have left the history.
+  const hasEnded = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
+  respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code: 'ended', reason }) });
 }
 
 /** The run that held the submission's key has just ended. Deletes the `note` that makes the submission its duplicate. */

@@ -20,7 +20,7 @@ import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type RunRecord } from '../../model/run/records.js';
 import { isEnded } from '../../store/schedule.js';
-import { signalWrites } from '../durable/signal-lines.js';
+import { addsLongKey, signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -103,12 +103,18 @@ function mergingOf({ execution, inOrder }: CreateContinuation): Merging | undefi
  * A new dedupe key needs room for its marker. And the retry of a durable run holds the key of the first run, also after
  * retention has forgotten that run. So may a run that was submitted with the same key and an option for it.
  */
-function withKeyGuards({ execution, row, isKeyFree }: CreateContinuation, creation: Transaction): Transaction {
+function withKeyGuards(submission: CreateContinuation, creation: Transaction): Transaction {
+  const { execution, row, isKeyFree, signal } = submission;
   const { executionId, task } = execution;
-  if (!isToBeRemembered(executionId)) return creation;
+  if (!isToBeRemembered(executionId))
+    return signal && addsLongKey({ signal, submission }) ? unlessAnyOf([KEYS.keysFull], creation) : creation;
   const keys = [successorKey(executionId), ...(task.dedupeKey === '' ? [] : [KEYS.keysFull])];
   // The id of an outbox row's run is final, so the row cannot join another run.
   if (task.dedupeKey !== '' && row === undefined && isKeyFree !== true) keys.push(expiringKey(executionId));
+  return unlessAnyOf(keys, creation);
+}
+
+function unlessAnyOf(keys: readonly string[], creation: Transaction): Transaction {
   return {
     compare: [...creation.compare, ...keys.map(isAbsent)],
     then: creation.then,
@@ -153,7 +159,7 @@ export function createQueued(
       ...rival.map(isAbsent),
       ...(inOrder ? [endsBefore(queue!, inOrder.fromMs)] : []),
     ],
-    then: [...then, ...schedule.then, ...(signal ? signalWrites(run, signal, run.createdMs) : [])],
+    then: [...then, ...schedule.then, ...(signal ? signalWrites(state, run, signal, run.createdMs) : [])],
     else: [
       ...conflictReads(run, isPlaced),
       ...rival.map((key): Operation => ({ kind: 'get', key })),

@@ -4,13 +4,15 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
 import { dedupedRunId, isResubmissionId } from '../../model/run/ids.js';
-import { doneKey, expiringKey, openKey, successorKey } from '../../store/keys.js';
+import { doneKey, expiringKey, inboxKey, KEYS, openKey, runKey, successorKey } from '../../store/keys.js';
+import { CANCEL_MESSAGE } from '../../store/inbox.js';
+import { decodePlaced } from '../../store/places.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import { hasReusableKey } from '../../model/task.js';
 import { latestCreatedMs } from '../../retention/remembered-key.js';
 import { runIn } from '../../store/stored-run.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { sharedReceiptOf } from '../durable/signal-lines.js';
+import { sharedReceiptsOf } from '../durable/signal-lines.js';
 import { accept, createQueued, conflictReads, scheduleAllowing } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
@@ -37,16 +39,25 @@ export function createUnlessKeyIsHeld(
     { kind: 'get', key: doneKey(plainId), keysOnly: execution.task.dedupeForMs === undefined },
     { kind: 'get', key: successorKey(plainId) },
   ];
-  const receipt = receiptToCheck(submission);
-  if (receipt !== undefined) reads.unshift({ kind: 'get', key: receipt });
+  reads.unshift(...receiptsToCheck(submission).map((key): Operation => ({ kind: 'get', key })));
   if (holderId === undefined) return readStore(context, store, reads, lookup);
-  reads.push({ kind: 'get', key: openKey(holderId), keysOnly: true });
+  reads.push({ kind: 'get', key: openKey(holderId), keysOnly: true }, readCancellation(execution, holderId));
   readStore(context, store, reads, { ...lookup, holderId });
 }
 
+/** A cancelled durable run has a message in its inbox until it ends. A cancelled workflow says so in its record. */
+function readCancellation({ task }: RunRecord, runId: string): Operation {
+  return { kind: 'get', key: task.executor.kind === 'workflow' ? runKey(runId) : inboxKey(runId, CANCEL_MESSAGE) };
+}
+
+function isCancellation(entry: KeyValue | undefined): boolean {
+  if (entry === undefined || !entry.key.startsWith(KEYS.runs)) return entry !== undefined;
+  return decodePlaced(entry)?.value.execution.undo?.outcome === 'cancelled';
+}
+
 /** The conductor repeats a submission because no run has read its signal, so that is not a duplicate. */
-function receiptToCheck({ submissionId, execution, signal }: CreateContinuation): string | undefined {
-  return signal === undefined || isResubmissionId(submissionId) ? undefined : sharedReceiptOf(execution.task, signal);
+function receiptsToCheck({ submissionId, execution, signal }: CreateContinuation): readonly string[] {
+  return isResubmissionId(submissionId) ? [] : sharedReceiptsOf(execution.task, signal);
 }
 
 export function keysOf({ executionId, task }: RunRecord): readonly [ofKey: string, ofSubmission: string] {
@@ -58,8 +69,8 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
   const { submission, duplicateOf } = continuation;
   if (settled.kind !== 'done') return createUnlessKeyIsHeld(context, state, submission);
   const entries = results.map(foundIn);
-  const receipt = receiptToCheck(submission) === undefined ? undefined : expiringKeyIn(entries.shift());
-  const [key, noted, open, done, schedule, plainOpen, plainDone, plainRetry, openHolder] = entries;
+  const receipt = expiringKeyIn(entries.splice(0, receiptsToCheck(submission).length).find(Boolean));
+  const [key, noted, open, done, schedule, plainOpen, plainDone, plainRetry, openHolder, cancellation] = entries;
   const { executionId, task, createdMs } = submission.execution;
   const isReusable = hasReusableKey(task);
   const own = (open ?? done) && executionId;
@@ -73,6 +84,11 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
     return createUnlessKeyIsHeld(context, state, submission, last.executionId);
   }
   const isHeld = last?.whileOpen === true ? openHolder !== undefined : last !== undefined && createdMs < last.untilMs;
+  // That run will not do the work, and a new one must not overlap its compensation. A signal starts the next run itself.
+  if (isHeld && submission.signal === undefined && isCancellation(cancellation)) {
+    const reason = `key: ${continuation.holderId} was cancelled, and holds this key while it compensates; submit again when it has ended`;
+    return rejectSubmission(context, submission, reason);
+  }
   const firstId = isHeld ? last?.executionId : plainHolder(state, submission.execution, plainOpen, plainDone);
   // A duplicate gets the retry that continues the holder, unless that record belongs to an earlier holder of the key.
   const isRetried = submission.signal === undefined && (plainRetry?.modRevision ?? 0) > (key?.modRevision ?? 0);
