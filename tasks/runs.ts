@@ -128,7 +128,7 @@ export class Runs {
       toJSON: withoutMethods,
       id,
       isDuplicate,
-      result: () => this.#result(id) as Promise<Result>,
+      result: () => this.#result(id, isDuplicate) as Promise<Result>,
       state: async () => (await this.#find(id))?.state,
       progress: (step) => this.#progress(runOrStepIdOf(id, step)),
       heldBack: async (step) => this.client().heldBack(runOrStepIdOf(id, step)),
@@ -160,10 +160,11 @@ export class Runs {
     return validInput(id, schema, input, { defaults: 'for-each-run', mustBeStable: false });
   }
 
-  async #result(id: string): Promise<unknown> {
+  async #result(id: string, isDuplicate: boolean): Promise<unknown> {
     const ended = await this.client().ended(id);
     // A response with `type` holds only the result of a success. Any other is the run's whole record.
     if (ended !== null) return 'type' in ended ? keptResult(id, ended) : resultOf(ended);
+    if (isDuplicate) throw new ResultNotKept(`${id} has ended, and has been removed from the history`, id);
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
   }
 

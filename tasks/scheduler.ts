@@ -278,6 +278,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       limit: true,
       route: true,
       onFailure: true,
+      acceptedGraphs: true,
     };
     const register = (step: string, work: TaskFunction): void => {
       this.#declarations.addWorkflow(name);

@@ -87,7 +87,7 @@ function whyNotCancellable({ open, done, execution }: Found): string {
   if (done !== undefined)
     return `it has already ended: ${execution?.state ?? 'its record was written by another release'}`;
   if (open === undefined) return NO_SUCH_RUN;
-  if (execution?.undo === undefined) return 'its record was written by another release';
+  if ((execution?.undo ?? execution?.resumes) === undefined) return 'its record was written by another release';
   return 'it did not succeed and is being compensated; it ends when its undo steps finish';
 }
 
@@ -103,7 +103,8 @@ export function cancellation(
   const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
   const after = (before: RunRecord): RunRecord => cancelled(before, clusterMs(context, state), reason);
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
-  if (inPlace?.value.execution.undo !== undefined) return undefined;
+  const { undo, resumes } = inPlace?.value.execution ?? {};
+  if (undo !== undefined || (resumes !== undefined && !force)) return undefined;
   if (inPlace !== undefined) return cancelPlaced(state, inPlace, after(inPlace.value.execution), { reason, force });
   const claimable = runIn(open);
   return claimable === undefined ? undefined : cancelRun(claimable, after(claimable.value));

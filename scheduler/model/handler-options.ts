@@ -24,6 +24,8 @@ export const amendmentType = t.object({
   options: t.optional(handlerOptionsType),
   input: t.optional(inputType),
   defaults: t.optional(t.object(defaultsFields)),
+  /** Instead of a change: the run must wait for a worker with other code, for this reason. */
+  pause: t.optional(t.string),
 });
 export type Amendment = Infer<typeof amendmentType>;
 

@@ -38,6 +38,8 @@ const resultType = t.object({
   types: t.optional(t.plain),
   /** Replaces the input if the run ends. Send it only if the `start` command had `options`. */
   strippedInput: t.optional(inputType),
+  /** Send it only if the `start` command had `options`. */
+  hasCompensated: t.optional(t.bool),
   error: t.optional(t.string),
   /** Default true. */
   mayHaveHappened: t.optional(t.bool),
@@ -105,6 +107,7 @@ const commandType = t.variants({
     options: t.optional(handlerOptionsType),
     clusterVersion: t.optional(t.int),
     isInSaga: t.optional(t.bool),
+    graphId: t.optional(t.string),
   },
   /** Signal the attempt to stop, and report its result when it has stopped. */
   abort: attemptIdFields,

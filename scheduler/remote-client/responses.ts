@@ -86,8 +86,9 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    const { details, options, isInSaga } = command;
-    const work = isInSaga === true ? { ...command.work, isInSaga } : command.work;
+    const { details, options, isInSaga, graphId } = command;
+    const inSaga = isInSaga === true ? { ...command.work, isInSaga } : command.work;
+    const work = graphId === undefined ? inSaga : { ...inSaga, graphId };
     return port.startWork(
       workId,
       details && options ? { details, options, ...work } : { ...work, ...(details && { details }) },

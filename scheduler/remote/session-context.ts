@@ -46,13 +46,24 @@ export function sessionContext(context: SessionsContext, session: Session, answe
   };
 }
 
-function startCommand({ details, options, isInSaga, ...work }: WorkInput, clusterVersion: number): WorkerCommand {
+function startCommand(
+  { details, options, isInSaga, graphId, ...work }: WorkInput,
+  clusterVersion: number,
+): WorkerCommand {
   if (details === undefined || options === undefined) return { kind: 'start', work };
   // A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version.
   const durable = work.durable && { clusterVersion: OLDEST_VERSION };
   // A member of 0.5.0 that forwards the poll would drop a response with `options`. Without them, a worker amends no run.
   if (clusterVersion === OLDEST_VERSION) return { kind: 'start', work, details, ...durable };
-  return { kind: 'start', work, details, options, ...durable, ...(isInSaga && { isInSaga }) };
+  return {
+    kind: 'start',
+    work,
+    details,
+    options,
+    ...durable,
+    ...(isInSaga && { isInSaga }),
+    ...(graphId !== undefined && { graphId }),
+  };
 }
 
 function noteStored({ reports }: Session, observation: SchedulerObservation): void {

@@ -13,6 +13,7 @@ import {
   isOpen,
   notStarted,
   openRunsOf,
+  shortened,
   type StepEnd,
   type StepRun,
 } from '../model/workflow/steps.js';
@@ -79,7 +80,7 @@ export function moveRun(
   const room = new Room(before);
   const known = withEnds(before, ends, room);
   if (isOverdue(before, timeouts)) {
-    const detail = `took longer than ${before.task.timeoutMs} ms; its steps were cancelled`;
+    const detail = `took longer than ${before.task.timeoutMs} ms; its steps were cancelled${describeSkippedHandlers(before.task, known)}`;
     const timedOut = notSucceeded({ ...before, steps: known }, 'timed-out', nowMs, detail, random);
     return { run: withinRecord(timedOut), started: [] };
   }
@@ -94,6 +95,16 @@ export function moveRun(
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
     : undefined;
+}
+
+/** Such a step may be a refund, so the operator must learn that it did not run. */
+function describeSkippedHandlers(task: RunRecord['task'], steps: readonly StepRun[]): string {
+  const skipped = stepsIn(task).filter(
+    ({ id, when }) =>
+      (when === 'failed' || when === 'always') && steps.some((step) => step.id === id && step.state === 'PENDING'),
+  );
+  if (skipped.length === 0) return '';
+  return shortened(`, and a deadline skips onFailure and always steps: ${skipped.map(({ id }) => id).join(', ')}`, 200);
 }
 
 /**

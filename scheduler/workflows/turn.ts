@@ -9,6 +9,7 @@ import { newRun } from '../model/run/run.js';
 import { stepTaskId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { typedResult } from '../model/values/value-types.js';
+import { graphIdOf, stepsIn } from '../model/workflow/sub-workflows.js';
 import { assert } from '../../runtime/assert.js';
 
 /**
@@ -102,8 +103,11 @@ export function runOfStep(scope: Scope, definition: Step, { isUncertain }: StepE
   const key = retryOf === undefined || hasOwnKey(definition) ? undefined : retryOf + scope.id.slice(executionId.length);
   // The step's own `retryOf` says that an earlier run may have had an effect under this key.
   const earlierKey = key !== undefined && { idempotencyKey: key, ...(isUncertain === true && { retryOf: key }) };
+  // Only the library names its functions `workflow+step`, and only its workers know the graph.
+  const isOfLibrary = definition.executor.kind === 'function' && definition.executor.name.includes('+');
   return {
     ...runOf(scope, definition, nowMs),
+    ...(isOfLibrary && { graphId: graphIdOf(stepsIn(scope.run.task)) }),
     ...(definition.undo === undefined ? earlierKey : { canBeUndone: true }),
     deadlineMs: scope.deadlineMs,
   };

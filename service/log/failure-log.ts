@@ -8,7 +8,7 @@ import type { Log } from './log.js';
 const REASON_LENGTH = 1_000;
 const LINES_IN_10_S = 10;
 
-/** Logs attempts that failed on this node. Also logs when this node marks a vanished worker's attempt as lost. */
+/** Logs attempts that failed on this node. Also logs when this node marks a vanished worker's attempt as lost, and ticks that overlap. */
 export class FailureLog {
   readonly #sampler = new LogSampler(LINES_IN_10_S, (_kind, count) =>
     this.log('warn', 'more-attempts-failed', { count, remedy: 'orrery task list --state failed' }),
@@ -42,6 +42,11 @@ export class FailureLog {
   observed(record: ObservedRecord): void {
     const refused = schedulerObservation(record, 'attempt-refused');
     if (refused !== undefined) return this.attemptFailed(refused, refused.reason);
+    const tick = schedulerObservation(record, 'tick-recorded');
+    if (tick?.outcome === 'skipped-overlap' && this.#warningSampler.passes('tick-skipped')) {
+      const remedy = 'the previous run has not ended; to run such ticks, set overlap to allow or queue-one';
+      this.log('warn', 'tick-skipped', { task: tick.taskId, due: new Date(tick.nominalMs).toISOString(), remedy });
+    }
     const preempted = schedulerObservation(record, 'attempt-preempted');
     // Only this worker knows why it lost the lease, and the store may reject its report, so log the reason here.
     if (preempted?.isLeaseLost === true && this.#sampler.passes('lease-lost')) {

@@ -56,6 +56,8 @@ type ReplyOf<Kind> = Extract<JournalReply, { readonly kind: Kind }>;
 export class AttemptJournal {
   /** The records for the execution to replay. `append` does not add to them. */
   records: readonly JournalRecord[] = [];
+  /** Whether this attempt has read or appended a compensation, or the failure of a child, which may have had some. */
+  hasCompensated = false;
   /** The highest sequence of the messages that have been read. */
   seen = 0;
   /** When the last complete read of the inbox started. */
@@ -179,6 +181,7 @@ export class AttemptJournal {
 
   /** Moves `#end` past `records`, which are the next append, or the next page of whole appends. */
   #advanceEnd(records: readonly Plain[]): void {
+    this.hasCompensated ||= (records as readonly JournalRecord[]).some(mayCompensate);
     const readFrom = this.#recordCount;
     const last = records.findLastIndex(hasTimestamp);
     if (last === -1) for (const record of records) this.#end.records.push(record);
@@ -260,4 +263,8 @@ export class AttemptJournal {
 
 function attemptEnded(): CallRefused {
   return new CallRefused('the attempt has ended', 'lost');
+}
+
+function mayCompensate(record: JournalRecord): boolean {
+  return record.type === 'ended' && (record.kind === 'undo' || (record.kind === 'call' && record.error !== undefined));
 }

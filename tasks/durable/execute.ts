@@ -93,6 +93,7 @@ export async function executeDurable(
   const hints: Hints = {};
   const port = portOf(handler, context, attempt, journal, hints);
   const outcome = await outcomeOf(handler, input, port, attempt, journal).finally(close);
+  attempt.hasCompensated = journal.hasCompensated;
   if (outcome.type === 'returned') return outcome.value;
   if (outcome.type === 'paused') attempt.host.warn('run-paused', attempt.work, outcome.reason);
   if (outcome.type === 'suspended' && outcome.isUrgent) hints.isUrgent = true;

@@ -58,6 +58,14 @@ test('a workflow can be added after the start, and submitted by a process withou
   expect(await run.result()).toEqual({ first: [1, 2], second: ['worker 2', 'worker 4'] });
 });
 
+test('a step pauses on a worker whose workflow has another graph', async () => {
+  const define = (scheduler: Scheduler) => scheduler.workflow('grown').step('first', [], () => 1);
+  const run = await define(await started({ slots: 0 })).submit(null);
+  define(await started()).step('second', [], () => 2);
+  await vi.waitFor(async () => expect(await run.heldBack('first')).toContain('acceptedGraphs'), WAIT);
+  await run.cancel();
+});
+
 test('labels, queues, shards and broadcasts choose among remote workers', async () => {
   const offers = { plain: {}, gpu: { labels: ['gpu'] }, video: { queues: ['video'] } };
   for (const [name, offer] of Object.entries(offers)) {

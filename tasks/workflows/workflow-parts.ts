@@ -86,7 +86,7 @@ function takesOnlyInput(source: string): boolean {
 
 /**
  * Wraps `work` so that it fails if the step's dependencies have not ended as `when` requires, or if a fan-out has no
- * element. A run keeps the steps that it was submitted with, so it may lack one that a deploy has put before `work`.
+ * element. A run with an accepted graph may lack a step that a deploy has put before `work`.
  */
 function afterDependencies({ id, after, when = 'succeeded', forEach }: Position, work: TaskFunction): TaskFunction {
   const isMet = (state: string | undefined): boolean => {

@@ -9,6 +9,11 @@ export interface WorkflowOptions extends Pick<
 > {
   /** The timeout of a whole run, in milliseconds. Default 24 hours. */
   readonly timeoutMs?: number;
+  /**
+   * A run pauses on a worker whose workflow has other steps, dependencies, conditions or compensations, and its
+   * `run-paused` warning has the id of its graph. List the id here if the handlers still do all that such a run needs.
+   */
+  readonly acceptedGraphs?: readonly string[];
 }
 
 /** The outcome of each step: its result, or the reason why it has none. */

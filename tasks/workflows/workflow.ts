@@ -4,12 +4,15 @@ import {
   DEFAULT_ELEMENTS_AT_ONCE,
   DEFAULT_WORKFLOW_TIMEOUT_MS,
   FIELDS,
+  graphIdOf,
   inNamespace,
   type Shard,
   type StoredValue,
 } from '../../scheduler/model/index.js';
 import type { Route, Schedule, TaskDefinition } from '../../scheduler/index.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import { WORK } from '../../service/executors/function/context-keys.js';
+import { amending } from '../../service/executors/function/function-result.js';
 import { TaskRejected } from '../errors.js';
 import { broadcastOf, shardsOf, type BroadcastOptions, type Shards } from './fan-out.js';
 import { requireHandler, taskContextOf, type HandlerContext } from '../handler.js';
@@ -96,6 +99,7 @@ type StepsReturning<StepResults, Returned> = {
  */
 export class Workflow<Input, StepResults extends object, Skippable = never, Parsed = Input> extends Submittable {
   readonly #parts: Part[] = [];
+  #graphId: string | undefined;
 
   /** @internal */
   constructor(
@@ -106,6 +110,9 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     schema?: StandardSchemaV1,
   ) {
     super(name, submitter, schema);
+    const { acceptedGraphs = [] } = options;
+    if (!Array.isArray(acceptedGraphs) || acceptedGraphs.some((id) => typeof id !== 'string'))
+      throw new TaskRejected('acceptedGraphs: must be an array of strings');
   }
 
   /**
@@ -149,7 +156,7 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
    * Adds a step that handles failures. It waits until all steps in `after` have ended. It runs if any of them failed or
    * was cancelled, or if an earlier failure or cancellation prevented one from running. The handler receives the
    * outcome of each step in `after`. Reading a result that was not kept throws. The workflow run still fails
-   * afterwards.
+   * afterwards. The step does not run once the run is cancelled or past its deadline, so put a refund in `undo`.
    */
   onFailure<const Id extends string, Returned, Before extends keyof StepResults & string>(
     id: Id,
@@ -332,15 +339,30 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
   /** Returns `this`, typed as `never` so that it fits the caller's return type. */
   #add(given: Part): never {
     const part = withSchema(given, this.name, this.schema);
-    for (const { name, work } of part.functions(this.name)) this.register(name, work);
+    for (const { name, work, isUndo } of part.functions(this.name))
+      this.register(name, isUndo ? work : this.#pausingOtherGraphs(work));
     this.#parts.push(part);
+    this.#graphId = undefined;
     return this as never;
+  }
+
+  /** A handler is correct only in its own graph: a deploy may have moved half of its work, or a check, elsewhere. */
+  #pausingOtherGraphs(work: TaskFunction): TaskFunction {
+    return (input, context) => {
+      const graphId = context[WORK]?.graphId;
+      this.#graphId ??= graphIdOf(this.#parts.map((part) => part.definition(this.name, { value: null })));
+      if (graphId === undefined || graphId === this.#graphId || this.options.acceptedGraphs?.includes(graphId) === true)
+        return work(input, context);
+      throw amending({
+        pause: `the run was submitted with other steps, conditions or compensations than workflow ${this.name} has in this worker; run the matching code, or add "${graphId}" to acceptedGraphs if these handlers do all that the run needs`,
+      });
+    };
   }
 
   #definition(id: string, input: StoredValue, schedule: Schedule, options: SubmitOptions = {}): TaskDefinition {
     const steps = this.#parts.map((part) => part.definition(this.name, input));
-    const { timeoutMs = DEFAULT_WORKFLOW_TIMEOUT_MS } = this.options;
-    const own = { ...optionsOfSubmission(this.options, options), timeoutMs, retry: { maxAttempts: 1 } };
+    const { timeoutMs = DEFAULT_WORKFLOW_TIMEOUT_MS, acceptedGraphs: _ofWorker, ...ofRun } = this.options;
+    const own = { ...optionsOfSubmission(ofRun, options), timeoutMs, retry: { maxAttempts: 1 } };
     return {
       ...definitionOf(id, this.name, { value: null }, schedule, own, options.key),
       executor: { kind: 'workflow', steps },

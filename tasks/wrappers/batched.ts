@@ -1,6 +1,8 @@
 import { AsyncResource } from 'node:async_hooks';
 import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import { PERMANENT_FAILURE } from '../../scheduler/model/index.js';
+import { deniesEffect } from '../../service/executors/retry-advice.js';
 import { CLOSING, WORK } from '../../service/executors/function/context-keys.js';
 import type { FunctionContext } from '../../service/executors/function/function-executor.js';
 import { sourceOf } from '../../service/executors/function/lazy-signal.js';
@@ -155,6 +157,12 @@ async function runBatch<Input, Checkpoint>(
     }
     items.forEach(({ resolve }, index) => resolve(elements[index]));
   } catch (error) {
-    for (const { reject } of items) reject(error);
+    const shared = items.length > 1 && deniesEffect(error) ? inDoubt(error as Error) : error;
+    for (const { reject } of items) reject(shared);
   }
+}
+
+/** The handler may have done other inputs before it threw `PermanentFailure`. The code still prevents a retry. */
+function inDoubt(cause: Error): Error {
+  return Object.assign(new Error(cause.message, { cause }), { code: PERMANENT_FAILURE });
 }

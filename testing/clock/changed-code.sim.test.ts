@@ -39,14 +39,24 @@ test('a run pauses instead of continuing with an input that its schema may trans
 });
 
 const work = (): number[] => [1];
-const start = (scheduler: TestScheduler) => scheduler.workflow('order').step('reserve', [], work);
+/** Once a test has learnt its run's graph, the deployed code accepts that graph. */
+const acceptedGraphs: string[] = [];
+const start = (scheduler: TestScheduler) => scheduler.workflow('order', { acceptedGraphs }).step('reserve', [], work);
 const inner = (scheduler: TestScheduler, ship: () => unknown) => scheduler.workflow('inner').step('send', [], ship);
 type Define = (scheduler: TestScheduler, ship: () => unknown) => Pick<ReturnType<typeof start>, 'name'>;
+
+async function deployedAccepting(old: TestScheduler, id: string, define: (next: TestScheduler) => unknown) {
+  acceptedGraphs.length = 0;
+  const paused = await deployed(old, define);
+  await paused.advance(601_000);
+  acceptedGraphs.push(.../"(\w+)" to/.exec((await paused.run(id).heldBack('reserve'))!)!.slice(1));
+  return deployed(paused, define);
+}
 
 test('a step that has become a fan-out is not called without an element', async () => {
   const [{ scheduler }, ship] = [await startedScheduler(), vi.fn()];
   const { id } = await start(scheduler).step('ship', ['reserve'], ship).submit(null, { delayMs: 600_000 });
-  const next = await deployed(scheduler, (one) => start(one).each('ship', 'reserve', ship));
+  const next = await deployedAccepting(scheduler, id, (one) => start(one).each('ship', 'reserve', ship));
   await expect(next.run(id).result()).rejects.toThrow('is now a fan-out');
   expect(ship).not.toHaveBeenCalled();
 });
@@ -78,7 +88,7 @@ test.each<[string, Define, Define]>([
 ])('%s does not run without a step that a deploy has put before it', async (_what, before, after) => {
   const [{ scheduler }, ship] = [await startedScheduler(), vi.fn()];
   const { id } = await (before(scheduler, ship) as ReturnType<typeof start>).submit(null, { delayMs: 600_000 });
-  const next = await deployed(scheduler, (one) => after(one, ship));
+  const next = await deployedAccepting(scheduler, id, (one) => after(one, ship));
   await expect(next.run(id).result()).rejects.toThrow('comes after step charge');
   expect(ship).not.toHaveBeenCalled();
 });

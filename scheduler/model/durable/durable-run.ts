@@ -27,7 +27,7 @@ export const JOURNAL_DELETED =
 const FIRST_PAUSE_MS = 1_000;
 const LONGEST_PAUSE_MS = 300_000;
 
-/** Returns undefined unless the run is durable and is waiting for a time, a message or matching code. */
+/** Returns undefined unless a durable run waits for a time or a message, or any run waits for matching code. */
 export function waitOf(run: RunRecord): Wait | undefined {
   const { snooze, notBeforeMs } = run;
   if (snooze?.reason === undefined || !isSnoozing(run)) return undefined;
@@ -48,6 +48,12 @@ export function paused(run: RunRecord, atMs: number, reason: string): RunRecord 
   const delayMs = Math.min(FIRST_PAUSE_MS << Math.min(pauses, 16), LONGEST_PAUSE_MS);
   const after = suspended(run, atMs, atMs + delayMs, reason);
   return { ...after, snooze: { ...after.snooze!, pauses: pauses + 1 } };
+}
+
+/** Pauses a run whose handler was not called, and which is not durable. */
+export function pausedUnstarted(run: RunRecord, atMs: number, reason: string): RunRecord {
+  const after = paused(run, atMs, reason);
+  return hasCalledPlainHandler(run) ? after : unstarted(after);
 }
 
 /** Makes a waiting run due. */

@@ -39,6 +39,8 @@ export type AttemptResult = WorkResult &
     readonly amendment?: Amendment;
     /** The input with a placeholder for each field that the handler's schema strips. It replaces the input if the run ends. */
     readonly strippedInput?: NonNullable<Amendment['input']>;
+    /** The durable function has compensated a step, or a child of it has failed. See `RunRecord.isKeptLonger`. */
+    readonly hasCompensated?: boolean;
     /** Set if a durable function has not returned. */
     readonly durable?: DurableEnd;
     /** The last progress that the attempt reported. */
@@ -115,6 +117,8 @@ export const workInputType = t.object({
   durable: t.optional(durableWorkType),
   /** For a durable run: see `RunRecord.isInSaga`. */
   isInSaga: t.optional(t.bool),
+  /** See `RunRecord.graphId`. Absent if the member cannot amend a run. */
+  graphId: t.optional(t.string),
   details: t.optional(runDetailsType),
   /** For a function: the run's own options, except `OF_OTHER_WORK`. Absent if the member cannot amend a run. */
   options: t.optional(handlerOptionsType),
@@ -138,6 +142,7 @@ export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, o
   if (run.retryOf !== undefined) input = { ...input, idempotencyKey: run.retryOf };
   if (task.durable === true) input = { ...input, durable: durableWorkOf(run, startedMs) };
   if (task.durable === true && run.isInSaga === true) input = { ...input, isInSaga: true };
+  if (run.graphId !== undefined && options !== undefined) input = { ...input, graphId: run.graphId };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (run.progress !== undefined) input = { ...input, checkpoint: run.progress.value };
   if (run.progress?.types !== undefined) input = { ...input, checkpointTypes: run.progress.types };

@@ -152,6 +152,8 @@ export const runRecordType = t.object({
   deadlineMs: t.optional(t.int),
   /** What to remove from the inputs of an open run when it ends. A finished step has them for its workflow. */
   strippedFields: t.optional(t.array(strippedFieldsType)),
+  /** For a step of a library's workflow: the id of its run's graph. See `graphIdOf`. */
+  graphId: t.optional(t.string),
   /** For a workflow step: whether it has a compensation. */
   canBeUndone: t.optional(t.bool),
   /** For a workflow step or a child: a compensation may follow it, so a cancellation first lets its attempt finish. */
@@ -178,7 +180,7 @@ export const runRecordType = t.object({
   room: t.optional(roomType),
   /** For a receipt, which has no history: why the run or its compensation failed. */
   reason: t.optional(t.string),
-  /** For a dedupe marker: its run may have reversed an effect. See `keyMsOf`. */
+  /** For a durable run or a dedupe marker: the run may have reversed an effect. See `keyMsOf`. */
   isKeptLonger: t.optional(t.bool),
 });
 export type RunRecord = Infer<typeof runRecordType>;

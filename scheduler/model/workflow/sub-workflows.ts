@@ -18,6 +18,28 @@ export function hasUndo(step: Step): boolean {
   return step.undo !== undefined || stepsIn(step).some(hasUndo);
 }
 
+/**
+ * Identifies which steps a workflow has, when each runs, and which have a compensation. Inputs, limits and the order of
+ * declaration do not count. Applications name these ids in `acceptedGraphs`, so they must never change.
+ */
+export function graphIdOf(steps: readonly Step[]): string {
+  return fingerprintOf(graphOf(steps));
+}
+
+function graphOf(steps: readonly Step[]): Plain {
+  return steps
+    .toSorted((left, right) => (left.id < right.id ? -1 : 1))
+    .map((step) => [
+      step.id,
+      step.after.toSorted(),
+      step.when,
+      step.if?.needs ?? null,
+      step.if?.of.map((one) => [one.step, one.path, one.operator, one.value]) ?? null,
+      [step.forEach, step.shards, step.broadcast, step.plannedBy, step.undo].map((part) => part !== undefined),
+      graphOf(stepsIn(step)),
+    ]);
+}
+
 /** The context that a sub-workflow inherits from its enclosing workflows. */
 export interface Enclosing {
   /** The ids of the outer steps whose results are visible inside the sub-workflow. */

@@ -4,7 +4,7 @@ import type { Context } from '../../../runtime/actor/context.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Message, Plain } from '../../../runtime/schema/data.js';
 import { clusterMs, isSurelyAfter, STARTING_LAG_MAX_MS } from '../../clock/cluster-time-user.js';
-import { withoutLastStep, requeued } from '../../model/durable/durable-run.js';
+import { pausedUnstarted, requeued, withoutLastStep } from '../../model/durable/durable-run.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import {
   attemptFailed,
@@ -145,6 +145,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     if ((result.ok || result.snoozeMs !== undefined) && attempt.abortedMs !== undefined) result = timedOut(attempt);
     if (isStorable(result.progress)) recordProgress(context, state, attempt, result.progress, result.progressTypes);
     if (result.strippedInput !== undefined) attempt.strippedInput = result.strippedInput;
+    if (result.hasCompensated === true) attempt.hasCompensated = true;
     const { execution } = attempt;
     const atMs = attemptTimeMs(context, state, attempt);
     if (result.amendment !== undefined) this.#amend(context, state, attempt, result.amendment);
@@ -201,7 +202,8 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     setPhase(state, attempt, 'reporting');
     if (!isSnoozing(after)) reportOutcome(context, after, context.nowMs() - attempt.startedMs);
     const stripped = withStrippedInput(after, attempt, state.options.assigns);
-    attempt.after = withProgress(withJournalBytes(stripped, attempt), attempt.progress);
+    const marked = attempt.hasCompensated === true ? { ...stripped, isKeptLonger: true } : stripped;
+    attempt.after = withProgress(withJournalBytes(marked, attempt), attempt.progress);
     this.report(context, state, attempt);
   }
 
@@ -372,7 +374,8 @@ function orderOf(run: RunRecord, handler: HandlerOptions): Pick<HandlerOptions, 
 function amended(run: RunRecord, amendment: Amendment, atMs: number, assigns: boolean): RunRecord | string {
   const malformed = amendmentType.check(amendment, 'amendment');
   if (malformed !== undefined) return malformed;
-  const { input, defaults } = amendment;
+  const { input, defaults, pause } = amendment;
+  if (pause !== undefined) return pausedUnstarted(run, atMs, pause);
   const order = orderOf(run, amendment.options ?? {});
   if (typeof order === 'string') return order;
   const options = { ...optionsOf(amendment.options ?? {}, [...OF_KEY, 'orderKey']), ...order };

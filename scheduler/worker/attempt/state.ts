@@ -77,6 +77,7 @@ export interface Attempt {
   journalBytes?: number;
   /** See `AttemptResult`. */
   strippedInput?: StoredValue;
+  hasCompensated?: true;
   /** The large result of the step that the run compensates, from when it was read until the attempt starts. */
   stepResult?: TypedResult | undefined;
 }

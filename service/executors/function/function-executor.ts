@@ -31,6 +31,8 @@ export interface DurableAttempt {
   readonly host: DurableHost;
   /** Wraps each attempt of a step. A virtual clock uses it to wait for the steps that are running. */
   aroundStep?: (attempt: () => unknown) => unknown;
+  /** Set when the function has stopped. See `AttemptResult`. */
+  hasCompensated?: boolean;
 }
 
 /** The worker operations that durable functions depend on. */
@@ -152,7 +154,10 @@ export class FunctionExecutor implements Executor {
     let context: FunctionContext | undefined;
     const ended = (result: AttemptResult): void => {
       const strippedInput = result.snoozeMs === undefined ? context?.[STRIPPED] : undefined;
-      done(this.#warnIfNotKept(input, strippedInput === undefined ? result : { ...result, strippedInput }));
+      const stripped = strippedInput === undefined ? result : { ...result, strippedInput };
+      const hasCompensated = context?.[DURABLE]?.hasCompensated === true && input.options !== undefined;
+      if (result.amendment?.pause !== undefined) this.host.durable?.warn('run-paused', input, result.amendment.pause);
+      done(this.#warnIfNotKept(input, hasCompensated ? { ...stripped, hasCompensated } : stripped));
     };
     const attempt = new FunctionAttempt(name, input, this.#encode, ended, this.#abandon);
     const call = (): unknown => found(given, (context = withSignal(this.#contextOf(input, beat, output), attempt)));

@@ -1,0 +1,123 @@
+import { expect, test, vi } from 'vitest';
+import { batched, PermanentFailure, Snooze, type DurableContext } from '../../tasks/index.js';
+import { delay, fail } from '../durable/trial.fixture.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
+
+const ONCE = { retry: { maxAttempts: 1 } };
+
+test.each([{}, { dedupeWhileOpen: true }])('signals with two names can share a key, with %j', async (options) => {
+  const { scheduler } = await startedScheduler();
+  const body = async (_input: null, run: DurableContext) => {
+    const next = (name: string) => run.waitFor(name, { timeoutMs: 5_000 }).then((payload) => payload ?? 'none');
+    return [await next('paid'), await next('refund'), await next('note'), await next('paid'), await next('refund')];
+  };
+  const order = scheduler.durable('order', body, options);
+  const send = (name: string) => order.submitWithSignal(null, { name, payload: name, key: 'pi_1' }, { key: 'k' });
+  const run = await send('paid');
+  for (const name of ['refund', 'paid', 'refund']) await send(name);
+  await order.signal('k', 'note', 'note', { key: 'pi_1' });
+  expect(await run.result()).toEqual(['paid', 'refund', 'note', 'none', 'none']);
+});
+
+test.each(['ends', 'continues'])('a webhook that is redelivered after days pays once if its run %s', async (how) => {
+  const [{ scheduler }, pay] = [await startedScheduler({ history: {} }), vi.fn()];
+  const body = async (_input: null, run: DurableContext) => {
+    await run.waitFor('pay');
+    await run.step('pay', pay);
+    return how === 'ends' ? null : run.continueAsNew(null);
+  };
+  const account = scheduler.durable('account', body, { dedupeWhileOpen: how === 'ends' });
+  for (const [key, wait] of [
+    ['e1', '1s'],
+    ['e2', '3d'],
+    ['e2', '1s'],
+  ] as const) {
+    await account.submitWithSignal(null, { name: 'pay', payload: 1, key }, { key: 'k' });
+    await scheduler.advance(wait);
+  }
+  expect(pay).toHaveBeenCalledTimes(2);
+});
+
+test.each(['returns', 'continues'])('a run that compensates a step and %s keeps its key for longer', async (how) => {
+  const { scheduler } = await startedScheduler({ history: { dedupeKeyDays: 1 } });
+  const order = scheduler.durable('order', async (isLost: boolean, run) => {
+    await run.step('charge', () => isLost && fail('lost'), { ...ONCE, undo: () => {} }).catch(() => {});
+    return isLost && how === 'continues' ? run.continueAsNew(false) : null;
+  });
+  const submit = () => Promise.all([true, false].map((isLost) => order.submit(isLost, { key: `${isLost}` })));
+  await submit();
+  await scheduler.advance('3d');
+  expect((await submit()).map(({ isDuplicate }) => isDuplicate)).toEqual([true, false]);
+});
+
+test('a duplicate whose retry has left the history does not say that there is no run', async () => {
+  const [{ scheduler }, ship] = [await startedScheduler({ history: {} }), vi.fn().mockRejectedValueOnce(new Error())];
+  const order = scheduler.durable('order', (_input: null, run) => run.step('ship', ship, ONCE));
+  const run = await order.submit(null, { key: 'k' });
+  await expect(run.result()).rejects.toThrow();
+  await (await run.retry()).result();
+  await scheduler.advance('2d');
+  await expect((await order.submit(null, { key: 'k' })).result()).rejects.toMatchObject({ name: 'ResultNotKept' });
+  await expect(order.signal('k', 'paid', 1)).rejects.toThrow('has already ended');
+});
+
+test('only force cancels a run that resumes a compensation', async () => {
+  const [{ scheduler }, undo] = [await startedScheduler(), vi.fn(() => fail('down'))];
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', () => 1, { undo, undoOptions: ONCE });
+    fail('sold out');
+  });
+  const run = await order.submit(null);
+  await expect(run.result()).rejects.toThrow('down');
+  await order.pause();
+  const forced = await run.retry();
+  expect([await forced.cancel(), await forced.cancel({ force: true })]).toEqual([false, true]);
+  const retry = await forced.retry();
+  expect(await retry.cancel()).toBe(false);
+  await order.resume();
+  await expect(retry.result()).rejects.toThrow('down');
+  expect(undo).toHaveBeenCalledTimes(2);
+});
+
+test('a tick that is skipped because a run still waits is logged', async () => {
+  const { scheduler, warnings } = await startedScheduler();
+  const payout = scheduler.durable('payout', (_input: null, run) => run.waitFor('settled'));
+  await payout.schedule('minutely', { cron: '* * * * *' }, null);
+  await scheduler.advance('150s');
+  expect(warnings).toContain('tick-skipped');
+});
+
+test.each(['durable', 'workflow'])('a submission does not join a cancelled %s that still compensates', async (kind) => {
+  const { scheduler } = await startedScheduler();
+  const [options, undo, wait] = [{ dedupeWhileOpen: true }, () => delay(5_000), () => delay(2_000)];
+  const order =
+    kind === 'durable'
+      ? scheduler.durable('order', (_input: null, run) => run.step('charge', wait, { undo }), options)
+      : scheduler.workflow('order', options).step('charge', [], wait, { undo });
+  const submit = () => order.submit(null, { key: 'k' });
+  const run = await submit();
+  await scheduler.advance('1s');
+  expect((await submit()).isDuplicate).toBe(true);
+  await run.cancel();
+  await expect(submit()).rejects.toThrow('was cancelled');
+  await scheduler.advance('20s');
+  expect((await submit()).isDuplicate).toBe(false);
+});
+
+test('a batch that throws PermanentFailure may have had an effect for any of its inputs', async () => {
+  const [{ scheduler }, undo] = [await startedScheduler(), vi.fn()];
+  const handler = vi.fn((_cents: number[]) => Promise.reject(new PermanentFailure('declined')));
+  const charge = scheduler.handle('charge', batched(handler, { maxSize: 2, maxWaitMs: 1_000 }));
+  const order = scheduler.durable('order', (cents: number, run) => run.call('charge', charge, cents, { undo }));
+  for (const run of await order.submitMany([1, 2])) await expect(run.result()).rejects.toThrow('declined');
+  expect([handler.mock.calls.length, undo.mock.calls.length]).toEqual([1, 2]);
+});
+
+test('a workflow that fails at its deadline names the steps that were to handle a failure', async () => {
+  const { scheduler } = await startedScheduler();
+  const order = scheduler
+    .workflow('order', { timeoutMs: 5_000 })
+    .step('ship', [], () => Promise.reject(new Snooze({ ms: 60_000 })))
+    .onFailure('refund', ['ship'], () => {});
+  await expect((await order.submit(null)).result()).rejects.toThrow('skips onFailure and always steps: refund');
+});
