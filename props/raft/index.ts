@@ -26,6 +26,7 @@ export { administrator, type Transition } from './workloads/administrator.js';
 export { PROBE } from './clients.js';
 export { journal, type Journal } from './workloads/journal.js';
 export { journalPrograms } from './workloads/journal-programs.js';
+export { machineState } from './machine-state.js';
 export { leaderReturns } from './leader-returns.js';
 
 const SET = 'raft-properties';

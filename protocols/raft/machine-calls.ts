@@ -1,4 +1,9 @@
-import { COMMAND_APPLIED, type AppliedCommand, type CommandWatcher } from '../../runtime/actor/observation.js';
+import {
+  COMMAND_APPLIED,
+  type AppliedCommand,
+  type CommandWatcher,
+  type Observation,
+} from '../../runtime/actor/observation.js';
 import { warnOfBug } from '../../runtime/actor/turn.js';
 import { nearest } from '../../runtime/parsing/did-you-mean.js';
 import {
@@ -31,19 +36,23 @@ export function isOwnMachine(machine: AnyStateMachine): boolean {
   return NEVER_MUTATES in machine;
 }
 
+/** The key of the observations that a command of a `stateMachine` has made. They are copies, and plain data. */
+export const OBSERVED = Symbol('observations of a command');
+export type ObservedApplied = Applied & { readonly [OBSERVED]?: readonly Observation[] | undefined };
+
 /** Applies a committed command. An exception stops the member, because the state may be half changed. */
-export function applyCommand(turn: MachineTurn, command: Plain, index: number): Applied {
+export function applyCommand(turn: MachineTurn, command: Plain, index: number): ObservedApplied {
   const { state, machine } = turn;
   const original = state.originals.get(index);
   if (isOwnMachine(machine)) return machine.apply(state.replica.machine, command, index, original);
-  const applied: Partial<Applied> | undefined = machine.apply(
+  const applied: Partial<ObservedApplied> | undefined = machine.apply(
     state.replica.machine,
     copyPlain(command),
     index,
     copyPlain(original),
   );
-  const result = plainOrNull(turn, applied?.result, 'result');
-  return applied?.notice === undefined ? { result } : { result, notice: plainOrNull(turn, applied.notice, 'notice') };
+  const own = { result: plainOrNull(turn, applied?.result, 'result'), [OBSERVED]: applied?.[OBSERVED] };
+  return applied?.notice === undefined ? own : { ...own, notice: plainOrNull(turn, applied.notice, 'notice') };
 }
 
 /** Returns a result from a snapshot. A stored snapshot can hold results that were never validated. */

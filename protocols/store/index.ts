@@ -39,7 +39,6 @@ export {
 export {
   addKey,
   emptyKeys,
-  isWithin,
   keysFrom,
   keysWithin,
   removeKey,

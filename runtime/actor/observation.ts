@@ -77,3 +77,9 @@ export const COMMAND_APPLIED = Symbol.for('orrery.commandApplied');
 export interface CommandWatcher {
   [COMMAND_APPLIED]?(command: AppliedCommand): void;
 }
+
+/**
+ * The field that Raft adds to the observations of a command. Every member reports them, and again when it replays its log.
+ * All those copies have the same value in this field.
+ */
+export const RAFT_ENTRY = 'raftEntry';

@@ -41,7 +41,7 @@ export type Making = (actor: AnyAddress, timer?: string) => void;
 /** The method of the runtime's own context that reports a warning. It is not part of the public `Context`. */
 const WARN = Symbol('warn');
 /** The method behind `observeBeforeDurable`. It is not part of the public `Context`. */
-const OBSERVE = Symbol('observe');
+export const OBSERVE = Symbol('observe');
 
 /** The node's interface to `Turn`, the context object that handlers receive. */
 export interface TurnHost {
@@ -455,7 +455,7 @@ export function warnOfBug(context: object, kind: string, warning: string): void 
 }
 
 /**
- * Emits an observation without waiting for the disk, so it can overtake the actor's earlier observations. Scenarios use
+ * Emits an observation without waiting for the disk, so it can overtake the actor's earlier observations. Use
  * it for events that a crash cannot undo. For example, a Raft leader can replicate an attempt's result while its own
  * disk is stalled. The result survives the leader's crash, so the observation of the result must survive too.
  */

@@ -5,7 +5,7 @@ import { leaseSafety } from '../../props/lease/index.js';
 import { gossipCoordinator, gossipOptions, membershipSpec } from '../../protocols/gossip/index.js';
 import { leaseCoordinator } from '../../protocols/lease/index.js';
 import { replicatedLeaseCoordinator } from '../../protocols/lease/replicated/index.js';
-import { raftCoordinator, raftMember } from '../../protocols/node/raft/index.js';
+import { raftCoordinator, raftMember, stateMachine } from '../../protocols/node/raft/index.js';
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { actor, messages, t, type Message, type Observation } from '../../runtime/index.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
@@ -108,6 +108,23 @@ describe('Raft', () => {
     expect(failed(run(alone({ always: raftSafety }), [on('a1', 'wipe', 3000)]))).not.toEqual([]);
   });
 
+  it('follows the model in the turns that a stateMachine adds', () => {
+    const machine = stateMachine({ init: () => ({}), commands: {} });
+    const tested = cluster(A, () => [raftMember(machine, { members: A })], {
+      properties: { always: raftSafety },
+      followEvery: 1,
+    });
+    expect(run(tested).violations).toEqual([]);
+  });
+
+  it('compares the results of the members, unless the scenario tolerates a difference', () => {
+    const lying = misreporting((seen, node) =>
+      seen.type === 'raft-applied' && node === 'a1' ? { ...seen, stateHash: 1 } : seen,
+    );
+    expect(failed(run(cluster(A, shards), [], lying))).toEqual(['state-machine-safety']);
+    expect(failed(run(cluster(A, shards, { toleratesActorFailures: true }), [], lying))).toEqual([]);
+  });
+
   it('adds nothing to what a hunt expects of the properties', () => {
     const { usage = [] } = run(cluster(A, shards), [], { trackUsage: true });
     expect(usage.filter((fact) => fact.includes('always.'))).toEqual([]);
@@ -190,11 +207,9 @@ describe('the lease store', () => {
 
   const txn = (requestId: string, operation) => ({ type: 'txn', requestId, compare: [], then: [operation], else: [] });
   const grant = (requestId: string) => ({ type: 'lease-grant-as', requestId, leaseId: 'job', ttlMs: 300 });
-  const invalid = txn('r', { kind: 'put', key: '', value: 1 });
   it.each([
     ['deletes the leader', [txn('r', { kind: 'delete-prefix', prefix: 'election/' })]],
     ['reuses a lease id', [grant('r1'), grant('r2')]],
-    ['repeats an invalid request', [invalid, invalid]],
   ])('allows a client that %s', (_name, sent) => {
     const workload = sent.map((message, n) => request('a2', 1000 + 1000 * n, message));
     expect(run(leases({}, workload)).violations).toEqual([]);

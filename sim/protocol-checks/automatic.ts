@@ -4,7 +4,7 @@ import type { Scenario } from '../scenario.js';
 import { GOSSIP_ASSUMPTIONS, GOSSIP_CHECKS, GOSSIP_TYPES, GossipGroups } from './gossip/groups.js';
 import { originalName, perGroup, type Assumption, type Group, type Groups, type MakeMonitor } from './groups.js';
 import { LEASE_ASSUMPTIONS, LEASE_CHECKS, LEASE_WATCHES, LeaseGroups } from './lease/groups.js';
-import { RAFT_CHECKS, RAFT_TYPES, RaftGroups } from './raft/groups.js';
+import { RAFT_ASSUMPTIONS, RAFT_CHECKS, RAFT_TYPES, RaftGroups } from './raft/groups.js';
 
 interface Protocol {
   readonly groups: new () => Groups;
@@ -16,7 +16,7 @@ interface Protocol {
 }
 
 const PROTOCOLS: readonly Protocol[] = Object.freeze([
-  { groups: RaftGroups, watches: RAFT_TYPES, checks: RAFT_CHECKS, assumptions: {} },
+  { groups: RaftGroups, watches: RAFT_TYPES, checks: RAFT_CHECKS, assumptions: RAFT_ASSUMPTIONS },
   { groups: LeaseGroups, watches: LEASE_WATCHES, checks: LEASE_CHECKS, assumptions: LEASE_ASSUMPTIONS },
   { groups: GossipGroups, watches: GOSSIP_TYPES, checks: GOSSIP_CHECKS, assumptions: GOSSIP_ASSUMPTIONS },
 ]);
@@ -27,6 +27,7 @@ const ALWAYS_ASSUMED: readonly Assumption[] = Object.freeze(['own-actors', 'disk
 const BROKEN_BY: Readonly<Partial<Record<Assumption, readonly string[]>>> = Object.freeze({
   disks: ['wipe', 'replace', 'lying-sync', 'phantom-write', 'misdirected-write'],
   timing: ['clock-drift', 'pause', 'slow-node', 'slow-disk', 'stalled-disk'],
+  'same-results': ['switch-program', 'rolling-upgrade'],
 });
 
 /**
@@ -38,8 +39,11 @@ export function automaticProperties(
   faultCounts: Readonly<Record<string, number>>,
 ): AutomaticProperties {
   const unseen = new Set(PROTOCOLS);
-  const isMet = (assumption: Assumption, group: Group): boolean =>
-    !group.unmet.has(assumption) && (BROKEN_BY[assumption] ?? []).every((fault) => faultCounts[fault] === undefined);
+  const isMet = (assumption: Assumption, group: Group): boolean => {
+    if (assumption === 'same-results' && scenario.toleratesActorFailures === true) return false;
+    const isBroken = BROKEN_BY[assumption]?.some((fault) => faultCounts[fault] !== undefined) === true;
+    return !isBroken && !group.unmet.has(assumption);
+  };
   return (type) => {
     const properties: Record<string, MakeMonitor> = {};
     for (const protocol of unseen) {

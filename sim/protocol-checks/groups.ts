@@ -11,9 +11,10 @@ export type MakeMonitor = (setup: Setup, shared: Shared) => Monitor;
  * - `own-actors`: the observations come from Orrery's actors, and not from others that use the same names.
  * - `disks`: no disk loses what it has synced.
  * - `timing`: clocks do not drift, and observations are not delayed.
+ * - `same-results`: every member of a Raft group computes the same results. An upgrade of the machine may change them.
  * - `clients`: no client reuses a lease id or changes the keys of an election.
  */
-export type Assumption = 'own-actors' | 'disks' | 'timing' | 'clients';
+export type Assumption = 'own-actors' | 'disks' | 'timing' | 'same-results' | 'clients';
 
 /** One property in one run. It has a monitor in each group. */
 class Check {

@@ -18,6 +18,7 @@ import { foldFingerprint } from '../trace/fingerprint.js';
 import { failureGroup } from '../trace/failure-group.js';
 import { mergeInTraceOrder } from '../trace/trace-recorder.js';
 import { Usage } from '../properties/usage.js';
+import { CommandCopies } from './command-copies.js';
 import { accessLogOf, queryOf, recordingsOf, withAdvice, type DatabaseAt } from './final-databases.js';
 import type { FinalDatabase } from './host/machine.js';
 import type { PreparedRun } from './inputs/prepared-run.js';
@@ -75,6 +76,7 @@ export class World {
   private readonly narration: ObservedRecord[] = [];
   private readonly failures: TurnFailure[] = [];
   private readonly crashes: Violation[] = [];
+  private readonly commands = new CommandCopies();
   private nextFreeWindow = 0;
   /** Like `nextFreeWindow`, but without a last window that only asked for the processes' timers. */
   private busyWindows = 0;
@@ -354,7 +356,8 @@ export class World {
   }
 
   private takeTrace(reports: readonly WindowReport[]): void {
-    for (const { record } of mergeInTraceOrder(reports.map(({ trace }) => trace))) this.trace.push(record);
+    for (const { record } of mergeInTraceOrder(reports.map(({ trace }) => trace)))
+      if (record.kind !== 'observation' || !this.commands.isCopy(record.record)) this.trace.push(record);
   }
 
   private takeSightings(reports: readonly WindowReport[]): void {
@@ -370,6 +373,7 @@ export class World {
     const { ledger, checker } = this;
     const nextLineUs = this.nextFreeWindow * this.prepared.timing.lookAheadUs;
     for (const { record, nodeIndex } of mergeInTraceOrder(reports.map(({ observations }) => observations))) {
+      if (this.commands.isCopy(record)) continue;
       this.lastObserved[nodeIndex] = record.observation.type;
       ledger.schedule.react(record.observation.type, record.node, nextLineUs);
       this.work?.observe(record);

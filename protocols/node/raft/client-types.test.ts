@@ -1,4 +1,5 @@
 import { expectTypeOf, it } from 'vitest';
+import { machineState } from '../../../props/raft/index.js';
 import { actor, messages, t } from '../../../runtime/index.js';
 import { startNode, type NodeOptions, type RunningNode } from '../../../runtime/node/index.js';
 import { raftClient, raftMember, stateMachine, type CommandContext } from './index.js';
@@ -69,4 +70,7 @@ async function useNode(options: NodeOptions): Promise<void> {
 it('infers the types of inputs, results and notices', () => {
   expectTypeOf(useClient).toBeFunction();
   expectTypeOf(useNode).toBeFunction();
+  expectTypeOf<NonNullable<ReturnType<typeof machineState<typeof seats>>>['owners']>().toEqualTypeOf<
+    Map<string, string>
+  >();
 });

@@ -1,10 +1,12 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
+import { RAFT_ENTRY, type Observation } from '../../../runtime/actor/observation.js';
+import { observeBeforeDurable } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { entryAt, lastIndex, prefixHashAt, requestBytesAt, termAt, type LogEntry } from '../log/log.js';
-import { applyCommand, showCommand, inputHashOf, storedResult } from '../machine-calls.js';
+import { applyCommand, showCommand, inputHashOf, OBSERVED, storedResult } from '../machine-calls.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { configurationIndex } from '../configuration/active.js';
@@ -173,10 +175,22 @@ function effectOf(turn: RaftTurn, entry: LogEntry, index: number, notices: Plain
     registerSession(replica.sessions, index, entry.session.idleEntries);
     return index;
   }
-  const { result, notice } = applyCommand(turn, entry.command, index);
+  const { result, notice, [OBSERVED]: observations } = applyCommand(turn, entry.command, index);
+  if (observations !== undefined) observeCommand(turn, index, observations);
   showCommand(turn, entry, index, result);
   if (notice !== undefined) notices.push(notice);
   return result;
+}
+
+/**
+ * A committed entry is durable on a majority, so its observations need not wait for this member's disk. If they did, a
+ * crash could drop them and keep a snapshot that covers the entry.
+ */
+function observeCommand({ context, state }: RaftTurn, index: number, observations: readonly Observation[]): void {
+  const digest = new Digest(prefixHashAt(state.log, index));
+  digest.plain([state.actorPath, ...state.parameters.members.toSorted()]);
+  const entry = `${index}/${digest.value().toString(36)}`;
+  for (const observation of observations) observeBeforeDurable(context, { ...observation, [RAFT_ENTRY]: entry });
 }
 
 /**

@@ -1,14 +1,15 @@
+import type { Observation } from '../../../runtime/actor/observation.js';
 import { concatenated } from '../../../runtime/codec/concat-bytes.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { copyPlain, type Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
-import type { Applied } from '../machine.js';
-import type { Describe } from '../machine-calls.js';
+import { OBSERVED, type Describe, type ObservedApplied } from '../machine-calls.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { deepCopy } from './drafts/copying.js';
 import { Transaction } from './drafts/transaction.js';
 import { continueReading, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, type Graph } from './graph.js';
+import { ownObservation } from './observing.js';
 import { FOREIGN, isProvisional, migrated, type MachineReplica } from './replica.js';
 import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
 import { preserve } from './slice-writer.js';
@@ -30,7 +31,12 @@ export type UpgradePart = {
   readonly endsSlice?: boolean;
 };
 
-export function applyEntry(definition: AnyDefinition, replica: MachineReplica, command: Plain, index: number): Applied {
+export function applyEntry(
+  definition: AnyDefinition,
+  replica: MachineReplica,
+  command: Plain,
+  index: number,
+): ObservedApplied {
   if (isCall(command) && command.name === VERSION_15.name) replica.hasVersion15 = true;
   else if (isCall(command) && replica.agreed !== null) return runCommand(definition, replica, command, index);
   else applyPart(definition, replica, (command ?? {}) as Partial<UpgradePart>, index);
@@ -72,13 +78,14 @@ function graphOfParts(parts: readonly Uint8Array[]): Graph {
   return ([] as Plain[]).concat(...pieces.map((piece) => codec.decodePlain(piece) as Graph));
 }
 
-/** The outcome of one run of a command, and the notices that it sent. */
+/** The outcome of one run of a command, and what it sent and observed. */
 interface Run {
   readonly result: Outcome;
   readonly notices: readonly Encoded[];
+  readonly observations: readonly Observation[];
 }
 
-function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: Call, index: number): Applied {
+function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: Call, index: number): ObservedApplied {
   const { name } = call;
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   // Skipping the entry would make this replica differ from those that have the command.
@@ -90,13 +97,20 @@ function runCommand({ commands }: AnyDefinition, replica: MachineReplica, call: 
   const runOn = (state: unknown): Run => {
     const notices: Encoded[] = [];
     const notify = (notice: unknown): void => void notices.push(encode(notice, 'notice'));
+    const observations: Observation[] = [];
+    const observe = (observation: Observation): void => void observations.push(ownObservation(observation));
     // A command may change its input, and may have to run again.
     const input = (): unknown => copyPlain(call.value) ?? decode(call);
-    return { result: outcomeOf(() => command.call(commands, state, input(), { index, notify })), notices };
+    return {
+      result: outcomeOf(() => command.call(commands, state, input(), { index, notify, observe })),
+      notices,
+      observations,
+    };
   };
-  const { result, notices } = replica.hasVersion15 ? runAtomically(replica, runOn) : runOn(replica.data);
+  const { result, notices, observations } = replica.hasVersion15 ? runAtomically(replica, runOn) : runOn(replica.data);
   replica.newResultBytes += estimatedBytes(result);
-  return notices.length === 0 ? { result } : { result, notice: notices };
+  const applied = notices.length === 0 ? { result } : { result, notice: notices };
+  return observations.length === 0 || result.thrown !== undefined ? applied : { ...applied, [OBSERVED]: observations };
 }
 
 /** It matches the whole message, so that a caller's input in another error's message causes no copy of the state. */
@@ -115,7 +129,7 @@ function runAtomically(replica: MachineReplica, runOn: (state: unknown) => Run):
     // The command may have stored an object of its module.
     if (run.result.thrown === undefined) replica.data = deepCopy(copy);
   }
-  return run.result.thrown === undefined ? run : { result: { ...run.result, isUndone: true }, notices: [] };
+  return run.result.thrown === undefined ? run : { ...run, result: { ...run.result, isUndone: true }, notices: [] };
 }
 
 export const describeCall: Describe = (command, result) => {

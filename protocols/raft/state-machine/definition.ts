@@ -1,9 +1,16 @@
+import type { Observation } from '../../../runtime/actor/observation.js';
+
 /** The third argument of a command. Annotate it, as in `{ notify }: CommandContext<Booked>`, to type the notices. */
 export interface CommandContext<Notice = unknown> {
   /** The command's position in the log. It is the same on every member and grows, so it can serve as an id. */
   readonly index: number;
   /** Sends a copy of `notice` to `notices()` on every member, in log order. */
   readonly notify: (notice: Notice) => void;
+  /**
+   * Reports an observation, unless the command throws. A scenario's properties see it once, however many members apply
+   * the command. Throws TypeError if it is not plain data with a `type`.
+   */
+  readonly observe: (observation: Observation) => void;
 }
 
 /* oxlint-disable typescript/no-explicit-any -- each function declares the type of its own input */

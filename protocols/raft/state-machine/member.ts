@@ -9,6 +9,7 @@ import type { RaftActor } from '../raft.js';
 import { lastIndex } from '../log/log.js';
 import type { AnyStateMachine } from '../machine.js';
 import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';
+import { narrateTurn } from '../narration/narration.js';
 import type { RaftParameters } from '../parameters.js';
 import { findLateRequest } from '../proposals.js';
 import { hasCommittedInTerm } from '../replication/commit.js';
@@ -60,7 +61,10 @@ const STEP_PAUSE_MS = 5;
 /** Adds to a Raft actor what a `stateMachine` needs: upgrades, comparisons, the admission of commands, and a clean stop. */
 export function extendMember(raft: RaftActor, machine: AnyStateMachine, definition: AnyDefinition): RaftActor {
   const own = signatureOf(definition);
-  const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => ({ context, state, machine });
+  const turnOf = (context: Context<MemberMessage>, state: RaftState): RaftTurn => {
+    narrateTurn(context, state);
+    return { context, state, machine };
+  };
   const member: Actor<MemberState, MemberMessage, RaftParameters> = {
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
     messages: combineMessages('raft', raftMessages, upgradeMessages),

@@ -15,7 +15,9 @@ import { newReplica, type MachineReplica } from './replica.js';
 import { inputOf, isCall } from './requests.js';
 
 /** The result of `stateMachine`. Pass it to `raftMember` and to `raftClient`. */
-export interface TypedMachine<C = unknown, Q = unknown> extends AnyStateMachine {
+export interface TypedMachine<C = unknown, Q = unknown, State = unknown> extends AnyStateMachine {
+  /** Carries the type of the state, and is always absent. */
+  readonly stateType?: State;
   readonly commands: C;
   readonly queries: Q;
 }
@@ -29,7 +31,7 @@ export function stateMachine<
   State extends object,
   C extends Commands<State>,
   Q extends Queries<State> = Record<never, never>,
->(definition: MachineDefinition<State, C & Commands<State>, Q & Queries<State>>): TypedMachine<C, Q> {
+>(definition: MachineDefinition<State, C & Commands<State>, Q & Queries<State>>): TypedMachine<C, Q, State> {
   const given = definition as AnyDefinition;
   const problem = validateDefinition(given);
   if (problem !== undefined) throw new TypeError(`stateMachine: ${problem}`);

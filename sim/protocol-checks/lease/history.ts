@@ -30,9 +30,7 @@ export function transactionsOnce(): Monitor {
       changed.set(cause, revision);
       return before === revision ? undefined : `"${cause}" took effect twice: in revisions ${before} and ${revision}`;
     }
-    const { requestId, recovered, error, logIndex = 0 } = observation;
-    // The store does not remember an invalid request, so it rejects each copy anew.
-    if (error === 'invalid') return undefined;
+    const { requestId, recovered, logIndex = 0 } = observation;
     const first = applied.get(requestId);
     if (first === undefined) return void applied.set(requestId, logIndex);
     // Seeing a transaction again is fine if it is the same log entry: either another replica applied it at the same

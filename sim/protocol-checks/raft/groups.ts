@@ -1,7 +1,7 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import { append } from '../../../runtime/collections/lists.js';
 import type { RaftObservation } from '../../../runtime/observations/raft.js';
-import { Groups } from '../groups.js';
+import { Groups, type Assumption } from '../groups.js';
 import { RAFT_ACTOR } from '../watching.js';
 import { configuredNodes, RaftMembers } from './members.js';
 import {
@@ -39,6 +39,10 @@ export const RAFT_CHECKS = Object.freeze({
   'leader-commits-own-term': leaderCommitsOwnTerm,
   'committed-is-on-majority': committedIsOnMajority,
 });
+
+export const RAFT_ASSUMPTIONS = Object.freeze({
+  'state-machine-safety': ['same-results'],
+} satisfies Partial<Record<keyof typeof RAFT_CHECKS, readonly Assumption[]>>);
 
 export const RAFT_TYPES: readonly RaftObservation['type'][] = Object.freeze([
   'raft-recovered',

@@ -137,7 +137,8 @@ export function stateMachineSafety(): Monitor {
       const log = check(committed, 'have different logs in snapshots', index, hash, node);
       return log ?? check(applied, 'have different states', index, stateHash, node);
     }
-    return check(applied, 'have different states', observation.index, observation.stateHash, node);
+    const differs = check(applied, 'have different states', observation.index, observation.stateHash, node);
+    return differs && `${differs}; a command's result may depend on a value from outside its state and input`;
   });
 }
 

@@ -4,7 +4,7 @@ import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import { assert, AssertionFailure, required } from '../../../runtime/assert.js';
 import { copyPlain, type Message, type Plain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
-import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import { RAFT_ENTRY, type ObservedRecord } from '../../../runtime/actor/observation.js';
 import { CONTINUE_TOKEN, type Disk, type NodePorts } from '../../../runtime/ports.js';
 import { randomStream } from '../../../runtime/random.js';
 import { writeAheadLog } from '../../../runtime/storage/index.js';
@@ -468,7 +468,8 @@ export class NodeHost {
 
   private observe(made: ObservedRecord): void {
     this.busyInstant.released++;
-    this.storageChecker.observed(made.actor, made.step);
+    // A committed command is durable on a majority, whatever this node's disk holds.
+    if (!(RAFT_ENTRY in made.observation)) this.storageChecker.observed(made.actor, made.step);
     this.world.observe(this.index, this.recorder.observation(made));
   }
 

@@ -1,3 +1,4 @@
+import { OBSERVE } from '../../../runtime/actor/turn.js';
 import { snapshotOf } from './snapshot.js';
 
 type Method = (...args: unknown[]) => unknown;
@@ -65,12 +66,13 @@ export class ContextTape {
     const proxies = this.proxies.get(port)!;
     const known = proxies.get(context);
     if (known !== undefined) return known;
-    const members = new Map<string, () => unknown>();
+    const members = new Map<string | symbol, () => unknown>();
     const get = (_target: object, key: string | symbol): unknown => {
-      if (typeof key === 'symbol') return undefined;
+      if (typeof key === 'symbol' && key !== OBSERVE) return undefined;
+      const name = typeof key === 'symbol' ? 'observe' : key;
       let member = members.get(key);
       if (member === undefined)
-        members.set(key, (member = this.member(context, key, port === '' ? key : `${port}.${key}`)));
+        members.set(key, (member = this.member(context, key, port === '' ? name : `${port}.${name}`)));
       return member();
     };
     const proxy = new Proxy({}, { get });
@@ -78,7 +80,7 @@ export class ContextTape {
     return proxy;
   }
 
-  private member(context: object, key: string, name: string): () => unknown {
+  private member(context: object, key: string | symbol, name: string): () => unknown {
     const read = (): unknown => Reflect.get(context, key);
     const own = read();
     if (typeof own !== 'function') return () => this.resultOf(name, read);
