@@ -120,7 +120,7 @@ export interface DurableContext<Signals = AnySignals> {
    * ```ts
    * const charge = await run.step('charge', ({ idempotencyKey }) => payments.charge(order, idempotencyKey), {
    *   retry: { maxAttempts: 10, never: ['CardDeclined'] },
-   *   undo: () => payments.refund(order.id),
+   *   undo: (_charge, { idempotencyKey }) => payments.refund(order.id, idempotencyKey),
    * });
    * ```
    */

@@ -4,8 +4,8 @@ export const sendMail = async (
   _options?: { signal: AbortSignal },
 ): Promise<string> => 'm1';
 export const payments = {
-  charge: async (_cents: number, _options: { idempotencyKey: string }): Promise<string> => 'c1',
-  refund: async (_chargeId: string): Promise<void> => undefined,
+  charge: async (_cents: number, _options: { orderId?: string; idempotencyKey: string }): Promise<string> => 'c1',
+  refund: async (_options: { orderId: string; idempotencyKey: string }): Promise<void> => undefined,
 };
 export const reports = {
   get: async (_id: string): Promise<{ status: string; url: string }> => ({ status: 'ready', url: 'report.csv' }),
