@@ -39,7 +39,7 @@ export type Isolation = 'copy' | 'freeze' | 'share';
 export type Making = (actor: AnyAddress, timer?: string) => void;
 
 /** The method of the runtime's own context that reports a warning. It is not part of the public `Context`. */
-const WARN = Symbol('warn');
+export const WARN = Symbol('warn');
 /** The method behind `observeBeforeDurable`. It is not part of the public `Context`. */
 export const OBSERVE = Symbol('observe');
 

@@ -1,4 +1,4 @@
-import { OBSERVE } from '../../../runtime/actor/turn.js';
+import { OBSERVE, WARN } from '../../../runtime/actor/turn.js';
 import { snapshotOf } from './snapshot.js';
 
 type Method = (...args: unknown[]) => unknown;
@@ -12,6 +12,12 @@ export type CallListener = (name: string, args: readonly unknown[], result: unkn
 
 /** The context properties that are objects with their own methods. */
 const PORTS: ReadonlySet<string> = new Set(['storage', 'calendar', 'random']);
+
+/** The methods that Orrery's own actors call by a symbol, and that can change a run's verdict. */
+const RUNTIME_METHODS: ReadonlyMap<symbol, string> = new Map([
+  [OBSERVE, 'observe'],
+  [WARN, 'warn'],
+]);
 
 class Thrown {
   constructor(readonly error: unknown) {}
@@ -68,8 +74,8 @@ export class ContextTape {
     if (known !== undefined) return known;
     const members = new Map<string | symbol, () => unknown>();
     const get = (_target: object, key: string | symbol): unknown => {
-      if (typeof key === 'symbol' && key !== OBSERVE) return undefined;
-      const name = typeof key === 'symbol' ? 'observe' : key;
+      const name = typeof key === 'symbol' ? RUNTIME_METHODS.get(key) : key;
+      if (name === undefined) return undefined;
       let member = members.get(key);
       if (member === undefined)
         members.set(key, (member = this.member(context, key, port === '' ? name : `${port}.${name}`)));

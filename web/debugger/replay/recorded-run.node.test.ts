@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { triedSeeds } from '../../../sim/hunt/tried-seeds.fixture.js';
 import { BUILT_IN_NAMES, builtInReference } from '../../../props/built-in-scenarios.js';
+import { warnOfBug } from '../../../runtime/actor/turn.js';
 import { actor, messages, t, type Context } from '../../../runtime/index.js';
 import { createCalendar } from '../../../runtime/node/calendar.js';
 import { TurnCapture } from '../../../sim/explanation/index.js';
@@ -192,4 +193,13 @@ describe('a restart', () => {
       ]);
     },
   );
+});
+
+it('a recorded run fails at a bug that an actor warns of, such as replicas that differ', () => {
+  const definition = actor(messages('suspicious', { go: {} }), {
+    init: () => null,
+    on: { go: (context) => warnOfBug(context, 'differs', 'the replicas differ') },
+  });
+  const { summary } = record({ ...burst(), programs: { node: () => [{ name: 'x', definition, params: null }] } });
+  expect(summary).toContain('the replicas differ');
 });
