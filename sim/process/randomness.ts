@@ -20,7 +20,7 @@ export class Randomness {
   }
 
   /** `Math.random`. */
-  readonly fraction = (): number => fractionOf(this.forMath);
+  readonly fraction = (): number => fractionOf(this.forMath, 'Math.random()');
 
   /** `crypto.randomFillSync`. `offset` and `count` are in elements. */
   readonly fill = <T extends Fillable>(target: T, offset = 0, count?: number): T => {
@@ -50,7 +50,7 @@ export class Randomness {
   integer(min: number, max: number): number {
     if (!Number.isSafeInteger(min) || !Number.isSafeInteger(max)) throw invalidType('max', 'safe integer', max);
     if (max <= min) throw outOfRange('max');
-    return min + Math.floor(fractionOf(this.forCrypto) * (max - min));
+    return min + Math.floor(fractionOf(this.forCrypto, 'crypto.randomInt()') * (max - min));
   }
 
   readonly uuid = (): string => formatUuid(this.bytes(16), 4);
@@ -77,8 +77,8 @@ function formatUuid(bytes: Buffer, version: 4 | 7): string {
 }
 
 /** A number from 0 up to, but not including, 1, with 53 random bits. */
-function fractionOf(random: Random): number {
-  tripGuard('drawing a random number', RANDOM);
+function fractionOf(random: Random, call: string): number {
+  tripGuard(call, RANDOM);
   return ((random.uint32() >>> 11) * WORD_RANGE + random.uint32()) / (0x20_0000 * WORD_RANGE);
 }
 

@@ -132,7 +132,7 @@ function run(program: string, nodes = ['n1'], options = {}, scenarioFields = {})
 describe('a run fails', () => {
   test.each([
     ['Date.now()', 'reading the clock'],
-    ['Math.random()', 'drawing a random number'],
+    ['Math.random()', 'Math.random()'],
     ['randomUUID()', 'drawing random bytes'],
     ['void setTimeout(() => {}, 5)', 'setTimeout(5)'],
     ['void Promise.resolve()', 'a promise'],
