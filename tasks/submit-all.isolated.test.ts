@@ -37,7 +37,7 @@ test('if the iterable throws, the error reports the submissions that were in fli
   }
   const submit = async (id: string): Promise<Run<unknown>> => {
     if (id !== 'late') throw new SchedulerUnavailable('no response', id === 'lost');
-    return new Promise((resolve) => setImmediate(resolve, { id }));
+    return new Promise((resolve) => setImmediate(resolve, { id } as Run<unknown>));
   };
   await expect(submitRuns(inputs(), submit, WEB_CLOCK)).rejects.toMatchObject({
     runs: [{ id: 'late' }, undefined, undefined],
