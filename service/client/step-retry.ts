@@ -16,19 +16,14 @@ import {
   storedValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
-import {
-  hasUsedKey,
-  listOf,
-  NAME_IN_REPEAT,
-  resumedCompensationId,
-  whyUnconfirmed,
-} from '../../scheduler/retries/index.js';
+import { hasUsedKey, listOf, resumedCompensationId, whyUnconfirmed } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { firstOf, readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { inAppends, isFailure, isWork, type Earlier, type JournalRecord } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { signalKeysOf, type RetriedJournal } from '../journal/retried-signals.js';
+import { describeObstacles, SAME_SIGNALS, SAME_VALUES, type Obstacle } from '../journal/retry-obstacles.js';
 import { mapInBatches } from './map-in-batches.js';
 import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
 import type { PreviewedStep } from './retry-preview.js';
@@ -37,8 +32,6 @@ import type { PreviewedStep } from './retry-preview.js';
 
 /** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
 const PATH_SEPARATOR = ' > ';
-/** In `repeat`, this sets `CutOptions.keepsValues`. */
-const SAME_VALUES = 'same:values';
 
 export type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
 
@@ -74,8 +67,7 @@ interface Plan {
   /** A parent precedes its children. */
   readonly journals: readonly [Journal, ...Journal[]];
   readonly steps: readonly PreviewedStep[];
-  /** The calls and unread signals that forbid the retry. */
-  readonly obstacles: readonly { readonly name: string; readonly cause: 'effect' | 'signal' | 'draw' }[];
+  readonly obstacles: readonly Obstacle[];
   /** The paths of the steps and children that may have had an effect, and keep their results or keys. */
   readonly kept: readonly string[];
   readonly hasUndone: boolean;
@@ -94,8 +86,10 @@ interface Child {
 
 class JournalCopy {
   readonly #repeat: ReadonlySet<string>;
-  /** The names that `repeat` may have. */
-  readonly #known = new Set([SAME_VALUES]);
+  /** The calls and unread signals in `repeat`. */
+  readonly #named: ReadonlySet<string>;
+  /** The names that those may have. */
+  readonly #known = new Set<string>();
 
   constructor(
     private readonly ask: AskScheduler,
@@ -103,6 +97,7 @@ class JournalCopy {
     private readonly request: RetryRequest,
   ) {
     this.#repeat = new Set(request.repeat);
+    this.#named = this.#repeat.difference(new Set([SAME_VALUES, SAME_SIGNALS]));
   }
 
   async prepare(run: RunRecord, isDryRun: boolean): Promise<readonly PreviewedStep[]> {
@@ -111,14 +106,13 @@ class JournalCopy {
       return [];
     }
     const { journals, steps, obstacles, kept } = await this.#plan(run, this.retryId, []);
-    const unknown = [...this.#repeat.difference(this.#known)];
+    const unknown = [...this.#named.difference(this.#known)];
     if (unknown.length > 0)
       throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
     if (obstacles.length > 0) throw new NotPrepared(describeObstacles(obstacles));
     await this.#requireSameRetry(journals[0]);
     if (isDryRun) return steps;
-    const repeat = [...this.#repeat].filter((name) => name !== SAME_VALUES);
-    const unconfirmed = whyUnconfirmed({ ...this.request, repeat }, kept);
+    const unconfirmed = whyUnconfirmed({ ...this.request, repeat: [...this.#named] }, kept);
     if (unconfirmed !== undefined) throw new NotPrepared(unconfirmed);
     // The first append is never overwritten, so it decides which request may write the rest.
     await this.#copy(this.retryId, { records: inAppends(journals[0].records)[0] ?? [] });
@@ -159,7 +153,7 @@ class JournalCopy {
 
   async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
     const old = await this.#read(run);
-    const failed = failedRunOf(run, old, this.#repeat.size > 0);
+    const failed = failedRunOf(run, old, this.#named.size > 0);
     const nameOf = (id: string): string => [...parents, id].join(PATH_SEPARATOR);
     const isNamed = ({ id }: Call): boolean => this.#repeat.has(nameOf(id));
     const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
@@ -174,7 +168,8 @@ class JournalCopy {
       children.keys().filter((id) => children.get(id)?.plan?.hasUndone && !failed.onlyReplays),
     );
     const named = new Set(failed.calls.filter(isNamed).map(({ id }) => id));
-    const cut = cutOf(failed, { named, partlyUndone, keepsValues: this.#repeat.has(SAME_VALUES) });
+    const [keepsValues, keepsSignals] = [this.#repeat.has(SAME_VALUES), this.#repeat.has(SAME_SIGNALS)];
+    const cut = cutOf(failed, { named, partlyUndone, keepsValues, keepsSignals });
     const continuing = new Map<string, Plan>();
     const earlier = cut.steps.map((step): Earlier => {
       const { link, plan, refusal } = (step.child && !step.outcome && children.get(step.id)) || {};
@@ -207,12 +202,7 @@ class JournalCopy {
         ...staleNames.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
       ],
       obstacles: [
-        ...cut.obstacles
-          .filter(hasEffectLeft)
-          .map(
-            ({ id, kind, followsDraw }) =>
-              ({ name: nameOf(id), cause: followsDraw ? 'draw' : kind === 'signal' ? kind : 'effect' }) as const,
-          ),
+        ...cut.obstacles.filter(hasEffectLeft).map(({ id, cause }) => ({ name: nameOf(id), cause })),
         ...staleNames.map((id) => ({ name: nameOf(id), cause: 'signal' }) as const),
         ...inner.flatMap((plan) => plan.obstacles),
       ].filter(({ name }) => !this.#repeat.has(name)),
@@ -415,19 +405,6 @@ function mayBeHalfUndone(
     return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
   };
   return stop.owesUndo === true || records.some(mayOwe);
-}
-
-const LATE = 'came after the failure or after a compensated step';
-const OBSTACLES = {
-  effect: `${LATE}, and may have had an effect that was not undone; ${NAME_IN_REPEAT}`,
-  signal: `${LATE}, and a signal from that time may be about work that was undone. Name each such signal in repeat, and send it again to the new run if it still applies. It can have the same key`,
-  draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. Otherwise name these in repeat, which runs them again with a new value and new keys`,
-} as const;
-
-function describeObstacles(obstacles: Plan['obstacles']): string {
-  return [...Map.groupBy(obstacles, ({ cause }) => cause)]
-    .map(([cause, some]) => `${listOf(some.map(({ name }) => name))} ${OBSTACLES[cause]}`)
-    .join('. ');
 }
 
 function lost(runId: string): NotPrepared {

@@ -1,6 +1,7 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
+import type { Obstacle } from './retry-obstacles.js';
 
 /*
  * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
@@ -13,6 +14,8 @@ import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './record
  *
  * A service may use a random value as a key, and any later call may have seen that value. So the retry draws it again
  * if work after it was undone. That changes an outcome too, so the cut moves back to the draw.
+ *
+ * A signal may report a payment, which has no `undo` of its own. So any undone work may have reversed it.
  */
 
 export interface Cut {
@@ -22,8 +25,8 @@ export interface Cut {
   readonly startsOver: boolean;
   /** What the retry knows about each call of the failed run, in the same order. */
   readonly steps: readonly Earlier[];
-  /** The calls that forbid the retry. `followsDraw` means that only a random value has put the call after the cut. */
-  readonly obstacles: readonly (Call & { readonly followsDraw: boolean })[];
+  /** The calls that forbid the retry. */
+  readonly obstacles: readonly (Call & { readonly cause: Obstacle['cause'] })[];
 }
 
 export interface CutOptions {
@@ -33,9 +36,11 @@ export interface CutOptions {
   readonly partlyUndone?: ReadonlySet<string>;
   /** The operator has confirmed that undone work needs no new random value, if kept work may have used the old one. */
   readonly keepsValues?: boolean;
+  /** The operator has confirmed that undone work has not reversed what the earlier signals report. */
+  readonly keepsSignals?: boolean;
 }
 
-export function cutOf(run: FailedRun, { named, partlyUndone, keepsValues = false }: CutOptions = {}): Cut {
+export function cutOf(run: FailedRun, { named, partlyUndone, keepsValues, keepsSignals }: CutOptions = {}): Cut {
   const { calls, failed, failureTurn, caughtTurn } = run;
   const isUndone = (call: Call): boolean => call.isUndone === true || named?.has(call.id) === true;
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isUndone).map((call) => call.turn)));
@@ -83,19 +88,20 @@ export function cutOf(run: FailedRun, { named, partlyUndone, keepsValues = false
   });
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
   const undoneFrom = firstOf(calls.filter((call) => isWork(call) && isUndone(call)).map((call) => call.calledIn));
-  const isLost = (call: Call): boolean =>
-    call.kind === 'signal' ? !isKept(call) || (call.turn ?? 0) > undoneFrom : !isBefore(call);
-  const obstacles = calls
-    .filter((call) => isLost(call) && !isUndone(call) && mayHaveEffect(call))
-    .map((call) => ({ ...call, followsDraw: precedesOutcome(call) && !isBefore(call) }));
+  const causeOf = (call: Call): Obstacle['cause'] | undefined => {
+    if (precedesOutcome(call) && !isBefore(call)) return 'draw';
+    if (call.kind !== 'signal') return isBefore(call) ? undefined : 'effect';
+    if (!isKept(call) || (call.turn ?? 0) > undoneFrom) return 'signal';
+    return undoneUntil >= 0 && !keepsSignals ? 'earlySignal' : undefined;
+  };
+  const obstacles = calls.flatMap((call) => {
+    const cause = !isUndone(call) && mayHaveEffect(call) && causeOf(call);
+    return cause ? { ...call, cause } : [];
+  });
   const drawn = [...run.renumbered].filter(([, own]) => own < Math.min(turn, drawTurn));
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
-  return {
-    replayed,
-    startsOver: undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed),
-    steps,
-    obstacles,
-  };
+  const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed);
+  return { replayed, startsOver, steps, obstacles };
 }
 
 /** Returns a test for the calls that the function made before it got the outcome of the turn `cut`. */

@@ -299,7 +299,10 @@ async function retried(program: Program, services: Services): Promise<string> {
       if (!(end instanceof Error)) return (services.relyOn(end), 'succeeded');
       expect(end).toMatchObject({ state: 'FAILED' });
       if (++services.round === ROUNDS) return end.message;
-      const next = await run.retry({ fromFailedStep: true }).catch((refusal: Error) => refusal);
+      // No generated work reverses a review, so the retry may keep the earlier ones.
+      const next = await run
+        .retry({ fromFailedStep: true, repeat: ['same:signals'] })
+        .catch((refusal: Error) => refusal);
       if (next instanceof Error)
         return (expect(next.message).toMatch(/came after the failure|run\.uuid\(\)/), next.message);
       run = next;

@@ -35,14 +35,14 @@ describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with
     const { failIn, submit } = await openShop(options);
     const undoing = await (await failIn('charge', 'undo reserve')).retry();
     await expect(undoing.result()).rejects.toThrow('failed');
-    const retry = await undoing.retry();
+    const retry = await undoing.retry({ repeat: ['same:signals'] });
     await submit();
     expect(await retry.result()).toEqual(['c', 'e1']);
   });
 
   test.each(['submit', 'signal'] as const)('%s() delivers a signal again if its wait is repeated', async (method) => {
     const shop = await openShop(options);
-    const retry = await (await shop.failIn('ship')).retry({ repeat: ['approved'] });
+    const retry = await (await shop.failIn('ship')).retry({ repeat: ['approved', 'same:signals'] });
     for (const send of [shop[method], shop[method], shop.coupon]) await send();
     expect(await retry.result()).toEqual(['c', 'e1']);
   });
@@ -154,7 +154,8 @@ describe('of many signals, a retry accepts again only those that it lacks', () =
     await sendAll();
     await expect(first.result()).rejects.toThrow('book is down');
     down.clear();
-    const retry = await first.retry({ repeat: ['late', ...range(2, 61).map((count) => `late#${count}`)] });
+    const late = ['late', ...range(2, 61).map((count) => `late#${count}`)];
+    const retry = await first.retry({ repeat: [...late, 'same:signals'] });
     await sendAll();
     expect(await retry.result()).toEqual(range(0, 63));
   });

@@ -105,12 +105,13 @@ export class Calls {
   /**
    * Returns the id of the new run. A retry can be refused because the failed run left signals unread, and the error
    * then names them as `unread:…`. No generated wait needs those signals, so a second try lists them in `repeat`.
-   * It does the same with `same:values`, because no generated step takes a random value as its key.
+   * It does the same with `same:values`, because no generated step takes a random value as its key, and with
+   * `same:signals`, because a generated `undo` reverses only its own step.
    */
   async retry(runId: string, fromFailedStep: boolean): Promise<string> {
     const run = this.client.run(runId);
     const next = await run.retry({ fromFailedStep }).catch((error: unknown) => {
-      const repeat = String(error).match(/(?<=")(unread:[^"]+|same:values)/g);
+      const repeat = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g);
       if (repeat === null) throw error;
       return run.retry({ fromFailedStep, repeat, keepOthers: true });
     });

@@ -36,8 +36,8 @@ export const stepRetries = durableCases({
     rounds: [
       { broken: ['c'], calls: 'a b c -b' },
       REFUSED,
-      { broken: ['c'], calls: 'b2 c2 -b2', options: { repeat: ['same:values'] } },
-      { broken: ['b'], calls: 'b3', options: { repeat: ['same:values'] } },
+      { broken: ['c'], calls: 'b2 c2 -b2', options: { repeat: ['same:values', 'same:signals'] } },
+      { broken: ['b'], calls: 'b3', options: { repeat: ['same:values', 'same:signals'] } },
       { calls: 'b3 c3' },
       REFUSED,
     ],

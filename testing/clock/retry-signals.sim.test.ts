@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import type { DurableContext } from '../../tasks/index.js';
+import { open } from './retry-from-step.fixture.js';
+
+/** Takes a payment by webhook, and fails to ship after `middle`. */
+async function failedOrder(middle: 'undo' | 'step, undo' | 'child with undo' | 'refund in catch' | 'step') {
+  const setup = await open();
+  const { scheduler, down, step, undoable } = setup;
+  const ship = async (run: DurableContext): Promise<string> => {
+    if (middle.startsWith('step')) await step(run, 'check');
+    if (middle.endsWith('undo')) await undoable(run, 'record');
+    return step(run, 'ship').catch(async (error: unknown) => {
+      if (middle === 'refund in catch') await step(run, 'refund');
+      throw error;
+    });
+  };
+  const child = scheduler.durable('ship', (_input: null, run) => ship(run));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const payment = await run.waitFor('paid');
+    await (middle === 'child with undo' ? run.call('ship', child, null) : ship(run));
+    return payment;
+  });
+  down.add('ship');
+  const failed = await order.submitWithSignal(null, { name: 'paid', payload: 'first' }, { key: 'k' });
+  await expect(failed.result()).rejects.toThrow('ship is down');
+  down.clear();
+  return { scheduler, failed };
+}
+
+test.each(['undo', 'step, undo', 'child with undo', 'refund in catch'] as const)(
+  'a retry keeps a signal that may have been refunded only if asked to: %s',
+  async (middle) => {
+    const { failed } = await failedOrder(middle);
+    const repeat = middle === 'refund in catch' ? ['refund'] : [];
+    await expect(failed.retry({ repeat, keepOthers: true })).rejects.toThrow(/"paid" came before.*"same:signals"/);
+    expect(await (await failed.retry({ repeat: [...repeat, 'same:signals'] })).result()).toBe('first');
+  },
+);
+
+test('a retry waits again for a refunded payment that it names', async () => {
+  const { failed } = await failedOrder('undo');
+  const retry = await failed.retry({ repeat: ['paid'] });
+  await retry.signal('paid', 'second');
+  expect(await retry.result()).toBe('second');
+});
+
+test('a retry keeps a signal if nothing was undone', async () => {
+  const { failed } = await failedOrder('step');
+  expect(await (await failed.retry()).result()).toBe('first');
+});
