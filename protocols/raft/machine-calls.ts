@@ -150,16 +150,18 @@ export function checkMachine(machine: AnyStateMachine): void {
   if (machine.toImage === undefined) imageOf(machine, machine.init());
 }
 
-/** What a `stateMachine` adds to `inParts`, because its state can be large whatever its log and last snapshot are. */
+/** What Raft needs in order to do a `stateMachine`'s work in short turns. Its state can be large whatever its log and last snapshot are. */
 export interface InSteps<State> {
   /** Whether one turn is enough for a snapshot. */
   isSmall(state: State): boolean;
   /** Like `ofImage`, but the state is ready only once `continueRestoring` has returned true. */
   startRestoring(image: Plain): State;
   continueRestoring(state: State): boolean;
+  /** Names a slow command in a warning. Returns undefined for the machine's own entries. */
+  nameOf(command: Plain): string | undefined;
 }
 
-export const IN_STEPS = Symbol('snapshots in steps');
+export const IN_STEPS = Symbol('work in steps');
 
 export function stepsOf(machine: AnyStateMachine): InSteps<unknown> | undefined {
   return (machine as { readonly [IN_STEPS]?: InSteps<unknown> })[IN_STEPS];

@@ -190,6 +190,7 @@ const timers = {
   'heartbeat-due': {},
   'introductions-due': {},
   'snapshot-due': {},
+  'apply-due': {},
 };
 
 /** All messages that a Raft actor accepts. */

@@ -26,7 +26,8 @@ import { narrateDurable, narrateReceipt, narrateStart, narrateTurn } from './nar
 import { raftParameters, type RaftParameters } from './parameters.js';
 import { onForwardAnswered, onForwardTimedOut, onPropose, onRegisterSession } from './proposals.js';
 import { honourLeaseAfterRestart } from './reads/lease.js';
-import { onRead, onReadIndex, onReadIndexConfirmed } from './reads/reads.js';
+import { answerAppliedReads, onRead, onReadIndex, onReadIndexConfirmed } from './reads/reads.js';
+import { applyCommitted } from './replication/commit.js';
 import {
   onAppendAccepted,
   onAppendEntries,
@@ -86,6 +87,11 @@ function raftActor(machine: AnyStateMachine): RaftActor {
         const turn = turnOf(context, state);
         onSnapshotDue(turn);
         continueInstalling(turn);
+      },
+      'apply-due'(context, state) {
+        const turn = turnOf(context, state);
+        applyCommitted(turn);
+        answerAppliedReads(turn);
       },
       'election-due': (context, state) => onElectionDue(turnOf(context, state)),
       'timeout-now': (context, state, message) => onTimeoutNow(turnOf(context, state), message),

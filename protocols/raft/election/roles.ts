@@ -120,7 +120,7 @@ export function becomeLeader(turn: RaftTurn): void {
   setFollowers(state.progress, state.peers, lastIndex(state.log) + 1, context.nowMs());
   observeRaft(context, { type: 'raft-became-leader', term: state.term, lastIndex: lastIndex(state.log) });
   state.uncommittedBytes = 0;
-  for (let index = state.commit + 1; index <= lastIndex(state.log); index++) {
+  for (let index = state.applied + 1; index <= lastIndex(state.log); index++) {
     state.uncommittedBytes += requestBytesAt(state.log, index);
     const { requestId } = entryAt(state.log, index);
     if (requestId !== '') state.proposals.set(requestId, []);

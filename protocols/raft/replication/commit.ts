@@ -2,11 +2,11 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert, AssertionFailure } from '../../../runtime/assert.js';
 import type { ReplyTo } from '../../../runtime/actor/context.js';
 import { RAFT_ENTRY, type Observation } from '../../../runtime/actor/observation.js';
-import { observeBeforeDurable } from '../../../runtime/actor/turn.js';
+import { observeBeforeDurable, warn } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { entryAt, lastIndex, prefixHashAt, requestBytesAt, termAt, type LogEntry } from '../log/log.js';
-import { applyCommand, showCommand, inputHashOf, OBSERVED, storedResult } from '../machine-calls.js';
+import { applyCommand, showCommand, inputHashOf, OBSERVED, stepsOf, storedResult } from '../machine-calls.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { configurationIndex } from '../configuration/active.js';
@@ -66,19 +66,53 @@ export function commitUpTo(turn: RaftTurn, index: number): void {
   if (index <= state.commit) return;
   if (!(index <= lastIndex(state.log)))
     throw new AssertionFailure(`commit ${index} is beyond the end of the log ${lastIndex(state.log)}`);
+  const isStepDue = state.applied < state.commit;
   state.commit = index;
   observeRaft(context, { type: 'raft-committed', index, term: state.term, hash: prefixHashAt(state.log, index) });
-  applyCommitted(turn);
+  if (!isStepDue) applyCommitted(turn);
 }
 
-function applyCommitted(turn: RaftTurn): void {
+/** The limits of one step of applying. Turns take no time in the simulator, so only the number of entries ends a step there. */
+const STEP_MS = 50;
+const STEP_ENTRIES = 1000;
+const STEP_PAUSE_MS = 1;
+/** The default election timeout. */
+const SLOW_COMMAND_MS = 1000;
+
+/**
+ * Returns a function to call after each entry, which says whether the step is over. Only a `stateMachine` has steps,
+ * because its commands can take any time. A member that replayed its log in one turn would not respond meanwhile.
+ */
+function startStep({ context, machine }: RaftTurn): ((entry: LogEntry) => boolean) | undefined {
+  const steps = stepsOf(machine);
+  if (steps === undefined) return undefined;
+  const startMs = context.nowMs();
+  let [previousMs, count] = [startMs, 0];
+  return ({ command }) => {
+    const nowMs = context.nowMs();
+    const tookMs = Math.round(nowMs - previousMs);
+    const name = tookMs < SLOW_COMMAND_MS ? undefined : steps.nameOf(command);
+    if (name !== undefined) {
+      const warning = `the command ${name} blocked this member for ${tookMs} ms, which can cause an election; make it visit fewer objects`;
+      warn(context, `slow-${name}`, warning);
+    }
+    previousMs = nowMs;
+    return ++count >= STEP_ENTRIES || nowMs - startMs >= STEP_MS;
+  };
+}
+
+/** Applies committed entries. If some are left after one step, it sets the timer `apply-due`. */
+export function applyCommitted(turn: RaftTurn, { inOneTurn = false } = {}): void {
   const { context, state } = turn;
+  if (state.applied === state.commit) return;
+  const endsStep = inOneTurn ? undefined : startStep(turn);
   const notices: Plain[] = [];
   const answers: { readonly replyTo: ReplyTo; readonly answer: RaftMessageOf<'proposed' | 'propose-failed'> }[] = [];
-  while (state.applied < state.commit) {
+  for (let isOver = false; !isOver && state.applied < state.commit;) {
     const index = state.applied + 1;
     const entry = entryAt(state.log, index);
     const outcome = applyEntry(turn, entry, index, notices);
+    isOver = endsStep?.(entry) === true;
     state.applied = index;
     state.originals.delete(index);
     state.appliedBytes += requestBytesAt(state.log, index);
@@ -90,10 +124,11 @@ function applyCommitted(turn: RaftTurn): void {
     const answer = answerOf(turn, requestId, outcome);
     for (const replyTo of waiting) answers.push({ replyTo, answer });
   }
+  if (state.applied < state.commit) context.setTimer('apply', STEP_PAUSE_MS, { type: 'apply-due' });
   const { role, uncommittedBytes } = state;
   assert(
-    role !== 'leader' || state.commit < lastIndex(state.log) || uncommittedBytes === 0,
-    'uncommittedBytes must be 0 when the whole log is committed',
+    role !== 'leader' || state.applied < lastIndex(state.log) || uncommittedBytes === 0,
+    'uncommittedBytes must be 0 when the whole log is applied',
   );
   observeRaft(context, { type: 'raft-applied', index: state.applied, stateHash: state.replica.stateHash });
   const applied = { type: 'raft-applied', index: state.applied, notices } as const;

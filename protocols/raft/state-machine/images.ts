@@ -5,6 +5,7 @@ import { signatureOf, type AnyDefinition, type Signature } from './definition.js
 import { continueReading, encodeSlices, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
 import { FOREIGN, isProvisional, migrated, newReplica, type MachineReplica } from './replica.js';
+import { isCall } from './requests.js';
 import { isComplete, nextSlice, startSlices } from './slice-writer.js';
 
 /** The image before `VERSION_15`, which release 0.5.0 reads and writes. */
@@ -56,6 +57,7 @@ export function imageMethodsOf(definition: AnyDefinition): ImageMethods {
       },
       startRestoring: (image) => startRestoring(definition, image),
       continueRestoring: (replica) => continueRestoring(definition, replica, SLICES_PER_RESTORING_STEP),
+      nameOf: (command) => (isCall(command) ? command.name : undefined),
     },
   };
 }

@@ -6,13 +6,13 @@ import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
 import { mostUpToDate } from '../election/transfer.js';
 import type { RaftActor } from '../raft.js';
-import { lastIndex } from '../log/log.js';
+import { lastIndex, termAt } from '../log/log.js';
 import type { AnyStateMachine } from '../machine.js';
 import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';
 import { narrateTurn } from '../narration/narration.js';
 import type { RaftParameters } from '../parameters.js';
 import { findLateRequest } from '../proposals.js';
-import { hasCommittedInTerm } from '../replication/commit.js';
+import { applyCommitted } from '../replication/commit.js';
 import { abandonBackgroundSnapshot } from '../snapshots/background.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
@@ -196,7 +196,9 @@ function findRefusal(
   const { name, after } = command;
   const { agreed, hasVersion15 } = replicaOfMember(state);
   const unavailable = (detail: string): Refusal => ({ error: 'unavailable', detail });
-  if (!hasCommittedInTerm(state) || agreed === null) return unavailable(`${state.self} has just become the leader`);
+  // An entry of an earlier term may still change `agreed`.
+  if (termAt(state.log, state.applied) !== state.term || agreed === null)
+    return unavailable(`${state.self} has just become the leader`);
   if (isVersionDue(turn, upgrade.announcedMs)) return unavailable('the group is switching to cluster version 15');
   if (isUpgradeDue(turn, upgrade, own))
     return unavailable(`the leader is replicating version ${own.version} of the state`);
@@ -215,6 +217,7 @@ function onStopping(turn: RaftTurn, own: Signature): void {
   const { context, state } = turn;
   const successor = state.role === 'leader' ? mostUpToDate(state) : '';
   if (successor !== '') context.send(memberAddress(state, successor), { type: 'timeout-now', term: state.term });
+  applyCommitted(turn, { inOneTurn: true });
   const isNewer = state.applied > (state.snapshot?.head.index ?? 0);
   if (!isNewer || isProvisional(replicaOfMember(state), own.version)) return;
   abandonBackgroundSnapshot(turn);
