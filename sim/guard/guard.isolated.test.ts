@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { randomUUIDv7 } from 'node:crypto';
 import fs, { readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
+import { applyEntry } from '../../protocols/raft/state-machine/applying.js';
+import { newReplica } from '../../protocols/raft/state-machine/replica.js';
 import { threadGuard } from './guard.js';
 
 const guard = threadGuard();
@@ -22,6 +24,12 @@ function inTurn(body: () => unknown): string {
 }
 
 afterEach(() => void guard.takeEscapes());
+
+it("tells a stateMachine's command to use its input, because it has no context", () => {
+  const replica = { ...newReplica(), agreed: {}, hasVersion15: true, data: {} };
+  const message = inTurn(() => applyEntry({ commands: { stamp: () => Date.now() } }, replica, { name: 'stamp' }, 1));
+  expect(message).toContain('pass such values in the input');
+});
 
 describe('the guard', () => {
   const escapes: readonly (readonly [string, () => unknown])[] = [

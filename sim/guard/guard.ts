@@ -1,6 +1,7 @@
 import { promiseHooks } from 'node:v8';
 import type { Calendar } from '../../runtime/ports.js';
 import type { TurnGuard } from '../../runtime/actor/turn-guard.js';
+import { IN_COMMAND } from './remedies.js';
 import { sourceLocationOf } from './source-location.js';
 import { installTraps } from './traps.js';
 
@@ -35,6 +36,9 @@ interface ActiveTurn {
   readonly actor: string;
   readonly step: number;
 }
+
+/** The module that calls a `stateMachine`'s commands and queries. */
+const COMMAND_FRAME = /[\\/]raft[\\/]state-machine[\\/]applying\./;
 
 class Guard implements ThreadGuard {
   private active: ActiveTurn | undefined;
@@ -98,10 +102,12 @@ class Guard implements ThreadGuard {
     const { active } = this;
     // Turn the guard off while creating the error, because building a stack trace can read source map files.
     this.active = undefined;
-    const location = sourceLocationOf(String(new Error('trapped').stack));
+    const stack = String(new Error('trapped').stack);
+    const location = sourceLocationOf(stack);
+    const remedy = COMMAND_FRAME.test(stack) ? IN_COMMAND : instead;
     const where =
       active === undefined ? 'an actor' : `actor ${active.node}/${active.actor} at step ${active.node}:${active.step}`;
-    const error = new NondeterminismError(`${what} in ${where} (${location}); ${instead}`, location, what);
+    const error = new NondeterminismError(`${what} in ${where} (${location}); ${remedy}`, location, what);
     this.listener?.(error.message);
     this.active = active;
     this.pending = error;

@@ -5,3 +5,7 @@ export const RANDOM = 'use context.random(purpose)';
 export const IDENTITY = 'use context.uniqueId()';
 export const IO = 'use context.startWork() or context.storage';
 export const QUEUE = 'send a message to context.self';
+
+/** The functions of a `stateMachine` have no context. */
+export const IN_COMMAND =
+  'a command or query must be synchronous and depend only on the state and its input, so pass such values in the input';
