@@ -17,7 +17,9 @@ type Action = (target: any, key: any, value: any, count: number) => unknown;
 const ANY_OBJECT: readonly Action[] = Object.freeze<Action[]>([
   (target) => [Object.isFrozen(target), Object.isSealed(target), Object.isExtensible(target)],
   (target, _key, _value, count) => (count > 0 ? null : Object.freeze(target)),
-  (target, _key, _value, count) => (count > 0 ? null : Object.seal(target)),
+  // V8 wrongly calls a sealed array without items frozen, but not a proxy of one.
+  (target, _key, _value, count) =>
+    count > 0 || (Array.isArray(target) && !target.some(() => true)) ? null : Object.seal(target),
   (target) => clone(target),
   (target) => JSON.stringify(target),
   (target) => [Array.isArray(target), target instanceof Map, target instanceof Set, target instanceof DATE],

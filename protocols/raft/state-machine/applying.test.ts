@@ -13,7 +13,7 @@ import { anyValue } from '../../../props/values.fixture.js';
 import { sized } from '../../../test-support/long-run.fixture.js';
 import { applyEntry } from './applying.js';
 import { Transaction } from './drafts/transaction.js';
-import { readSlice, valueOf } from './graph.js';
+import { fromGraph, readSlice, toGraph, valueOf } from './graph.js';
 import { newReplica } from './replica.js';
 import { decode, encode } from './requests.js';
 import { isComplete, nextSlice, startSlices } from './slice-writer.js';
@@ -130,6 +130,12 @@ describe('a command', () => {
     apply(replica, (state) => state.a[0]++);
     const [zeros, changed] = [new Uint16Array(2), Uint16Array.of(1, 0)];
     expect([EMPTY, replica.data]).toEqual([zeros, { a: changed, b: changed, c: zeros }]);
+  });
+
+  it('sees a sealed empty array in the same way after a snapshot', () => {
+    const state = Object.seal([]);
+    const isFrozen = (data) => apply(replicaWith(data), (array) => Object.isFrozen(array)).result;
+    expect(isFrozen(fromGraph(toGraph(state, 'state')))).toEqual(isFrozen(state));
   });
 
   it('can store a part of a typed array', () => {

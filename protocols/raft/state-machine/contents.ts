@@ -99,7 +99,9 @@ export function bytesOf(view: ArrayBufferView): Uint8Array {
 
 export function lockOf(object: object): Lock | undefined {
   if (Object.isExtensible(object)) return undefined;
-  if (Object.isFrozen(object)) return 'Frozen';
+  // V8 calls a sealed array without items frozen, although its length can change.
+  const canResize = Array.isArray(object) && Object.getOwnPropertyDescriptor(object, 'length')?.writable === true;
+  if (!canResize && Object.isFrozen(object)) return 'Frozen';
   return Object.isSealed(object) ? 'Sealed' : 'Fixed';
 }
 
