@@ -127,6 +127,13 @@ export function percentile(values: readonly number[], percent: number): number |
   return sorted[Math.min(sorted.length - 1, Math.ceil((percent / 100) * sorted.length) - 1)] ?? sorted[0];
 }
 
+/** The middle value, or the mean of the middle two. Returns undefined if `values` is empty. */
+export function median(values: readonly number[]): number | undefined {
+  const sorted = values.toSorted((a, b) => a - b);
+  const [lower, upper] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
+  return lower === undefined || upper === undefined ? undefined : (lower + upper) / 2;
+}
+
 export function total(samples: readonly Counts[], field: keyof Counts): number {
   return samples.reduce((sum, sample) => sum + sample[field], 0);
 }

@@ -1,4 +1,4 @@
-import { percentile, type Sample } from '../../../web/report/comparison.js';
+import { median, type Sample } from '../../../web/report/comparison.js';
 import { formatDuration, formatNumber } from '../../../terminal/output.js';
 import { required } from '../../required.js';
 
@@ -37,17 +37,18 @@ export function pairsOf(simulated: readonly Sample[], real: readonly Sample[]): 
 export function rowOf(pair: Pair): readonly string[] {
   const format = pair.figure.endsWith('Ms') ? formatDuration : formatNumber;
   const cell = (values: readonly number[]): string => {
-    if (values.length === 0) return 'never occurred';
-    const at = (percent: number): string => format(required(percentile(values, percent), 'a percentile'));
-    return at(0) === at(100) ? at(50) : `${at(50)} (${at(0)} to ${at(100)})`;
+    const middle = median(values);
+    if (middle === undefined) return 'never occurred';
+    const [least, most] = [format(Math.min(...values)), format(Math.max(...values))];
+    return least === most ? least : `${format(middle)} (${least} to ${most})`;
   };
   return [required(NAMES.get(pair.figure), pair.figure), cell(pair.simulated), cell(pair.real), distanceOf(pair)];
 }
 
 /** Describes how far apart the two medians are, as in `x 1.3`. The factor is the larger divided by the smaller. */
 function distanceOf({ simulated, real }: Pair): string {
-  const expected = percentile(simulated, 50);
-  const found = percentile(real, 50);
+  const expected = median(simulated);
+  const found = median(real);
   if (expected === undefined || found === undefined) return '-';
   if (expected === found) return 'equal';
   const factor = Math.max(expected / found, found / expected);

@@ -38,6 +38,9 @@ interface CoordinatorText {
   readonly risk: number;
 }
 
+const LEASE_RECOVERY =
+  "waits until the old leader's 3 s lease has expired; submitted tasks have a lease of their own, which another member may hold";
+
 /** Each string is a sentence without its subject, which is the coordinator's name. */
 export const COORDINATORS: Readonly<Record<CoordinatorName, CoordinatorText>> = Object.freeze({
   raft: {
@@ -47,13 +50,13 @@ export const COORDINATORS: Readonly<Record<CoordinatorName, CoordinatorText>> = 
     risk: 0,
   },
   lease: {
-    recovery: "waits until the old leader's 3 s lease has expired",
+    recovery: LEASE_RECOVERY,
     storage: 'keeps the only copy of each task on one extra node, the store',
     cost: 'stops while the store is down',
     risk: 1,
   },
   etcd: {
-    recovery: "waits until the old leader's 3 s lease has expired",
+    recovery: LEASE_RECOVERY,
     storage: 'keeps each task in etcd, for which one simulated store node stands in',
     cost: 'stops while etcd is down',
     risk: 0,

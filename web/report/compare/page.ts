@@ -15,6 +15,7 @@ const OPEN_SITUATIONS = 2;
 export function comparisonPage(comparison: Comparison): string {
   const { firstSeed, lastSeed, tasksFile, figures } = comparison;
   const intro =
+    'A coordinator decides which member of a cluster leads, and where tasks are stored. ' +
     `A simulated cluster of three members ran <code>${escapeText(tasksFile)}</code> on each coordinator, with the same workload and the same faults. ` +
     `Each situation ran once for each of the seeds ${firstSeed}..${lastSeed}. The leader is the member that fires the schedules.`;
   const body = [
@@ -84,8 +85,11 @@ function outageTables(comparison: Comparison): string {
   );
   const method =
     'Two probes measure the service: a task that a client submits three times a second, and a schedule that fires every second. ' +
-    `A run's sample is the longest time in which one of them did not start. Each cell has ${summary.runsPerCell(comparison)}.`;
-  const ranking = `"<" means that the medians differ by 0.5 s or more, and that the middle halves of at least ${RANKED_FROM_RUNS} runs do not overlap. "=" means no clear difference.`;
+    'An outage is a time in which one of them is more than 0.7 s late. Each simulation, or run, counts with its longest outage. ' +
+    `Each cell has ${summary.runsPerCell(comparison)}. "none" means that no run had an outage, and "-" that the situation does not apply.`;
+  const ranking =
+    `"<" means that the medians differ by 0.5 s or more, and that the ranges from the 25th to the 75th percentile do not overlap. It needs ${RANKED_FROM_RUNS} runs. ` +
+    '"=" means no clear difference. Random faults differ from seed to seed, so they are not ranked.';
   return [
     text(method),
     legend([
@@ -95,7 +99,7 @@ function outageTables(comparison: Comparison): string {
     table(figures, rows, '<th class="order">shortest first</th>'),
     text(summary.STAR_NOTE, 'quiet'),
     text(ranking, 'quiet'),
-    `<details><summary>The same for submitted tasks only</summary>${table(figures, standstills)}</details>`,
+    `<details open><summary>The same for submitted tasks only, if you use no schedules</summary>${table(figures, standstills)}</details>`,
   ].join('');
 }
 
@@ -127,8 +131,10 @@ function harmTable(comparison: Comparison): string {
   const meaning =
     `Totals of ${summary.runsPerCell(comparison)}. Lost: the task was accepted and never ended. ` +
     'Run twice: the cluster recorded two successful attempts. Applied twice: the target of the task accepted its effect twice.';
-  const failures = 'A seed fails if one of its runs breaks a guarantee that the coordinator gives.';
-  return text(meaning) + table(figures, [...rows, ...totals]) + text(`${summary.FENCING_NOTE} ${failures}`, 'quiet');
+  const failures =
+    'A seed fails if one of its runs breaks a guarantee that the coordinator gives. Gossip does not promise to keep every task, or to run it once.';
+  const overall = text('Over all situations:') + table(figures, totals);
+  return text(meaning) + table(figures, rows) + overall + text(`${summary.FENCING_NOTE} ${failures}`, 'quiet');
 }
 
 function tradeOffs(figures: readonly CoordinatorFigures[]): string {
@@ -149,8 +155,7 @@ function timelines({ situations }: Comparison): string {
 function situationPictures({ situation, coordinators }: SituationResult, isOpen: boolean): string {
   const { label, meaning } = SITUATIONS[situation];
   const slowest = coordinators.flatMap((one) => {
-    const longestMs = outageAt(one, 100);
-    const sample = one.samples.find(({ outageMs }) => outageMs === longestMs);
+    const sample = summary.slowestOf(one.samples);
     return sample === undefined ? [] : [{ coordinator: one.coordinator, sample }];
   });
   const toMs = axisEndMs(slowest.map(({ sample }) => sample));
@@ -184,6 +189,8 @@ function repeats(comparison: Comparison): string {
         : `DIFFERENT: <code>${inline}</code> and <code>${threads}</code>`;
     return `<li>${escapeText(scenario)}, seed ${seed}, ${summary.checkedPart(check)}: ${verdict}</li>`;
   });
-  const coverage = `A run's fingerprint is a hash of all its events, and must not depend on the threads. Checked: ${summary.threadCoverage(comparison)}.`;
+  const coverage =
+    'A seed must always give the same events. To check this, Orrery simulates a run again on several threads, and compares hashes of the events. ' +
+    `Checked: ${summary.threadCoverage(comparison)}.`;
   return `${worst.join('')}${text(coverage)}<ul>${checks.join('')}</ul>`;
 }

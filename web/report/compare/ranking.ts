@@ -1,4 +1,10 @@
-import { percentile, type CoordinatorName, type CoordinatorSamples, type SituationResult } from '../comparison.js';
+import {
+  median,
+  percentile,
+  type CoordinatorName,
+  type CoordinatorSamples,
+  type SituationResult,
+} from '../comparison.js';
 
 /** Fewer runs than this rank nothing. */
 export const RANKED_FROM_RUNS = 3;
@@ -7,7 +13,7 @@ const MARGIN_MS = 500;
 
 export function outageAt({ samples }: CoordinatorSamples, percent: number): number {
   const outagesMs = samples.map(({ outageMs }) => outageMs);
-  return percentile(outagesMs, percent) ?? 0;
+  return (percent === 50 ? median(outagesMs) : percentile(outagesMs, percent)) ?? 0;
 }
 
 /** With three runs, this requires that every run of `a` is faster than every run of `b`. */

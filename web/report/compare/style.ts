@@ -10,7 +10,7 @@ table { width: 100%; table-layout: fixed; margin-bottom: 10px; } td, th { vertic
 .median { fill: var(--own); } .range { fill: var(--ink); } td svg { height: 10px; margin-top: 2px; }
 .timeline { width: calc(100% - 84px); margin: 0 14px 0 70px; overflow: visible; font-size: 11px; }
 .term { fill: var(--own, var(--raft)); } .injected { fill: var(--band); opacity: .25; } .start { fill: var(--ink); }
-.outage { fill: var(--bad); opacity: .28; } .length { text-anchor: middle; font-weight: 600; font-size: 10px; }
+.outage { fill: var(--bad); opacity: .28; } .length { text-anchor: middle; font-weight: 600; font-size: 10px; paint-order: stroke; stroke: var(--ground); stroke-width: 3px; }
 figcaption { font-weight: 400; font-size: 13.5px; min-height: 3em; } figcaption b { color: var(--own); }
 details { border-top: 1px solid var(--rule); padding: 8px 0; } summary { cursor: pointer; }
 @media (max-width: 700px) {

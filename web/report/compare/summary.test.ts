@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Comparison, CoordinatorFigures, CoordinatorName, Sample, SituationResult } from '../comparison.js';
 import { comparisonPage } from './page.js';
-import { answersOf, durationCell, rankingCell } from './summary.js';
+import { answersOf, durationCell, rankingCell, slowestOf } from './summary.js';
 
 const NOTHING = {
   tasksAccepted: 10,
@@ -47,6 +47,30 @@ describe('the summary of a comparison', () => {
     expect([[3000, 1000, 2000], [2000], [0, 0]].map(durationCell)).toEqual(['2.0 s (1.0-3.0)', '2.0 s', 'none']);
   });
 
+  it('takes the median of an even number of runs between the middle two', () => {
+    expect(durationCell([1000, 3000])).toBe('2.0 s (1.0-3.0)');
+  });
+
+  it('lists equals in the order of their medians', () => {
+    const { coordinators } = leaderDies([2200, 2200, 2200], [1900, 1900, 1900]);
+    const gossip = { coordinator: 'gossip', samples: [4000, 4000, 4000].map(sample) } as const;
+    expect(rankingCell({ situation: 'leader-dies', coordinators: [...coordinators, gossip] })).toBe(
+      'lease = raft < gossip',
+    );
+  });
+
+  it('says that only the design decides a tie, and what happened to submitted tasks', () => {
+    const stopped = { ...sample(2000, 0), standstillMs: 2000 };
+    const coordinators = [
+      { coordinator: 'raft', samples: [stopped] },
+      { coordinator: 'lease', samples: [sample(3000, 0)] },
+    ] as const;
+    const situations = [{ situation: 'leader-dies', coordinators }] as const;
+    const [safest, fastest] = answersOf({ figures: [figures('raft'), figures('lease')], situations });
+    expect(safest?.evidence).toContain('raft and lease tie, so the design decides');
+    expect(fastest?.evidence).toContain('submitted tasks stopped for 2.0 s on raft and never on lease');
+  });
+
   it('lets measured harm decide which is safest, and the design only if the harm is equal', () => {
     const safest = (raft: Partial<CoordinatorFigures>) =>
       answersOf({ figures: [figures('raft', raft), figures('lease')], situations: [] })[0]?.answer;
@@ -56,6 +80,11 @@ describe('the summary of a comparison', () => {
       'lease',
       'lease',
     ]);
+  });
+
+  it('draws the run that also stopped submitted tasks, if two look equally slow', () => {
+    const samples = [sample(2940, 0), { ...sample(2900, 1), standstillMs: 2900 }];
+    expect(slowestOf(samples)?.seed).toBe(2);
   });
 
   it("draws the run at the end of the table's range, with a legend, and escapes the name of the file", () => {

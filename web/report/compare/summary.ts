@@ -1,12 +1,13 @@
 // The words and figures of a comparison, for both the terminal and the HTML report.
 import {
-  percentile,
+  median,
   total,
   type Comparison,
   type CoordinatorFigures,
   type CoordinatorSamples,
   type Counts,
   type PlacementCheck,
+  type Sample,
   type SituationResult,
 } from '../comparison.js';
 import { COORDINATORS, SITUATIONS } from './descriptions.js';
@@ -30,9 +31,16 @@ function counted(count: number, noun: string): string {
 /** Formats the median and the range, such as `1.7 s (1.6-1.8)`. */
 export function durationCell(valuesMs: readonly number[]): string {
   if (valuesMs.length === 0) return NOT_APPLICABLE;
-  const at = (percent: number): string => ((percentile(valuesMs, percent) ?? 0) / 1000).toFixed(1);
   if (valuesMs.every((valueMs) => valueMs === 0)) return 'none';
-  return at(0) === at(100) ? `${at(50)} s` : `${at(50)} s (${at(0)}-${at(100)})`;
+  const [least, most] = [Math.min(...valuesMs), Math.max(...valuesMs)].map((valueMs) => (valueMs / 1000).toFixed(1));
+  return seconds(median(valuesMs) ?? 0) + (least === most ? '' : ` (${least}-${most})`);
+}
+
+/** The run with the longest outage. Of runs that show the same length, it is the one that stopped submitted tasks longest. */
+export function slowestOf(samples: readonly Sample[]): Sample | undefined {
+  const longest = seconds(Math.max(...samples.map(({ outageMs }) => outageMs)));
+  const slowest = samples.filter(({ outageMs }) => seconds(outageMs) === longest);
+  return slowest.sort((a, b) => b.standstillMs - a.standstillMs)[0];
 }
 
 /** Adds the star of `STAR_NOTE`. */
@@ -44,9 +52,15 @@ export function outageCell({ samples }: CoordinatorSamples): string {
 }
 
 export function rankingCell(result: SituationResult): string {
+  if (result.situation === 'random') return 'not ranked';
   const groups = rankingOf(result);
   if (groups.length === 1) return 'no clear difference';
-  return groups.map((group) => group.join(' = ')).join(' < ');
+  const names = byMedian(result).map(({ coordinator }) => coordinator);
+  return groups.map((group) => names.filter((name) => group.includes(name)).join(' = ')).join(' < ');
+}
+
+function byMedian({ coordinators }: SituationResult): readonly CoordinatorSamples[] {
+  return coordinators.filter(({ samples }) => samples.length > 0).sort((a, b) => outageAt(a, 50) - outageAt(b, 50));
 }
 
 export function harmCell(samples: readonly Counts[]): string {
@@ -57,7 +71,7 @@ export function hasHarm(samples: readonly Counts[]): boolean {
   return HARM.some((field) => total(samples, field) > 0);
 }
 
-/** The rows below the situations in the table of harm. */
+/** The counts over all situations, which follow the table of harm. */
 export function totalRows({ figures, situations }: Results): readonly (readonly string[])[] {
   // A coordinator with a store has one more situation, so its totals would suggest another workload.
   const perRun = (field: keyof Counts) => (one: CoordinatorFigures) => {
@@ -71,8 +85,8 @@ export function totalRows({ figures, situations }: Results): readonly (readonly 
     ...figures.map((one) => read(one).toLocaleString('en-GB')),
   ];
   return [
-    row('accepted per run', perRun('tasksAccepted')),
-    ...(total(figures, 'tasksRefused') > 0 ? [row('refused per run', perRun('tasksRefused'))] : []),
+    row('tasks accepted per run', perRun('tasksAccepted')),
+    ...(total(figures, 'tasksRefused') > 0 ? [row('tasks refused per run', perRun('tasksRefused'))] : []),
     row('repeats fenced', (one) => one.effectsRefused),
     row('seeds failed', (one) => one.failedSeeds.length),
   ];
@@ -86,7 +100,7 @@ export function runsPerCell({ situations }: Pick<Comparison, 'situations'>): str
   return `${least === most ? '' : `${least} to `}${counted(most, 'run')}`;
 }
 
-export const STAR_NOTE = '* Submitted tasks kept starting, and only schedules stopped, in at least 3 of 4 outages.';
+export const STAR_NOTE = '* Only schedules stopped, and submitted tasks kept starting, in 75% of the outages or more.';
 export const FENCING_NOTE =
   '"Run twice" leaves out the retry of an interrupted attempt, which every coordinator makes. "Repeats fenced" counts the second effects that were refused.';
 
@@ -118,16 +132,16 @@ function safest(figures: readonly CoordinatorFigures[]): Answer {
     (one) => one.failedSeeds.length,
     (one) => one.tasksLost + one.effectsTwice,
     (one) => one.executedTwice,
-    (one) => COORDINATORS[one.coordinator].risk,
   ];
-  const best = criteria.reduce(
-    (left, read) => left.filter((one) => read(one) === Math.min(...left.map(read))),
-    figures,
-  );
+  const leastOf = (left: readonly CoordinatorFigures[], read: (typeof criteria)[number]) =>
+    left.filter((one) => read(one) === Math.min(...left.map(read)));
+  const tied = criteria.reduce(leastOf, figures);
+  const best = leastOf(tied, (one) => COORDINATORS[one.coordinator].risk);
   const harmless = figures.filter((one) => !hasHarm([one]));
   const evidence = [
     ...(harmless.length > 0 ? [`${namesOf(harmless)} lost no task and completed none twice`] : []),
     ...figures.filter((one) => hasHarm([one])).map(harmClause),
+    ...(best.length < tied.length ? [`${namesOf(tied)} tie, so the design decides`] : []),
   ];
   return {
     question: 'Safest',
@@ -148,16 +162,22 @@ function harmClause({ coordinator, tasksLost, executedTwice, effectsTwice }: Coo
 
 function fastest(result: SituationResult): Answer {
   const [first, second] = rankingOf(result);
-  const sorted = result.coordinators.filter(({ samples }) => samples.length > 0);
-  sorted.sort((a, b) => outageAt(a, 50) - outageAt(b, 50));
+  const sorted = byMedian(result);
   const unranked = first === undefined ? `unknown with fewer than ${RANKED_FROM_RUNS} seeds` : 'no clear difference';
   const times = sorted.map((one) => `${seconds(outageAt(one, 50))} on ${one.coordinator}`);
   return {
     question: 'Fastest to recover from a dead leader',
     answer: first === undefined || second === undefined ? unranked : LIST.format(first),
-    evidence: `full service was back after ${LIST.format(times)}`,
+    evidence: `full service was back after ${LIST.format(times)}; submitted tasks stopped ${LIST.format(sorted.map(standstillClause))}`,
     reasons: sorted.map(({ coordinator }) => `${coordinator} ${COORDINATORS[coordinator].recovery}`),
   };
+}
+
+function standstillClause({ coordinator, samples }: CoordinatorSamples): string {
+  const stopsMs = samples.map(({ standstillMs }) => standstillMs).filter((stopMs) => stopMs > 0);
+  if (stopsMs.length === 0) return `never on ${coordinator}`;
+  const share = stopsMs.length < samples.length ? ` (in ${stopsMs.length} of ${samples.length} runs)` : '';
+  return `for ${seconds(median(stopsMs) ?? 0)} on ${coordinator}${share}`;
 }
 
 function namesOf(figures: readonly CoordinatorFigures[]): string {

@@ -2,7 +2,9 @@ import type { ExperimentFault, ProbeLane, Sample, Span } from '../comparison.js'
 import { element, textElement } from '../markup.js';
 import { seconds } from './summary.js';
 
-const ROW_PX = 20;
+const BAND_PX = 18;
+/** The gap keeps a leader's bar, at the bottom of its band, apart from the next row. */
+const ROW_PX = BAND_PX + 8;
 const FROM_MS = -2000;
 const SHORTEST_TO_MS = 10_000;
 const AXIS_STEPS = 5;
@@ -94,7 +96,7 @@ function probeRow({ startsMs, outage }: ProbeLane, x: Scale, toMs: number): stri
   return [band(outage, x, 'outage'), ...starts, label].join('');
 }
 
-function band({ fromMs, toMs }: Span, x: Scale, cssClass: string, y = 1, height = ROW_PX - 2): string {
+function band({ fromMs, toMs }: Span, x: Scale, cssClass: string, y = 1, height = BAND_PX): string {
   return element('rect', { x: percent(x(fromMs)), width: percent(x(toMs) - x(fromMs)), y, height, class: cssClass });
 }
 
