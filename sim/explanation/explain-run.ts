@@ -1,3 +1,4 @@
+import type { StepAddress } from '../../runtime/actor/envelope.js';
 import type { Cause } from '../races/access/cause.js';
 import { findTarget, type RunCase, type TargetViolation } from '../minimise/index.js';
 import type { EndOfRun, Violation } from '../properties/property.js';
@@ -6,6 +7,7 @@ import type { Scenario } from '../scenario.js';
 import { ArrivalLog } from './capture/arrival-log.js';
 import { DetailCapture } from './capture/detail-capture.js';
 import { DiskLog } from './capture/disk-log.js';
+import { findDivergence } from './story/divergence.js';
 import { findEvidence, NO_EVIDENCE } from './story/evidence.js';
 import { operationEventsOf, withEvents } from './story/operation-events.js';
 import { Failure } from './story/failure.js';
@@ -47,7 +49,8 @@ const QUERIES_PER_TURN = 30;
  * 5. Record the details of the handlers that made these writes.
  *
  * A run with processes is repeated once more, to record their source lines, traffic and files.
- * So is a run that is not linearizable, to follow the writes that contradict the failing operation.
+ * So is a run that is not linearizable, to follow the writes that contradict the failing operation,
+ * and one whose replicas differ, to compare their states.
  * If a later pass is aborted, the result has fewer details. Returns undefined if the run has no violation.
  * @param inTime Calls a function that re-evaluates the property. Returns undefined if that function times out.
  * @param cause The result of `causeOfFailure`. The story includes its key statements.
@@ -83,12 +86,9 @@ export function explainRun(
   // the final states for the ids and words in the violation's message.
   const guessed = failure.isAtEnd && suspects.length === 0 ? findHeldAtEnd(failure, capture.lastStates) : [];
   const held = [...suspects, ...guessed];
-  const ofOperations = operationEventsOf(
-    failure,
-    evidence.operations,
-    (steps) => watch(new TurnCapture(steps))?.states,
-  );
-  const chosen = withEvents(eventsOf(failure, disks), ofOperations);
+  const statesAt = (steps: ReadonlySet<StepAddress>) => watch(new TurnCapture(steps))?.states;
+  const ofOperations = operationEventsOf(failure, evidence.operations, statesAt);
+  const chosen = withEvents(eventsOf(failure, disks, findDivergence(failure, statesAt)), ofOperations);
   const turns = addDetails(failure, chosen.filter(isOfActor), guessed.map(queryAtEnd), watch).map((event) => ({
     ...event,
     sentToDownNodes: arrivals.sentToDownNodes(event.turn, failure.trace),

@@ -4,7 +4,7 @@ import { topItems, kindOfPlace, relevanceOf } from '../story/relevance.js';
 import { cut, shortValue } from './short-value.js';
 import type { StateChange } from '../state/state-changes.js';
 import type { StateRead } from '../state/state-reads.js';
-import type { ContextCall, ContextInput, Story, TurnEvent } from '../story/story-event.js';
+import type { ContextCall, ContextInput, Story, TurnEvent, Twin } from '../story/story-event.js';
 import { findSubjects, type Subjects } from '../story/subjects.js';
 import { actorAddressOf, type Sent } from '../capture/turn.js';
 import { stepHeadline, stepLines, stepSummary } from '../process/step-lines.js';
@@ -27,6 +27,7 @@ const HANDLER_STEP = 'handler-step';
 
 const VALUE_MAX = 60;
 const RELEVANT_VALUE_MAX = 140;
+const DIFFERENCES_MAX = 3;
 const LEAST_FIELD = 40;
 
 /**
@@ -105,7 +106,7 @@ export class TurnWriter {
 
   /** Shows a replica's turn in the user's terms: the commands, and the changes of the machine's own state. */
   private commandLines(event: TurnEvent, commands: readonly AppliedCommand[]): readonly string[] {
-    const { turn, evidence = [] } = event;
+    const { turn, twin, evidence = [] } = event;
     const calls = commands.map(({ name, input, outcome, index }) => {
       const result =
         'thrown' in outcome
@@ -122,8 +123,17 @@ export class TurnWriter {
       `${actorAddressOf(turn)} ${calls[0]}`,
       ...calls.slice(1),
       ...(own === undefined ? [] : [`changes ${this.changes(own, ROOM.violating.changes) || 'nothing'}`]),
+      ...(twin === undefined ? [] : this.divergenceLines(twin)),
       ...evidence.map((one) => `observes ${this.contents(one, ROOM.key.contents)}`),
     ];
+  }
+
+  private divergenceLines({ step, differences }: Twin): readonly string[] {
+    const other = step.slice(0, step.lastIndexOf(':'));
+    return differences.slice(0, DIFFERENCES_MAX).map(({ path, before, after }) => {
+      const [here, there] = [after, before].map((value) => this.value(value, RELEVANT_VALUE_MAX));
+      return `now differs from ${other}: ${path} is ${here} here and ${there} there`;
+    });
   }
 
   private handled({ turn, signalled = [], repeats }: TurnEvent, room: Room): string {

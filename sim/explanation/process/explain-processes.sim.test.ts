@@ -163,19 +163,56 @@ test('the explanation of a replicated service shows its commands and their reque
   expect(text).not.toMatch(/append-entries|stateHash|Possible race/);
 });
 
-test('an explanation shows the commands of two groups whose members have the same name', async () => {
+/** Explains a service in which `GET /NAME/INPUT` runs a command. The nodes n1 and n2 form one group, or one each. */
+async function explainMachine(machine: string, client: string, members = "['n1', 'n2']"): Promise<string> {
   const server = `import { createServer } from 'node:http';
     import { hostname } from 'node:os';
     import { startNode } from 'orrery/node';
     import { raftClient, raftMember, stateMachine } from 'orrery/raft';
-    const shard = stateMachine({ init: () => ({ paid: [] }), commands: { pay: ({ paid }, id) => paid.push(id) } });
-    const actors = [raftMember(shard, { members: [hostname()] })];
-    const node = await startNode({ node: hostname(), cluster: 'c', listen: { host: '127.0.0.1', port: 0 }, peers: {}, dataDirectory: 'data', actors });
-    createServer(async ({ url }, response) => response.end(String(await raftClient(node, shard).pay(url.slice(1))))).listen(80);`;
-  const client = `await new Promise((resolve) => setTimeout(resolve, 100));
-    for (const host of ['n1', 'n2']) await fetch(\`http://\${host}/t1\`);
-    throw new Error('t1 was paid on both shards');`;
+    const machine = stateMachine(${machine});
+    const peers = { n1: { host: 'n1', port: 7100 }, n2: { host: 'n2', port: 7100 } };
+    const actors = [raftMember(machine, { members: ${members} })];
+    const node = await startNode({ node: hostname(), cluster: 'c', listen: peers.n1, peers, allowPlaintext: true, dataDirectory: 'data', actors });
+    createServer(async ({ url }, response) => {
+      const [, name, input] = url.split('/');
+      response.end(String(await raftClient(node, machine)[name](input)));
+    }).listen(80);`;
+  const prelude = `const call = async (path) => (await fetch('http://' + path)).text();
+    await new Promise((resolve) => setTimeout(resolve, 100));`;
   const mains = { n1: 'server.mjs', n2: 'server.mjs', c1: 'client.mjs' };
-  const { text } = await explain({ 'server.mjs': server, 'client.mjs': client }, mains);
+  return (await explain({ 'server.mjs': server, 'client.mjs': prelude + client }, mains)).text;
+}
+
+test('an explanation shows the commands of two groups whose members have the same name', async () => {
+  const text = await explainMachine(
+    '{ init: () => [], commands: { pay: (paid, id) => paid.push(id) } }',
+    "await call('n1/pay/t1'); await call('n2/pay/t1'); throw new Error('t1 was paid on both shards');",
+    '[hostname()]',
+  );
   expect(text.match(/\S+ applies \S+/g)).toEqual(['n1/raft applies pay(t1)', 'n2/raft applies pay(t1)']);
+});
+
+test('an explanation shows the last command although it mentions no id, and a shift as a removal', async () => {
+  const text = await explainMachine(
+    "{ init: () => ({ ready: [{ id: 'j1' }, { id: 'j2' }] }), commands: { take: ({ ready }) => ready.shift()?.id } }",
+    "for (let i = 0; i < 3; i++) await call('n1/take/ann'); throw new Error('expected j1 and j2');",
+  );
+  expect(text.match(/^(n1 receives from c1|changes).*/gm)).toEqual([
+    'n1 receives from c1: GET /take/ann',
+    'changes ready.0: {id: j1} -> nothing',
+    'n1 receives from c1: GET /take/ann',
+    'changes ready.0: {id: j2} -> nothing',
+    'n1 receives from c1: GET /take/ann',
+    'changes nothing',
+  ]);
+});
+
+test('the explanation of replicas that differ shows the first command after which they do', async () => {
+  const text = await explainMachine(
+    '{ init: () => ({}), commands: { add: (jobs, id) => void (jobs[id] = 1), own: (jobs, id) => void (jobs[id] = hostname()) } }',
+    "for (const path of ['add/j1', 'own/j1', 'add/j2']) await call('n1/' + path);",
+  );
+  expect(text.match(/applies \S+/g)).toEqual(['applies own(j1)']);
+  expect(text).toMatch(/now differs from n(\d): j1 is n\d here and n\1 there/);
+  expect(text).not.toContain('append-entries');
 });

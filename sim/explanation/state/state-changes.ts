@@ -15,10 +15,15 @@ const DEPTH_MAX = 64;
 const KEY_LENGTH_MAX = 200;
 
 /**
- * Lists the deepest paths at which two states differ. Lists are compared item by item. An object that is in the state
+ * Lists the deepest paths at which two states differ. Lists are compared item by item, unless items have only
+ * been removed from the front, as from a queue. An object that is in the state
  * several times is compared only at the first of its paths, so cycles end.
  */
 export function changesBetween(before: unknown, after: unknown): readonly StateChange[] {
+  return findChanges(before, after, true);
+}
+
+function findChanges(before: unknown, after: unknown, findsShifts: boolean): readonly StateChange[] {
   const changes: StateChange[] = [];
   const compared = new Map<unknown, unknown>();
   const compare = (earlier: unknown, later: unknown, path: string, depthLeft: number): void => {
@@ -30,12 +35,26 @@ export function changesBetween(before: unknown, after: unknown): readonly StateC
     }
     compared.set(earlier, later);
     const at = (name: string): string => (path === '' ? name : `${path}.${name}`);
+    if (findsShifts && Array.isArray(earlier) && Array.isArray(later) && isRestOf(later, earlier)) {
+      const removed: readonly unknown[] = earlier.slice(0, -later.length);
+      for (const [index, item] of removed.entries())
+        changes.push({ path: at(`${index}`), before: item, after: undefined });
+      return;
+    }
     for (const [name, value] of old) compare(value, now.get(name), at(name), depthLeft - 1);
     for (const [name, value] of now)
       if (!old.has(name)) changes.push({ path: at(name), before: undefined, after: value });
   };
   compare(before, after, '', DEPTH_MAX);
   return changes;
+}
+
+/** Whether `rest` is `list` without its first items. */
+function isRestOf(rest: readonly unknown[], list: readonly unknown[]): boolean {
+  const removed = list.length - rest.length;
+  const isKept = (item: unknown, index: number): boolean =>
+    findChanges(list[removed + index], item, false).length === 0;
+  return removed > 0 && rest.length > 0 && rest.every(isKept);
 }
 
 /** The children of a value by name, or undefined if it is not compound. */

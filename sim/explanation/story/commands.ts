@@ -6,7 +6,7 @@ import type { AppliedCommand } from '../../../runtime/actor/observation.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Turn } from '../capture/turn.js';
 import type { Failure } from './failure.js';
-import type { TurnEvent } from './story-event.js';
+import type { TurnEvent, Twin } from './story-event.js';
 import { findSubjects } from './subjects.js';
 
 const COMMANDS_MAX = 6;
@@ -25,16 +25,22 @@ export interface CommandStory {
   isFolded(turn: Turn): boolean;
 }
 
+/** The turn after which a replica's state differs from another's, and how. */
+export interface Divergence {
+  readonly turn: Turn;
+  readonly twin: Twin;
+}
+
 /** Returns undefined if the run has applied no command. */
-export function commandStoryOf(failure: Failure): CommandStory | undefined {
+export function commandStoryOf(failure: Failure, divergence: Divergence | undefined): CommandStory | undefined {
   const all = firstApplied(failure.past);
   if (all.length === 0) return undefined;
   const replicas = new Set(all.map(({ turn }) => turn.actor));
-  // A failure in a replica may be Raft's own.
-  const isFolded = ({ actor }: Turn): boolean => replicas.has(actor) && actor !== failure.violating?.actor;
-  const ids = failure.subjects.named.filter(({ value }) => typeof value === 'string');
-  const mentioning = all.filter(({ command: { input, outcome } }) => findSubjects([input, outcome], ids).size > 0);
-  const chosen = (mentioning.length > 0 ? mentioning : all).slice(-COMMANDS_MAX);
+  const { violating } = failure;
+  // Any other failure in a replica may be Raft's own.
+  const isKept = (turn: Turn): boolean => (divergence ? turn === violating : turn.actor === violating?.actor);
+  const isFolded = (turn: Turn): boolean => replicas.has(turn.actor) && !isKept(turn);
+  const chosen = divergence ? firstApplied([divergence.turn]).slice(-COMMANDS_MAX) : relevantOf(all, failure);
   const callerOf = ({ command, turn: { actor } }: FirstApplied): Turn | undefined => {
     const request = failure.past.find((turn) => turn.actor === actor && requestIdOf(turn) === command.requestId);
     return request && failure.turns.get(request.cause);
@@ -43,18 +49,28 @@ export function commandStoryOf(failure: Failure): CommandStory | undefined {
     ...failure.eventOf(turn, false),
     isViolation: false,
     commands: applied.map(({ command }) => command),
+    ...(divergence && { twin: divergence.twin }),
   }));
   return { events, callers: chosen.flatMap((applied) => callerOf(applied) ?? []), isFolded };
+}
+
+/** Identifies a log entry on all replicas. The members of several groups may have one name, so the index is not enough. */
+export function entryIdOf({ actor }: Turn, { index, name, requestId }: AppliedCommand): string {
+  return `${actor} ${index} ${name} ${requestId}`;
+}
+
+/** The commands that mention an id from the violation, and the last command, whose result the failing check has probably read. */
+function relevantOf(all: readonly FirstApplied[], { subjects }: Failure): readonly FirstApplied[] {
+  const ids = subjects.named.filter(({ value }) => typeof value === 'string');
+  const mentioning = all.filter(({ command: { input, outcome } }) => findSubjects([input, outcome], ids).size > 0);
+  return (mentioning.length > 0 ? [...new Set([...mentioning, ...all.slice(-1)])] : all).slice(-COMMANDS_MAX);
 }
 
 function firstApplied(past: readonly Turn[]): readonly FirstApplied[] {
   const byEntry = new Map<string, FirstApplied>();
   for (const turn of past.toSorted((a, b) => a.atUs - b.atUs)) {
-    for (const command of turn.commands ?? []) {
-      // The members of several groups may have one name, so the index alone does not identify an entry.
-      const { index, requestId, name } = command;
-      getOrInsert(byEntry, `${turn.actor} ${index} ${name} ${requestId}`, () => ({ command, turn }));
-    }
+    for (const command of turn.commands ?? [])
+      getOrInsert(byEntry, entryIdOf(turn, command), () => ({ command, turn }));
   }
   return [...byEntry.values()];
 }

@@ -52,7 +52,7 @@ export interface TurnEvent {
   readonly changes?: readonly StateChange[];
   /** The property was violated here. */
   readonly isViolation: boolean;
-  /** A comparison with the same actor on another node. Only set for the step that violated the property. */
+  /** A comparison with the same actor on another node. Set for the step that violated the property, or that made replicas differ. */
   readonly twin?: Twin;
   /** True if this event is a direct cause of the violation, in which case it is shown in full. */
   readonly isKey?: boolean;

@@ -3,7 +3,7 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { chooseTurns } from './choose-turns.js';
 import type { DiskLog } from '../capture/disk-log.js';
 import type { Turn } from '../capture/turn.js';
-import { commandStoryOf, type CommandStory } from './commands.js';
+import { commandStoryOf, type CommandStory, type Divergence } from './commands.js';
 import type { Failure } from './failure.js';
 import {
   RECOVERING,
@@ -28,9 +28,9 @@ const NODE_EVENTS_MAX = 4;
 /**
  * The events that led to a violation: faults, dropped messages, crashes, restarts and the most relevant actor turns.
  */
-export function eventsOf(failure: Failure, disks: DiskLog): readonly StoryEvent[] {
+export function eventsOf(failure: Failure, disks: DiskLog, divergence?: Divergence): readonly StoryEvent[] {
   const faults = faultsOf(failure);
-  const commands = commandStoryOf(failure);
+  const commands = commandStoryOf(failure, divergence);
   const isFolded = (turn: Turn | undefined): boolean => turn !== undefined && commands?.isFolded(turn) === true;
   const losses = lossesOf(failure).filter(({ step }) => !isFolded(failure.turns.get(step)));
   const around = [...faults, ...losses, ...nodeEventsOf(failure, disks, failure.nodes)];
