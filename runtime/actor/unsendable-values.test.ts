@@ -78,7 +78,7 @@ describe('values that cannot be sent', () => {
     const halted = (...specs: readonly Partial<ActorSpec>[]): string =>
       new HandDrivenNode(specs.map((spec) => ({ name: 'a', definition: idle, params: null, ...spec }))).halted;
     expect(halted({}, { name: 'b' }, { name: 'with space' })).toBe('');
-    expect(halted({}, {})).toBe('n1 has two actors named a; actor names must be unique');
+    expect(halted({}, {})).toContain('n1 has two actors named a; rename one');
     expect(halted({ name: '' })).toContain('the name must not be empty');
     expect(halted({ name: 'x'.repeat(600) })).toContain('the address must have at most 512');
     expect(halted({ params: { names: new Map() } })).toBe(

@@ -32,7 +32,8 @@ export function validateActors(node: NodeId, specs: readonly RootActor[]): strin
     if (!isAddress(`${node}/${name}`)) {
       return `actor ${JSON.stringify(name)} of ${node}: the name must not be empty, and the address must have at most ${LONGEST_ADDRESS} characters`;
     }
-    if (names.has(name)) return `${node} has two actors named ${name}; actor names must be unique`;
+    if (names.has(name))
+      return `${node} has two actors named ${name}; rename one. raftMember() and raftClient() take the name as their third argument`;
     names.add(name);
     const tooLarge = findTooLarge(params);
     const problem =
