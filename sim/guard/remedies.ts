@@ -1,8 +1,10 @@
 // What an actor's handler should use instead of each source of nondeterminism.
-export const CLOCK = 'use context.nowMs() or context.wallMs()';
+const IN_MACHINE = "in a stateMachine, pass the value in the command's input";
+
+export const CLOCK = `use context.nowMs() or context.wallMs(); ${IN_MACHINE}`;
 export const TIMER = 'use context.setTimer()';
-export const RANDOM = 'use context.random(purpose)';
-export const IDENTITY = 'use context.uniqueId()';
+export const RANDOM = `use context.random(purpose); ${IN_MACHINE}`;
+export const IDENTITY = `use context.uniqueId(); ${IN_MACHINE}`;
 export const IO = 'use context.startWork() or context.storage';
 export const QUEUE = 'send a message to context.self';
 

@@ -47,6 +47,8 @@ export class GuestHistory implements Device {
 
 /** After its actors have halted, the process has this long to react. Then its node goes down. */
 const HALT_GRACE_US = 1000;
+/** A run is too short for a snapshot of Raft to become due. So half of all starts take up to this many early. */
+const EARLY_SNAPSHOTS_MAX = 8;
 
 /**
  * Runs the actors that a process passes to `startNode` on the simulator's kernel, for one incarnation of the node.
@@ -70,6 +72,7 @@ export class Guests implements Embedding {
   /** Set from a halt until the end of that event, when the runtime is off the stack and the guests can be removed. */
   #isHalting = false;
   #isStopping = false;
+  #earlySnapshotsLeft = 0;
   /** The nodes that are not peers, and for which a dropped message has been reported. */
   readonly #strangers = new Set<NodeId>();
   readonly #deadLetters = new DeadLetterNotices((event) => this.#report(event));
@@ -92,6 +95,7 @@ export class Guests implements Embedding {
     this.#listener = listener;
     this.#running = process;
     this.system.device(GuestHistory).hasGuests = true;
+    this.#earlySnapshotsLeft = this.system.random('snapshots').between(0, 1) * EARLY_SNAPSHOTS_MAX;
     process.onDispose(() => {
       this.#returnGlobals();
       if (this.#running !== undefined) dropGuests(actors);
@@ -137,6 +141,7 @@ export class Guests implements Embedding {
     return {
       ...ports,
       calendar: onHostCalendar(ports.calendar),
+      faultPoint: (name) => ports.faultPoint?.(name) === true || this.#takesEarlySnapshot(name),
       guard: {
         enter: (node, actor, step) => {
           this.#startTurn(actor);
@@ -218,6 +223,13 @@ export class Guests implements Embedding {
     if (this.#listener !== undefined) return false;
     if (this.system.host.actors().status === 'opening') return true;
     return this.system.device(GuestHistory).expectsGuests && !this.#isResident(envelope);
+  }
+
+  #takesEarlySnapshot(faultPoint: string): boolean {
+    if (faultPoint !== 'raft.compact-early' || this.#earlySnapshotsLeft === 0) return false;
+    const isTaken = this.system.random('snapshots').between(0, 1) === 0;
+    if (isTaken) this.#earlySnapshotsLeft--;
+    return isTaken;
   }
 
   #drop(envelope: Envelope): void {

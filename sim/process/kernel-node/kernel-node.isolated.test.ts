@@ -182,6 +182,30 @@ describe('a run fails', () => {
     expect((await run(program, ['n1', 'n2'])).violation).toMatch(message);
   });
 
+  test('if a command depends on memory that a restart from a snapshot loses', async () => {
+    const folder = writeProject({
+      'main.mjs': `${PRELUDE}
+        let calls = 0;
+        const machine = stateMachine({ init: () => [], commands: { add: (ids) => ids.push(calls++) } });
+        const node = await startInPair([raftMember(machine, { members: ['n1', 'n2'] })], { event() {} });
+        await raftClient(node, machine).add();
+        if (node.node === 'n2' && node.incarnation === 1) await sleep(1000).then(() => process.exit(1));`,
+    });
+    const mains = { n1: 'main.mjs', n2: ['main.mjs', { restart: true }] } as const;
+    const scenario = { ...processScenario(folder, mains), faultMs: 9000, healMs: 0 };
+    let violation: string | undefined;
+    for (let seed = 1; seed <= 4; seed++) violation ??= (await simulate(scenario, { seed })).violation;
+    expect(violation).toMatch(/states of n\d and n\d differ/);
+  });
+
+  test('if a command reads the clock, with advice for commands', async () => {
+    const { violation } = await run(`
+      const machine = stateMachine({ init: () => [], commands: { add: (times) => times.push(Date.now()) } });
+      await raftClient(await start([raftMember(machine, { members: ['n1'] })]), machine).add();`);
+    threadGuard().takeEscapes();
+    expect(violation).toContain("pass the value in the command's input");
+  });
+
   test.each([
     [`await start([], { node: 'other' });`, 'the id "other" on the simulated node n1'],
     [`await (await start([])).stop(); await start([]);`, 'a second startNode()'],
