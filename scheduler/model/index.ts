@@ -154,7 +154,15 @@ export { namedWorkOf, workNameOf, type NamedWork } from './work-names.js';
 export { RUNNER_ACTOR, runnerAnswers, WORKER_ACTOR, type RunnerAnswer, type RunnerRequest } from './worker-messages.js';
 export { ONE_OPERATOR, type Comparison, type Condition } from './workflow/condition.js';
 export { fannedOut, fannedStepOf, workflowOf, type FanOut } from './workflow/fan-out.js';
-export { notStarted, type Branch, type Shard, type StepEnd, type StepRun, type StepState } from './workflow/steps.js';
+export {
+  notStarted,
+  openRunsOf,
+  type Branch,
+  type Shard,
+  type StepEnd,
+  type StepRun,
+  type StepState,
+} from './workflow/steps.js';
 export { allSteps, graphIdOf, hasUndo, stepsIn } from './workflow/sub-workflows.js';
 export { branchesOf, definitionsBelow, mapBranches } from './workflow/tree.js';
 export {

@@ -69,7 +69,7 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   const removals = [removalOf(entry), ...(owner === undefined ? [] : [putMarker(owner, RUN_ENDED)])];
   const compare = [
     isUnchanged(entry.key, entry.modRevision),
-    ...(key.whileOpen === true ? [isAbsent(openKey(key.executionId))] : []),
+    ...(key.whileOpen === true || key.isAddress === true ? [isAbsent(openKey(key.executionId))] : []),
   ];
   // A long run can have thousands of signal keys. Renewing them spares each scan a transaction for every key.
   const isRenewed = key.whileOpen === true && isSignalDedupeKey(entry.key);

@@ -12,6 +12,8 @@ const expiringKeyType = t.object({
   untilMs: t.int,
   /** If set, the dedupe key lasts until its run finishes. Cleanup starts checking the run at `untilMs`. */
   whileOpen: t.optional(t.bool),
+  /** The dedupe key is free from `untilMs`, but the record stays while the run is open, so that signals find the run. */
+  isAddress: t.optional(t.bool),
   /** The run was signalled before it was known to be durable. Its inbox is deleted together with this record. */
   hasInbox: t.optional(t.bool),
   /** The id under which a journal was prepared. It is deleted unless that run exists. */

@@ -4,6 +4,7 @@ import {
   isRouted,
   isUndoId,
   namespaceOf,
+  openRunsOf,
   rootRunIdOf,
   waitOf,
   type RunRecord,
@@ -60,6 +61,11 @@ export async function readHeldBack(
       (isForWorker(run) ? reasonToWait(run, cluster) : (pauseReason(run.task, cluster) ?? roomReason(run, cluster)));
     if (reason !== undefined) held.set(run.executionId, reason);
   }
+  // This takes a request for each workflow, so a list of runs does without it.
+  for (const run of runs.length === 1 && held.size === 0 ? due : []) {
+    const reason = await readPausedStep(ask, run);
+    if (reason !== undefined) held.set(run.executionId, reason);
+  }
   const compensating = due.filter((run) => run.undo?.state === 'UNDOING' && !held.has(run.executionId));
   return new Map([...held, ...(await readCompensations(ask, compensating, nowMs))]);
 }
@@ -106,6 +112,15 @@ export async function explainRun(
     if (failure === undefined) throw error;
     return { ...failure, mayHaveHappened: false };
   }
+}
+
+/** A workflow stays RUNNING while its steps wait for matching code. They all pause alike, so the first one tells. */
+async function readPausedStep(ask: Ask, { executionId, steps = [] }: RunRecord): Promise<string | undefined> {
+  const [stepId] = openRunsOf(executionId, steps);
+  if (stepId === undefined) return undefined;
+  const { execution } = (await ask({ verb: 'show', executionId: stepId })) as Result<'shown'>;
+  const wait = execution === null ? undefined : waitOf(execution);
+  return wait?.kind === 'paused' ? `its step ${stepId} is paused: ${wait.reason}` : undefined;
 }
 
 /** False for a workflow, which does not run on a worker itself; only its steps do. */

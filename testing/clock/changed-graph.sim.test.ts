@@ -31,7 +31,7 @@ test.each<[string, Define]>([
   const work = vi.fn(() => [1]);
   const { next, run, warnings } = await submittedBefore(define, work);
   expect(work).not.toHaveBeenCalled();
-  expect(await run.heldBack('charge')).toContain('acceptedGraphs');
+  expect(await run.heldBack()).toMatch(/its step .*charge.*acceptedGraphs/);
   expect(warnings).toContain('run-paused');
   const reverted = await deployed(next, (one) => first(one, work));
   expect(await reverted.run(run.id).result()).toEqual({ charge: [1], ship: [1] });

@@ -121,3 +121,13 @@ test('a workflow that fails at its deadline names the steps that were to handle 
     .onFailure('refund', ['ship'], () => {});
   await expect((await order.submit(null)).result()).rejects.toThrow('skips onFailure and always steps: refund');
 });
+
+test('a key still addresses its open run after dedupeForMs, but no longer holds back a new one', async () => {
+  const { scheduler } = await startedScheduler({ history: {} });
+  const order = scheduler.durable('order', (_input: null, run) => run.waitFor('paid'), { dedupeForMs: 1_000 });
+  const run = await order.submit(null, { key: 'k' });
+  await scheduler.advance('1h');
+  await order.signal('k', 'paid', 1);
+  expect((await order.submit(null, { key: 'k' })).isDuplicate).toBe(false);
+  expect(await run.result()).toBe(1);
+});

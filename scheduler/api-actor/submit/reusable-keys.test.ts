@@ -3,7 +3,7 @@ import { taskOf } from '../../single-node.fixture.js';
 import { KEYS, lastPartOf } from '../../store/keys.js';
 import { WholeNode } from '../../whole-node.fixture.js';
 
-test('a key deduplicates submissions until it expires, and is then deleted', () => {
+test('a key deduplicates submissions until it expires, and is deleted once its run has ended too', () => {
   const node = new WholeNode();
   const submit = (submissionId: string, dedupeKey = 'k', dedupeForMs = 5_000): string => {
     const task = { ...taskOf('a', { kind: 'delay', delayMs: 3_600_000 }), dedupeKey, dedupeForMs };
@@ -17,6 +17,7 @@ test('a key deduplicates submissions until it expires, and is then deleted', () 
   expect(submit('2')).toBe('a=1 again');
   node.passMs(600, 100);
   expect(['2', '3', '4', '1'].map((id) => submit(id))).toEqual(['a=1 again', 'a=3', 'a=3 again', 'a=1 again']);
+  node.request({ type: 'cancel', executionId: 'a=3' });
   node.passMs(250_000, 200);
   expect(node.read(KEYS.expiringKeys).map(({ key }) => lastPartOf(key))).toEqual(['a~long']);
 });

@@ -137,7 +137,7 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
   const taken: ExpiringKey =
     task.dedupeForMs === undefined
       ? { executionId, untilMs: notBeforeMs, whileOpen: true }
-      : { executionId, untilMs: createdMs + task.dedupeForMs };
+      : { executionId, untilMs: createdMs + task.dedupeForMs, isAddress: true };
   const ofPlainRun = openKey(dedupedRunId(task.id, task.dedupeKey));
   createQueued(context, state, submission, {
     compare: [...noSchedule, ...compare, isAbsent(ofPlainRun)],
