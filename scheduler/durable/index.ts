@@ -13,6 +13,6 @@ export type {
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';
 export { journalReplies, type JournalReplies } from '../model/worker-messages.js';
-export { CANCEL_MESSAGE, isPlainSignal, isSubmittedSignal, keyHashIn, notRequired } from '../store/inbox.js';
+export { CANCEL_MESSAGE, isPlainSignal, isSubmittedSignal, keyHashIn, messageIn, notRequired } from '../store/inbox.js';
 export { FORBIDDEN_NOTIFICATION, validateChild } from './append.js';
 export { hasUnreadSignal, lateSignalReason, SWALLOWED_SIGNAL_REASON } from './attempt-end.js';

@@ -10,7 +10,13 @@ import { hashOf, readTokenList, writeTokenList } from '../http/access/token-list
 import { ServedNode, tokenOf } from '../http/served-node.fixture.js';
 import { startConfiguredNode } from '../node/configured-node.js';
 import { freePort } from '../../test-support/free-port.js';
-import type { ListedRun, RunFilter, Scheduler, TaskContext } from '../../tasks/index.js';
+import {
+  PermanentFailure,
+  type ListedRun,
+  type RunFilter,
+  type Scheduler,
+  type TaskContext,
+} from '../../tasks/index.js';
 import { BACKENDS, temporaryFolder, testScheduler } from '../../tasks/open-schedulers.fixture.js';
 import { MemberArchive } from './member-archive.js';
 import { finishedRun, writeArchive } from './runs.fixture.js';
@@ -231,20 +237,37 @@ it('after a restore into the same archive, a run that was cancelled after the ba
   ]);
 });
 
-it("an archived run has its result and a durable run's steps, and can be retried", async () => {
+it('an archived run has its result, its steps and its unread signals, and can be retried', async () => {
   const folder = temporaryFolder();
   await configure(folder, ['n1']);
   const config = join(folder, 'n1.json');
+  let isInStock = false;
   const start = async () => {
     const { scheduler } = testScheduler({ config });
     const double = scheduler.durable('double', (input: number, run) => run.step('multiply', () => 2n * BigInt(input)));
     const long = scheduler.durable('long', async (_input: null, run) => {
       for (let index = 1; index <= 20; index++) await run.step(`step-${index}`, () => index);
     });
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.waitFor('go');
+      await run.step('reserve', () => isInStock || Promise.reject(new PermanentFailure('sold out')));
+      return (await run.waitFor('cancel', { timeoutMs: 0 })) ?? 'charged';
+    });
     await scheduler.start();
-    return { scheduler, double, long };
+    return { scheduler, double, long, order };
   };
   const first = await start();
+  const failedWith = async (reasons: readonly unknown[]): Promise<string> => {
+    const order = await first.order.submit(null);
+    for (const reason of reasons) await order.signal('cancel', reason);
+    await order.signal('go', true);
+    await expect(order.result()).rejects.toThrow('sold out');
+    return order.id;
+  };
+  const [cancelledId, oversizedId] = [
+    await failedWith([7n]),
+    await failedWith(['a'.repeat(400_000), 'b'.repeat(400_000)]),
+  ];
   const longRun = await first.long.submit(null);
   await longRun.result();
   const run = await first.double.submit(4);
@@ -259,6 +282,9 @@ it("an archived run has its result and a durable run's steps, and can be retried
   expect((await runHere(folder, 'task', 'show', run.id, '--config', config)).stdout).toContain('multiply');
   expect((await runHere(folder, 'task', 'show', longRun.id, '--config', config)).stdout).toContain('step-20');
   expect(await (await scheduler.run(run.id).retry({ input: 5, fresh: true })).result()).toBe(10n);
+  isInStock = true;
+  expect(await (await scheduler.run(cancelledId).retry()).result()).toBe(7n);
+  await expect(scheduler.run(oversizedId).retry()).rejects.toThrow('"unread:cancel" did not fit in the archive');
 }, 180_000);
 
 it.each(BACKENDS)('the %s library searches open and finished runs', async (_, settings) => {

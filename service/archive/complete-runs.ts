@@ -1,6 +1,9 @@
+import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { plainEqual, plainSizeBytes } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
+import { messageIn } from '../../scheduler/durable/index.js';
 import { detachedBytesIn, keys } from '../../scheduler/store/index.js';
+import type { Unread } from '../journal/records.js';
 import { mayBeDurable } from './database/journals.js';
 import type { StoredRuns } from './database/operations.js';
 import type { Feed } from './store-feed.js';
@@ -10,6 +13,8 @@ import { tunableCount } from '../../runtime/node/requests/tunable.js';
 const GROUP_BYTES = 2_000_000;
 /** Small journals are read this many at a time. */
 const GROUP_MAX = tunableCount(32);
+/** The archive keeps this much of the payloads of a run's unread signals. */
+const UNREAD_BYTES = 1_000_000;
 
 /** A run, with its data from other keys of the store. */
 export type CompleteRun = {
@@ -74,12 +79,36 @@ async function complete(feed: Feed, runs: readonly CompleteRun[]): Promise<reado
   );
 }
 
-/** Returns the values of each journal's keys, by run id. */
+/** Returns the values of each journal's keys, by run id. The run's unread signals follow, because a retry needs them. */
 async function readJournals(feed: Feed, runIds: readonly string[]): Promise<ReadonlyMap<string, readonly Plain[]>> {
-  const short = await feed.scanShort(runIds.map((id) => keys.journalPrefix(id)));
-  const read = async (id: string, at: number): Promise<[string, Plain[]]> => {
-    const entries = short[at] ?? (await Array.fromAsync(feed.scan(keys.journalPrefix(id)))).flat();
-    return [id, entries.map(({ value }) => value)];
-  };
-  return new Map(await Promise.all(runIds.map(read)));
+  const [journals, inboxes] = await Promise.all([
+    readPrefixes(feed, runIds.map(keys.journalPrefix)),
+    readPrefixes(feed, runIds.map(keys.inboxPrefix)),
+  ]);
+  const valuesAt = (at: number): Plain[] => [
+    ...(journals[at] ?? []).map(({ value }) => value),
+    ...unreadIn(inboxes[at] ?? []),
+  ];
+  return new Map(runIds.map((id, at) => [id, valuesAt(at)]));
+}
+
+async function readPrefixes(feed: Feed, prefixes: readonly string[]): Promise<(readonly KeyValue[])[]> {
+  const short = await feed.scanShort(prefixes);
+  return Promise.all(
+    prefixes.map(async (prefix, at) => short[at] ?? (await Array.fromAsync(feed.scan(prefix))).flat()),
+  );
+}
+
+function unreadIn(inbox: readonly KeyValue[]): Unread[] {
+  let bytes = 0;
+  return inbox
+    .toSorted((a, b) => a.createRevision - b.createRevision)
+    .flatMap((entry): Unread | [] => {
+      const message = messageIn(entry);
+      if (message?.body.kind !== 'signal') return [];
+      bytes += plainSizeBytes(entry.value);
+      if (bytes <= UNREAD_BYTES) return { type: 'unread', message };
+      const body = { kind: 'signal', name: message.body.name, value: null } as const;
+      return { type: 'unread', message: { ...message, body }, isOmitted: true };
+    });
 }

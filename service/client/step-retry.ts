@@ -3,7 +3,6 @@ import {
   CANCEL_MESSAGE,
   childRunId,
   hasUnreadSignal,
-  notRequired,
   scopeOf,
   stableScope,
   type InboxMessage,
@@ -18,11 +17,17 @@ import {
 } from '../../scheduler/model/index.js';
 import { hasUsedKey, listOf, resumedCompensationId, whyUnconfirmed } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
-import { firstOf, readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
+import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
-import { inAppends, isFailure, isWork, type Earlier, type JournalRecord } from '../journal/records.js';
+import { inAppends, isFailure, isWork, type Earlier, type JournalRecord, type Unread } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
-import { signalKeysOf, type RetriedJournal } from '../journal/retried-signals.js';
+import {
+  signalKeysOf,
+  unreadSignals,
+  withInbox,
+  type RetriedJournal,
+  type StoredJournal,
+} from '../journal/retried-signals.js';
 import { describeObstacles, SAME_SIGNALS, SAME_VALUES, type Obstacle } from '../journal/retry-obstacles.js';
 import { mapInBatches } from './map-in-batches.js';
 import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
@@ -125,12 +130,12 @@ class JournalCopy {
   async #resumed(run: RunRecord): Promise<Journal> {
     const { executionId, state, undo, resumes, finishedMs } = run;
     const source = (undo === undefined && resumes) || run;
-    const old = await this.#read(source);
+    const { old } = await this.#read(source);
     if (old.length === 0) throw lost(source.executionId);
     await mapInBatches(readFailedRun(old, false).calls, async ({ child, outcome }) => {
       if (child && outcome?.error) await this.#compensated(await this.#find(child.runId));
     });
-    const inbox = await this.#inbox(run);
+    const inbox = (await this.#read(run)).unread.flatMap(({ message, isOmitted }) => (isOmitted ? [] : message));
     const messages = inbox.filter(({ body }) => body.kind === 'signal');
     // The journal may only know of a failure, and the new run must not end as one if this run was cancelled.
     const body = { kind: 'cancel', reason: `${executionId} was cancelled` } as const;
@@ -152,7 +157,7 @@ class JournalCopy {
   }
 
   async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
-    const old = await this.#read(run);
+    const { old, unread } = await this.#read(run);
     const failed = failedRunOf(run, old, this.#named.size > 0);
     const nameOf = (id: string): string => [...parents, id].join(PATH_SEPARATOR);
     const isNamed = ({ id }: Call): boolean => this.#repeat.has(nameOf(id));
@@ -180,8 +185,9 @@ class JournalCopy {
     const repeat = parents.length === 0 ? [...this.#repeat].toSorted() : [];
     const records = retriedJournal(old, scopeOf(run), { ...cut, steps: earlier }, repeat);
     if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
-    const { messages, stale } = unreadSignals(run, await this.#inbox(run), undone);
-    const staleNames = [...new Set(stale.values())];
+    const { messages, stale } = unreadSignals(run, unread, undone);
+    const causes = new Map(stale.values().map(({ name, cause }) => [name, cause]));
+    const staleNames = [...causes.keys()];
     for (const id of [...failed.calls.filter(wasMade).map((call) => call.id), ...staleNames])
       this.#known.add(nameOf(id));
     const hasEffectLeft = (call: Call): boolean => children.get(call.id)?.hasEffectLeft ?? mayHaveEffect(call);
@@ -203,7 +209,7 @@ class JournalCopy {
       ],
       obstacles: [
         ...cut.obstacles.filter(hasEffectLeft).map(({ id, cause }) => ({ name: nameOf(id), cause })),
-        ...staleNames.map((id) => ({ name: nameOf(id), cause: 'signal' }) as const),
+        ...causes.entries().map(([id, cause]) => ({ name: nameOf(id), cause })),
         ...inner.flatMap((plan) => plan.obstacles),
       ].filter(({ name }) => !this.#repeat.has(name)),
       kept: earlier.flatMap(
@@ -257,7 +263,7 @@ class JournalCopy {
     throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  async #inbox({ executionId }: RunRecord): Promise<InboxMessage[]> {
+  async #inbox(executionId: string): Promise<InboxMessage[]> {
     const all: InboxMessage[] = [];
     for (;;) {
       const after = all.at(-1)?.sequence ?? 0;
@@ -271,7 +277,9 @@ class JournalCopy {
     return (await this.#send({ type: 'show', executionId }, 'shown')).execution;
   }
 
-  async #read({ executionId, createdMs }: Pick<RunRecord, 'executionId' | 'createdMs'>): Promise<JournalRecord[]> {
+  async #read({ executionId, createdMs }: Pick<RunRecord, 'executionId' | 'createdMs'>): Promise<StoredJournal> {
+    // The inbox comes first. If the run leaves the store meanwhile, the archive's journal has its unread signals.
+    const inbox = await this.#inbox(executionId);
     const pages: AnswerOf<'journal'>['records'][] = [];
     let cursor: JournalCursor | undefined;
     do {
@@ -284,7 +292,7 @@ class JournalCopy {
     if ((await this.#find(executionId))?.createdMs !== createdMs) throw lost(executionId);
     const records = pages.flat();
     if (records.every((one) => typeof one === 'object' && one !== null && 'type' in one))
-      return records as JournalRecord[];
+      return withInbox(records as (JournalRecord | Unread)[], inbox);
     throw new NotPrepared(
       `the journal of ${executionId} was not written by orrery/tasks; pass fresh to start again with new keys`,
     );
@@ -345,28 +353,6 @@ function failedRunOf(
   // It has done without the steps that were compensated, so their failures are kept.
   const calls = failed.calls.map(({ isUndone: _isUndone, ...call }) => call);
   return { ...failed, calls, caughtTurn: Infinity, onlyReplays, mayLackSteps };
-}
-
-/**
- * Splits the unread signals into those that the retry gets, and those that may be about one of the `undone` calls. Only
- * a signal that came with the submission is certainly older, because the worker and the member have different clocks.
- * `stale` maps the message ids of the others to their names in `repeat`.
- */
-function unreadSignals(
-  run: RunRecord,
-  inbox: readonly InboxMessage[],
-  undone: readonly Call[],
-): { messages: InboxMessage[]; stale: Map<string, string> } {
-  const startedMs = firstOf(undone.map((call) => call.startedMs ?? call.outcome?.startedMs));
-  const sinceMs = undone.length === 0 ? Infinity : Math.min(run.createdMs, startedMs);
-  const [messages, stale] = [[] as InboxMessage[], new Map<string, string>()];
-  for (const message of inbox) {
-    if (message.body.kind !== 'signal') continue;
-    if (message.atMs > sinceMs) stale.set(message.id, `unread:${message.body.name}`);
-    // If the run has failed for an unread signal, its retry may succeed without reading it.
-    else messages.push(hasUnreadSignal(run) ? notRequired(message) : message);
-  }
-  return { messages, stale };
 }
 
 function inputRecordsOf({ task: { executor } }: RunRecord, records: readonly JournalRecord[]): JournalRecord[] {

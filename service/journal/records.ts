@@ -1,5 +1,5 @@
 import type { Plain } from '../../runtime/schema/data.js';
-import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { DURABLE_LIMITS, type InboxMessage } from '../../scheduler/durable/index.js';
 import { jsonLength } from '../../scheduler/model/index.js';
 
 /** `signal` is a `waitFor`, and `undo` is the compensation of the step or call with the same id. */
@@ -168,6 +168,12 @@ export type JournalRecord =
   | Earlier
   /** The run `runId` has copied this journal from a run whose compensation failed, and continues to compensate. */
   | { readonly type: 'undo-resumed'; readonly runId: string };
+
+/**
+ * A signal that a finished run has not read. Only the archive has these, after the records of the journal. A signal
+ * that did not fit has no payload.
+ */
+export type Unread = { readonly type: 'unread'; readonly message: InboxMessage; readonly isOmitted?: true };
 
 /** A timestamp distinguishes a record from one that is written at the same index after a restore. */
 export function hasTimestamp(record: Plain): boolean {

@@ -1,7 +1,17 @@
-import { DURABLE_LIMITS, keyHashIn, runIdOfScope, scopeOf } from '../../scheduler/durable/index.js';
+import {
+  DURABLE_LIMITS,
+  hasUnreadSignal,
+  keyHashIn,
+  notRequired,
+  runIdOfScope,
+  scopeOf,
+  type InboxMessage,
+} from '../../scheduler/durable/index.js';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
-import type { JournalRecord } from './records.js';
+import { firstOf, type Call } from './failed-run.js';
+import type { JournalRecord, Unread } from './records.js';
+import type { Obstacle } from './retry-obstacles.js';
 
 type SignalKeys = Pick<Extract<SchedulerRequest, { type: 'copy-journal' }>, 'signalKeys' | 'signalKeysOf'>;
 
@@ -11,6 +21,42 @@ export interface RetriedJournal {
   readonly records: readonly JournalRecord[];
   /** The ids of the unread signals that the retry does not get. */
   readonly staleIds?: readonly string[];
+}
+
+/** The journal of a failed run, and the messages that it has not read. */
+export interface StoredJournal {
+  readonly old: readonly JournalRecord[];
+  readonly unread: readonly Unread[];
+}
+
+/** The store can keep a run's `inbox` longer than its journal, so a message may be in both arguments. */
+export function withInbox(records: readonly (JournalRecord | Unread)[], inbox: readonly InboxMessage[]): StoredJournal {
+  const unread = new Map(records.filter((one) => one.type === 'unread').map((one) => [one.message.id, one]));
+  for (const message of inbox) unread.set(message.id, { type: 'unread', message });
+  return { old: records.filter((one) => one.type !== 'unread'), unread: [...unread.values()] };
+}
+
+/**
+ * Splits the unread signals into those that the retry gets, and the `stale` ones, by message id. A stale signal has lost
+ * its payload, or may be about one of the `undone` calls. Only a signal that came with the submission is certainly
+ * older than those, because the worker and the member have different clocks.
+ */
+export function unreadSignals(
+  run: RunRecord,
+  unread: readonly Unread[],
+  undone: readonly Call[],
+): { messages: InboxMessage[]; stale: Map<string, Obstacle> } {
+  const startedMs = firstOf(undone.map((call) => call.startedMs ?? call.outcome?.startedMs));
+  const sinceMs = undone.length === 0 ? Infinity : Math.min(run.createdMs, startedMs);
+  const [messages, stale] = [[] as InboxMessage[], new Map<string, Obstacle>()];
+  for (const { message, isOmitted } of unread) {
+    if (message.body.kind !== 'signal') continue;
+    const cause = message.atMs > sinceMs ? 'signal' : isOmitted && 'omittedSignal';
+    if (cause) stale.set(message.id, { name: `unread:${message.body.name}`, cause });
+    // If the run has failed for an unread signal, its retry may succeed without reading it.
+    else messages.push(hasUnreadSignal(run) ? notRequired(message) : message);
+  }
+  return { messages, stale };
 }
 
 /**
