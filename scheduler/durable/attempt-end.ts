@@ -20,9 +20,10 @@ import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import { functionCall, withOpaqueInput } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
 import { shortened } from '../model/workflow/steps.js';
+import type { ExpiringKey } from '../store/expiring-key.js';
 import { markIfUnread, wakeIfUnread } from '../store/inbox.js';
 import { deleteJournal } from '../store/journal.js';
-import { pausedRunKey } from '../store/keys.js';
+import { pausedRunKey, signalDedupeKey, signalKeysHoldKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { workTypeOf } from '../model/routing/offer.js';
 
@@ -117,4 +118,14 @@ export function operationsOnReport(
   if (wait?.kind === 'paused') operations.push(put(pausedRunKey(executionId), workTypeOf(after.task.executor)));
   else if (before.snooze?.pauses !== undefined) operations.push({ kind: 'delete', key: pausedRunKey(executionId) });
   return operations;
+}
+
+/** The operations that keep a failed run's signal keys for `keptMs`, if its journal may not have all those signals. */
+export function holdSignalKeys(run: RunRecord, keptMs: number): readonly Operation[] {
+  const { executionId, state, continued, retryOf, finishedMs } = run;
+  if (!isTerminal(state) || state === 'SUCCEEDED' || (continued ?? retryOf) === undefined) return [];
+  const key = signalDedupeKey(executionId, '');
+  const hasNoKeys = { key, prefix: true, target: 'create', operator: '<', operand: 1 } as const;
+  const hold: ExpiringKey = { executionId, untilMs: finishedMs + keptMs };
+  return [{ kind: 'txn', compare: [hasNoKeys], then: [], else: [put(signalKeysHoldKey(executionId), hold)] }];
 }

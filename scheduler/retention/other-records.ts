@@ -9,6 +9,7 @@ import {
   openKey,
   rolledBackKey,
   signalDedupeKey,
+  signalKeysHoldKey,
 } from '../store/keys.js';
 import { ifUnchanged, isAbsent, isUnchanged, put } from '../store/operations.js';
 import { DURABLE_LIMITS } from '../model/durable/limits.js';
@@ -79,6 +80,7 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   // A key that stops a duplicate from starting the next run is not stored under its own run, and must outlast that run.
   const isShared = !entry.key.startsWith(signalDedupeKey(executionId, ''));
   const then = isShared ? [put(entry.key, { executionId, untilMs })] : removals;
+  if (!isShared) compare.push(isAbsent(signalKeysHoldKey(executionId)));
   return { kind: 'txn', compare, then, else: [put(entry.key, { ...key, untilMs })] };
 }
 

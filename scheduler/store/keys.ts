@@ -156,6 +156,8 @@ export const childrenPrefix = (runId: string): string => `${durablePrefix(runId)
 export const submissionsPrefix = (runId: string): string => `${durablePrefix(runId)}s/`;
 /** Names the run that retries this one, and gets its signals. */
 export const successorKey = (runId: string): string => signalKey(runId, 'next');
+/** Keeps the signal keys of a run that has ended, because its retry cannot get them all from the journal. */
+export const signalKeysHoldKey = (runId: string): string => signalKey(runId, 'hold');
 export const wakeKey = (name: string, runId: string): string => `${KEYS.wakes}${name}/${runId}`;
 export const pausedRunKey = (runId: string): string => `${KEYS.durableEvents}paused/${runId}`;
 export const outboxKey = (outbox: string): string => `${KEYS.outboxes}${outbox}`;

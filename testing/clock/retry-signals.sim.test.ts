@@ -48,3 +48,26 @@ test('a retry keeps a signal if nothing was undone', async () => {
   const { failed } = await failedOrder('step');
   expect(await (await failed.retry()).result()).toBe('first');
 });
+
+test('a retry after days ignores a duplicate of a signal from before continueAsNew', async () => {
+  const { scheduler, calls, down, step } = await open();
+  const account = scheduler.durable('account', async (isFirst: boolean, run) => {
+    for (;;) {
+      const payee = await run.waitFor<string>('pay', { timeoutMs: 60_000 });
+      if (payee === undefined) return null;
+      await step(run, payee);
+      if (isFirst) return run.continueAsNew(false);
+    }
+  });
+  down.add('bob');
+  let run = await account.submit(true);
+  for (const isFixed of [false, false, true]) {
+    if (isFixed) down.clear();
+    await account.pause();
+    if (calls.length > 0) run = await run.retry();
+    for (const payee of ['ann', 'bob']) await run.signal('pay', payee, { key: payee });
+    await account.resume();
+    await scheduler.advance('3d');
+  }
+  expect(calls).toEqual(['ann 1', 'bob 1', 'bob 1', 'bob 1']);
+});

@@ -34,7 +34,7 @@ import {
 } from './state.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
 import { requeued } from '../../model/durable/durable-run.js';
-import { operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
+import { holdSignalKeys, operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
 import { isTooLarge, settleLoans, withGrowth } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
 
@@ -59,7 +59,13 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
     const { execution, seenSequence = 0, token } = attempt;
     const writes =
-      after.task.durable === true ? [...then, ...operationsOnReport(execution, after, seenSequence, token)] : then;
+      after.task.durable === true
+        ? [
+            ...then,
+            ...operationsOnReport(execution, after, seenSequence, token),
+            ...holdSignalKeys(after, state.options.dedupeKeyMs),
+          ]
+        : then;
     const always = fenced(state, {
       compare,
       then: writes.concat(settleLoans(state.store, attempt, after), detached?.write ?? []),
