@@ -36,9 +36,15 @@ export function recordError(thrown: unknown): RecordedError {
   }
 }
 
-export function restoreError(recorded: RecordedError, step: string): StepFailed {
+export function restoreError(recorded: RecordedError, step: string, hadNoEffect = false): StepFailed {
   const { name, message, stack = `${name}: ${message}` } = recorded;
-  return Object.assign(new StepFailed(message, step), restoreValue(recorded), { name, message, stack, step });
+  return Object.assign(new StepFailed(message, step), restoreValue(recorded), {
+    name,
+    message,
+    stack,
+    step,
+    hadNoEffect,
+  });
 }
 
 function clipped(text: string, length: number): string {

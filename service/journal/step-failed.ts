@@ -10,13 +10,18 @@
  * try {
  *   await run.step('charge', () => payments.charge(order));
  * } catch (error) {
- *   if (!(error instanceof StepFailed && error.name === 'CardDeclined')) throw error;
+ *   if (!(error instanceof StepFailed && error.name === 'PermanentFailure' && error.hadNoEffect)) throw error;
  * }
  * ```
  */
 export class StepFailed extends Error {
   /** The other fields of the original error. */
   readonly [field: string]: unknown;
+  /**
+   * True if the step never started, or every attempt threw `PermanentFailure`, also in the runs that this one retries.
+   * Otherwise it may have had its effect, whatever the last attempt threw.
+   */
+  declare readonly hadNoEffect: boolean;
 
   constructor(
     message: string,
@@ -24,5 +29,7 @@ export class StepFailed extends Error {
     readonly step: string,
   ) {
     super(message);
+    // Only the original error's fields are enumerable.
+    Object.defineProperty(this, 'hadNoEffect', { value: false, writable: true });
   }
 }

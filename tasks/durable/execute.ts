@@ -233,7 +233,7 @@ function eventOf(work: DurableAttempt['work'], record: Retrying | Ended): Omit<A
   const { step, kind, attempts = 1 } = record;
   const { value, types } = inputOfWork(work);
   assert(record.error !== undefined, 'a failed attempt has an error');
-  const error = restoreError(record.error, step);
+  const error = restoreError(record.error, step, record.hadNoEffect);
   // The step's own code can throw these errors too, but then they have a stack.
   const aborted = record.error.stack === undefined ? ABORTED_OUTCOMES.get(error.name) : undefined;
   return {

@@ -159,7 +159,7 @@ export class Operation {
     if (ended.error === undefined) return this.#resolve(restoreValue(ended));
     // The function may await this promise later, or never. An unhandled rejection would end the process.
     void uncounted(() => this.promise.catch(() => undefined));
-    this.error = restoreError(ended.error, this.step);
+    this.error = restoreError(ended.error, this.step, ended.hadNoEffect);
     this.#reject(this.error);
   }
 }

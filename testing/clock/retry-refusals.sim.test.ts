@@ -1,5 +1,12 @@
 import { expect, test } from 'vitest';
-import { defineTask, type DurableContext, type Run, type StepContext } from '../../tasks/index.js';
+import {
+  defineTask,
+  PermanentFailure,
+  type DurableContext,
+  type Run,
+  type StepContext,
+  type StepFailed,
+} from '../../tasks/index.js';
 import { deployed } from './deploys.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 
@@ -222,4 +229,26 @@ test('a retry is refused while a run without the dedupe option has its key', asy
   await scheduler.advance('1s');
   await plain.submit(false, { key: 'k', delayMs: 60_000 });
   await expect(failed.retry()).rejects.toThrow('its key now belongs to sync~k');
+});
+
+test.each([
+  ['no attempt', true],
+  ['an earlier attempt', false],
+  ['an earlier run', false],
+])('a function that catches a PermanentFailure sees whether %s has lost its response', async (loser, expected) => {
+  const { scheduler } = await open();
+  let isLost = loser !== 'no attempt';
+  const charge = (): never => {
+    if (!isLost) throw new PermanentFailure('declined');
+    isLost = false;
+    return lost();
+  };
+  const order = scheduler.durable('order', (_input: null, run) =>
+    run.step('charge', charge, loser === 'an earlier run' ? ONCE : {}).catch((error: StepFailed) => {
+      if (error.name !== 'PermanentFailure') throw error;
+      return run.sleep('replay', { ms: 60_000 }).then(() => error.hadNoEffect);
+    }),
+  );
+  const first = await ended(order.submit(null));
+  expect(await (loser === 'an earlier run' ? await first.retry() : first).result()).toBe(expected);
 });
