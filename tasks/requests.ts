@@ -67,7 +67,10 @@ export interface RetryRunOptions {
   readonly input?: unknown;
   /** Starts from the top with new idempotency keys, so the effects of the old run can happen again. */
   readonly fresh?: boolean;
-  /** The steps of a durable run or a workflow that count as undone. They run again with new keys. */
+  /**
+   * The steps of a durable run or a workflow that count as undone. They run again with new keys. A refusal may also ask
+   * for a signal's name, `same:signals` or `same:values`.
+   */
   readonly repeat?: readonly string[];
   /** Confirms that the effects of the steps that are not in `repeat` still stand. `repeat` needs this if there are any. */
   readonly keepOthers?: boolean;
