@@ -1,6 +1,6 @@
 export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
 export { hasStarted, wasGivenBack } from './run/attempt-effect.js';
-export { CANCELLED_BY_REQUEST, isTerminal, reasonOf } from './run/run.js';
+export { CANCELLED_BY_REQUEST, EFFECT_REMAINS, isTerminal, reasonOf } from './run/run.js';
 export { awaitsRetry } from './run/hand-over.js';
 export {
   declaredId,

@@ -70,7 +70,8 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const error = state === 'SUCCEEDED' ? '' : state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
   const value = undo?.state === 'UNDO_FAILED' ? { value: undo.state } : expandedValue(storedValue(result, resultTypes));
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
-  const outcome = { state, error, ...value, ...(isInDoubt && { mayHaveHappened: true }) };
+  const hasUndo = state === 'SUCCEEDED' && last?.mayHaveHappened === true;
+  const outcome = { state, error, ...value, ...((isInDoubt || hasUndo) && { mayHaveHappened: true }) };
   return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
 }
 

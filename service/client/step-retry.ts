@@ -242,7 +242,9 @@ class JournalCopy {
     const link = { runId, taskId, ...keys };
     if (run.task.durable === true) {
       const plan = await this.#plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
-      return typeof plan === 'string' ? refused(plan) : { link, plan, hasEffectLeft: plan.hasEffectLeft };
+      return typeof plan === 'string'
+        ? refused(plan)
+        : { link: { ...link, wasDurable: true }, plan, hasEffectLeft: plan.hasEffectLeft };
     }
     // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
     const isFirst = previous === undefined || previous.runId === runId;
@@ -369,12 +371,13 @@ function actionOf({ kind, undone }: Call, next: Earlier | undefined): PreviewedS
 
 /** Whether a forced cancellation may have ended the run after it had begun to compensate. */
 function mayBeHalfUndone(
-  { undo, history }: RunRecord,
+  { undo, history, state }: RunRecord,
   records: readonly JournalRecord[],
   calls: readonly Call[],
   hasThrown: boolean,
 ): boolean {
   const stop = records.find((record) => record.type === 'stopped');
+  if (stop?.cause === 'finished' && stop.owesUndo === true && state === 'CANCELLED' && undo === undefined) return true;
   // A step of this run that has failed in doubt is compensated while its function goes on.
   if (stop === undefined || stop.cause === 'finished')
     return calls.some(

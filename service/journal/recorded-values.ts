@@ -64,5 +64,10 @@ export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: '
     const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
     return { error: { ...recordError(text), name: 'TypeError' }, mayHaveHappened: true };
   }
-  return { value: body.value, ...(body.types !== undefined && { types: body.types }) };
+  const hasInnerUndo = body.kind === 'child-ended' && body.mayHaveHappened === true;
+  return {
+    value: body.value,
+    ...(hasInnerUndo && { hasInnerUndo }),
+    ...(body.types !== undefined && { types: body.types }),
+  };
 }

@@ -34,6 +34,8 @@ export type Started = OfStep & {
   readonly untilMs?: number;
   readonly taskId?: string;
   readonly runId?: string;
+  /** The step or child was called with an `undo`. A stored record may not say. */
+  readonly hasUndo?: true;
   /** As `Ended.after`, because the call may never end. */
   readonly after?: string;
 };
@@ -61,8 +63,12 @@ export type Ended = OfStep &
     readonly after?: string;
     /** The id of the inbox message that a `waitFor` has taken. A stored record may lack it. */
     readonly messageId?: string;
+    /** When that signal was sent. It is recorded once the function has made a call with an `undo`. */
+    readonly sentMs?: number;
     /** The step must be compensated if the run does not succeed. */
     readonly owesUndo?: true;
+    /** The child has succeeded, and has steps with an `undo`, which it no longer compensates. */
+    readonly hasInnerUndo?: true;
     /** The child's own compensation has failed. */
     readonly isUndoFailed?: true;
     /** The step has succeeded, but the store had no room for its result. */
@@ -81,7 +87,10 @@ export type Stopped = {
   readonly awaitedLater?: readonly { readonly turn: number; readonly readIn?: number }[];
   /** The first turn in which a `Promise.race` or `Promise.all` rejected, or left unfinished work behind. */
   readonly rejectedIn?: number;
-  /** For a cancellation: whether a step had to be compensated. A stored record may not say. */
+  /**
+   * For a cancellation: whether a step had to be compensated. A stored record may not say. For a function that has
+   * finished: its losers' steps that have succeeded are compensated.
+   */
   readonly owesUndo?: boolean;
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
@@ -123,7 +132,12 @@ export type Earlier = {
   /** The value of `shouldContinueAsNew` in this turn. */
   readonly isLong?: true;
   /** The step's latest child, and the run whose idempotency keys the next child uses. */
-  readonly child?: { readonly runId: string; readonly taskId: string; readonly retryOf?: string };
+  readonly child?: {
+    readonly runId: string;
+    readonly taskId: string;
+    readonly retryOf?: string;
+    readonly wasDurable?: true;
+  };
 };
 
 /** The run takes the new branch of a patch. Only code that knows the patch may continue, unless it is deprecated. */

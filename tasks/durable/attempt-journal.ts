@@ -4,7 +4,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import type { InboxMessage, JournalCursor, JournalReply, Shortage } from '../../scheduler/durable/index.js';
 import type { TaskDefinition, WorkInput } from '../../scheduler/model/index.js';
-import type { Append, PreparedChild } from '../replay/port.js';
+import type { Append, PreparedChild, LastRead } from '../replay/port.js';
 import { hasTimestamp, inAppends, type JournalRecord } from '../../service/journal/records.js';
 import type { JournalLink, JournalRequest } from '../../service/executors/function/journal-link.js';
 
@@ -129,10 +129,10 @@ export class AttemptJournal {
    * Reads the inbox now. A long poll does not return while the inbox is empty, so this cancels it, reads, and
    * subscribes again.
    */
-  async readInbox(isLast = false): Promise<void> {
+  async readInbox(last?: LastRead): Promise<void> {
     this.#stopWaitingForMessages();
     // Only a member that sends `options` knows the field `isLast`. An older one would reject it.
-    await this.#loadMessages(isLast && this.work.options !== undefined ? { isLast } : {});
+    await this.#loadMessages(last && this.work.options !== undefined ? { isLast: true, ...last } : {});
     assert(this.#listener !== undefined, 'an execution subscribes before it reads the inbox');
     this.subscribe(this.#listener);
   }
@@ -230,7 +230,7 @@ export class AttemptJournal {
     return pages;
   }
 
-  async #loadMessages(options?: { readonly isLast?: boolean }): Promise<void> {
+  async #loadMessages(options?: LastRead & { readonly isLast?: boolean }): Promise<void> {
     const startedMs = this.nowMs();
     for (let hasMore = true; hasMore;) {
       const page = await this.#call<'messages'>({ kind: 'inbox', after: this.seen, wait: false, ...options });

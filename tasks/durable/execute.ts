@@ -217,7 +217,7 @@ function portOf(
     get inboxReadMs() {
       return journal.inboxReadMs;
     },
-    readInbox: (isLast) => journal.readInbox(isLast),
+    readInbox: (last) => journal.readInbox(last),
     subscribe: (listener) => journal.subscribe(listener),
     append: (append) => journal.append(append),
     prepareChild: (request) => prepareChild(handler, work, request),
@@ -262,7 +262,9 @@ async function prepareChild(
   request: ChildRequest,
 ): Promise<Child> {
   const { step, retryOf } = request;
-  const task = await handler.defineChild(request, executionId);
+  const defined = await handler.defineChild(request, executionId);
+  // A plain handler would repeat the earlier child's steps under another key. A durable run pauses on it instead.
+  const task = request.wasDurable ? { ...defined, durable: true } : defined;
   // Only a member that sends `options` knows the field `isInSaga`. An older one would reject it.
   const isInSaga = request.isInSaga && options !== undefined;
   const child = { step, task, ...(retryOf !== undefined && { retryOf }), ...(isInSaga && { isInSaga }) };

@@ -1,4 +1,4 @@
-import { assert } from '../../runtime/assert.js';
+import { DEFAULT_POLICY } from './arguments.js';
 import { takeOmittedResult } from './journal-writer.js';
 import { Operation, type Work } from './operation.js';
 import type { Compensation } from './port.js';
@@ -7,13 +7,17 @@ import { labelOf, type Ended } from '../../service/journal/records.js';
 
 const RESULT_LOST =
   'its result did not fit in the store, and the worker no longer has it; compensate the steps without a stored result by hand';
+const CHILD_LACKS_UNDO =
+  'the child has lost a race, but has succeeded and so keeps its steps; give the call an undo, and retry the run';
+const UNDO_REMOVED =
+  'the step was called with an undo, but the code no longer has one; deploy it again, and retry the run';
 
 /**
  * Tracks the compensations that a run owes. A step with an `undo` is owed one if it has had its effect, or may have had
  * it. They run one at a time, for the latest step first: after `reserve` and `charge`, the refund precedes the release.
  *
  * Most compensations run only when the run fails or is cancelled. The exception is an *unwanted* effect, whose result
- * the function never gets: its step has failed but may have had the effect, or was still open when the function ended.
+ * the function does not use: its step has failed but may have had the effect, or is abandoned (see `AbandonedEffects`).
  * It is compensated even if the run goes on or succeeds.
  */
 export class Compensations {
@@ -118,7 +122,7 @@ export class Compensations {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
-    if (operation.request.undo === undefined || (error !== undefined && !ended.mayHaveHappened)) return;
+    if (!operation.hasUndo || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);
     // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
     // the function may already have gone on.
@@ -126,6 +130,14 @@ export class Compensations {
       this.#unwanted.add(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
+  }
+
+  /** Marks steps that have succeeded as unwanted. The compensation of a child without an `undo` will fail. */
+  abandon(steps: readonly Operation[]): void {
+    for (const step of steps) {
+      if (!step.hasUndo && !this.#unwanted.has(step) && step.compensation === undefined) this.#owed.push(step);
+      if (step.compensation === undefined) this.#unwanted.add(step);
+    }
   }
 
   /**
@@ -167,20 +179,24 @@ export class Compensations {
     this.#compensated = compensated;
     this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);
     this.#current.earlier = compensated.earlier;
+    this.#current.cutOffMs = compensated.cutOffMs;
+    compensated.compensation = this.#current;
     return this.#current;
   }
 
   #workFor(compensated: Operation): Work {
     const { undo } = compensated.request;
-    assert(undo !== undefined, 'only a step with an undo is owed a compensation');
+    if (undo === undefined) return failing(new TypeError(compensated.hasUndo ? UNDO_REMOVED : CHILD_LACKS_UNDO));
     const { call, policy } = undo;
     const outcome = this.#omitted.get(compensated) ?? compensated.outcome;
     // Discard the compensation's result. Nobody reads it, and storing it could fail, or keep a secret.
     if (outcome.isResultOmitted !== true)
       return { call: async (context) => void (await call(restoreValue(outcome), context)), policy };
-    return {
-      call: () => Promise.reject(new RangeError(`${RESULT_LOST}, and retry the run to compensate the others`)),
-      policy: { ...policy, retry: { ...policy.retry, maxAttempts: 1 } },
-    };
+    return failing(new RangeError(`${RESULT_LOST}, and retry the run to compensate the others`));
   }
+}
+
+function failing(error: Error): Work {
+  const policy = { ...DEFAULT_POLICY, retry: { ...DEFAULT_POLICY.retry, maxAttempts: 1 } };
+  return { call: () => Promise.reject(error), policy };
 }

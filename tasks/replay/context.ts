@@ -49,7 +49,8 @@ export interface AttemptOptions {
 export interface UndoOptions<Result> {
   /**
    * Reverses the effect if the run fails or is cancelled. Compensations run one at a time, newest first. A step whose
-   * failure the function catches, or that is still open when the function returns, is compensated even if the run succeeds.
+   * failure the function catches, or that has lost a race, is compensated even if the run succeeds. An empty function
+   * declares the step harmless.
    *
    * `result` is undefined if the step has failed, because it may still have had its effect. Only a step that threw
    * `PermanentFailure` in every attempt is not compensated. A compensation must be idempotent, and must succeed when

@@ -1,5 +1,5 @@
 import { ownerOfRunningCode, type CodeOwner } from '../../service/process/user-code.js';
-import type { Races } from './races.js';
+import type { Races } from './races/races.js';
 
 type Emit = (event: string | symbol, ...args: unknown[]) => boolean;
 

@@ -97,8 +97,15 @@ export class Launcher {
     this.writer.add(this.#started(operation, fields));
   }
 
-  #started({ step, kind, origin }: Operation, fields: Partial<Started>): Started {
-    const started = { type: 'started', step, kind, atMs: this.#nowMs(), ...fields } as const;
+  #started({ step, kind, origin, hasUndo }: Operation, fields: Partial<Started>): Started {
+    const started = {
+      type: 'started',
+      step,
+      kind,
+      atMs: this.#nowMs(),
+      ...(hasUndo && { hasUndo }),
+      ...fields,
+    } as const;
     return this.recordsOrigins && origin !== undefined ? { ...started, after: origin } : started;
   }
 
@@ -116,7 +123,10 @@ export class Launcher {
   endWait({ operation, message }: ReadyWait): void {
     if (message === undefined) return this.writer.add(this.#ended(operation, {}));
     const { body } = message;
-    const outcome = { ...outcomeOf(body), ...(body.kind === 'signal' && { messageId: message.id }) };
+    const outcome = {
+      ...outcomeOf(body),
+      ...(body.kind === 'signal' && { messageId: message.id, ...(this.hasUndo && { sentMs: message.atMs }) }),
+    };
     this.writer.add(this.#ended(operation, outcome), { consume: message.id });
   }
 
@@ -128,15 +138,16 @@ export class Launcher {
   /**
    * Stops the running steps. If the run has finished, it waits only for the steps that it must compensate, and abandons
    * the others.
+   * @param isOverdue The steps have already had their time to finish.
    */
-  stopSteps(cause: Stopped['cause']): void {
+  stopSteps(cause: Stopped['cause'], isOverdue: boolean): void {
     const message = STOP_MESSAGES[cause];
-    for (const [attempt, { kind, request }] of this.#attempts) {
+    for (const [attempt, { kind, hasUndo }] of this.#attempts) {
       if (kind === 'undo') continue;
-      if (cause === 'finished' && request.undo === undefined) {
+      if (cause === 'finished' && !hasUndo) {
         attempt.abandon(message);
         this.#attempts.delete(attempt);
-      } else if (this.#isInSaga) attempt.abortLater(message);
+      } else if (this.#isInSaga && !isOverdue) attempt.abortLater(message);
       else attempt.abort(message);
     }
   }
@@ -153,13 +164,13 @@ export class Launcher {
 
   /** Builds an `ended` record. A failure says whether any attempt of the step may have had its effect. */
   #ended(operation: Operation, fields: Partial<Ended>): Ended {
-    const { step, kind, origin, request } = operation;
+    const { step, kind, origin, hasUndo } = operation;
     let ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
     if (ended.error !== undefined) {
       const isInDoubt = ended.mayHaveHappened === true || operation.mayHaveHappened || !operation.hadNoEffect;
       ended = isInDoubt ? { ...ended, mayHaveHappened: true } : { ...ended, hadNoEffect: true };
     }
-    if (request.undo !== undefined && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true };
+    if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true };
     this.recordsOrigins ||= this.isStopping || canBeCut(ended);
     return this.recordsOrigins && origin !== undefined ? { ...ended, after: origin } : ended;
   }
@@ -170,11 +181,12 @@ export class Launcher {
     previous: Promise<void> | undefined,
   ): Promise<void> {
     const { step, earlier } = operation;
+    const { retryOf, wasDurable } = earlier?.child ?? {};
     this.#preparingChildren++;
     try {
       // `finally` waits for the previous child, which keeps the records in the order of the calls.
       const child = await this.attachment.port
-        .prepareChild({ step, target, input, options, retryOf: earlier?.child?.retryOf, isInSaga: this.#isInSaga })
+        .prepareChild({ step, target, input, options, retryOf, wasDurable, isInSaga: this.#isInSaga })
         .finally(() => previous);
       const { runId, taskId } = child;
       if (!this.isStopping) this.writer.add(this.#started(operation, { runId, taskId }), { child });
@@ -222,6 +234,7 @@ export class Launcher {
       this.changed();
     });
     this.#attempts.set(attempt, operation);
+    operation.isInFlight = kind === 'step';
     const { aroundStep } = options;
     const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
     operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));

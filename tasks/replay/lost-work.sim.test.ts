@@ -111,7 +111,7 @@ describe('a step that has lost a race', () => {
     ['rejected Promise.all', (run, effect) => Promise.all([charge(run, effect), declined(run)]).catch(String)],
   ])('in a %s starts no further attempt, and is compensated', async (_name, lose) => {
     const { outcome } = await trialOf((run, effect) =>
-      Promise.resolve(lose(run, effect)).then(() => slow(run, 'mail', 500)),
+      Promise.resolve(lose(run, effect)).then(() => run.sleep('cool-off', { ms: 500 })),
     );
     expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: ['refunded'] });
   });

@@ -1,8 +1,8 @@
 import { isSubmittedSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
-import type { Races } from './races.js';
-import type { Readers } from './readers.js';
-import { keptLoserReason, neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
+import type { Races } from './races/races.js';
+import type { Readers } from './races/readers.js';
+import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
 
 /**
  * Finds the mistakes with which a function would succeed without its work, or wait for a signal that it has lost. For
@@ -19,8 +19,6 @@ export class LostWork {
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that no code was awaiting when they took a signal. */
   readonly #unread: Operation[] = [];
-  /** The steps and children with an `undo` that have succeeded for a loser, and that loser's `revivals` at the time. */
-  readonly #lateEffects: { readonly operation: Operation; readonly loser: Readers; readonly revivals: number }[] = [];
   /** The names of the signals whose latest wait has timed out. */
   readonly #timedOut = new Set<string>();
   /** The latest turn that has delivered a signal. */
@@ -31,15 +29,11 @@ export class LostWork {
   /**
    * Called after the turn that has delivered an outcome.
    * @param hasReacted Whether the function made a call in that turn.
-   * @param knownLoser The operation's readers, if they were abandoned before that turn.
    */
-  delivered(operation: Operation, hasReacted: boolean, knownLoser: Readers | undefined): void {
-    const { signalName, outcome, readers, request } = operation;
+  delivered(operation: Operation, hasReacted: boolean): void {
+    const { signalName, outcome, readers } = operation;
     const { settledLoser, turnNumber } = this.races;
-    const loser = knownLoser ?? settledLoser;
     if (outcome.error !== undefined) this.#failed.push(operation);
-    else if (request.undo !== undefined && loser !== undefined)
-      this.#lateEffects.push({ operation, loser, revivals: loser.revivals });
     if (signalName === undefined) return;
     if (outcome.value === undefined) return void this.#timedOut.add(signalName);
     this.#timedOut.delete(signalName);
@@ -85,9 +79,6 @@ export class LostWork {
   atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
     const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
     if (errors.length > 0) return neverAwaitedReason(errors[0]);
-    // The function has not seen this effect, but a callback may have. So compensating only that step is not safe.
-    const late = this.#lateEffects.find(({ loser, revivals }) => loser.revivals === revivals && loser.isInFinishedRace);
-    if (late !== undefined) return keptLoserReason(late.operation);
     if (open.size === 0) return undefined;
     const { turnNumber, opaqueLoserTurn, areLosersKnown } = this.races;
     const forgotten = [...open.values()].filter(({ kind, readers, calledInTurn, loser }) => {

@@ -4,9 +4,16 @@ import type { StoredValue } from '../../scheduler/model/index.js';
 import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
-import { Readers, uncounted, watch } from './readers.js';
+import { Readers, uncounted, watch } from './races/readers.js';
 import { restoreError, restoreValue } from '../../service/journal/recorded-values.js';
-import type { Earlier, Ended, Retrying, Started, StepKind } from '../../service/journal/records.js';
+import {
+  isWork,
+  type Earlier,
+  type Ended,
+  type Retrying,
+  type Started,
+  type StepKind,
+} from '../../service/journal/records.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
 
 export type FunctionEnd =
@@ -30,8 +37,11 @@ export type Request = { readonly undo?: Undo | undefined } & (
   | ({ readonly kind: 'step' | 'undo' } & Work)
   | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
   | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
-  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'isInSaga'>)
+  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'wasDurable' | 'isInSaga'>)
 );
+
+/** The source of a function whose body is empty or a constant, such as `() => {}`, without spaces and comments. */
+const EMPTY_FUNCTION = /^[\w$]*(\([\w$,]*\))?(=>)?(\{\}|undefined|void0|null|0)$/;
 
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
 export class Operation {
@@ -43,6 +53,16 @@ export class Operation {
   calledInTurn = 0;
   /** If a loser of a race has made the call: the readers of the call whose outcome had resumed that loser. */
   loser: Readers | undefined;
+  /** Set if it may start although it has lost, because nothing else can resume the function. */
+  isReleased = false;
+  /** The latest call with an `undo` in the chain of outcomes that has led to this call. */
+  previousEffect: Operation | undefined;
+  /** Its compensation, once that is due. */
+  compensation: Operation | undefined;
+  /** Whether it is a step whose latest attempt has started, here or in an earlier execution, and has no recorded end. */
+  isInFlight = false;
+  /** When an attempt last timed out, or was given up after its worker had stopped. Its request may still arrive. */
+  cutOffMs: number | undefined;
   /** Whether the function has got the outcome. */
   isDelivered = false;
   started: Started | undefined;
@@ -109,6 +129,32 @@ export class Operation {
     return this.request.kind === 'signal' ? this.request.name : undefined;
   }
 
+  /** Whether the call has an `undo`, or had one before a deploy. */
+  get hasUndo(): boolean {
+    return (this.request.undo ?? this.started?.hasUndo ?? this.ended?.owesUndo) !== undefined;
+  }
+
+  /** An empty `undo` declares that the effect needs no compensation, and relies on no other. */
+  get isHarmless(): boolean {
+    const { undo } = this.request;
+    return undo !== undefined && EMPTY_FUNCTION.test(String(undo.call).replaceAll(/\/\*.*?\*\/|\/\/[^\n]*|\s/gs, ''));
+  }
+
+  /**
+   * Whether it is a step or child without an `undo` whose `Promise.all` has rejected. Unlike the loser of a race, such
+   * work was wanted, so the run must not drop it, unless it follows an effect that is compensated.
+   */
+  get isStillWanted(): boolean {
+    const readers = this.loser?.isAbandoned === true ? this.loser : this.readers;
+    if (!isWork(this) || this.hasUndo || !readers.isAbandoned || readers.isInFinishedRace) return false;
+    return this.previousEffect?.readers.isLost !== true || this.previousEffect.isHarmless;
+  }
+
+  /** Whether a step or child may have had its effect so far. */
+  get mayHaveEffect(): boolean {
+    return this.ended === undefined ? this.started !== undefined : this.ended.hadNoEffect !== true;
+  }
+
   get runsCode(): boolean {
     return this.kind === 'step' || this.kind === 'undo';
   }
@@ -122,11 +168,13 @@ export class Operation {
   }
 
   /**
-   * Whether it must not start yet, because a loser has made the call and has not been awaited again. A call that an
+   * Whether it must not start yet, because it has lost a race or a loser has made the call. A call that an
    * earlier run has made is never held, because later outcomes may wait for it.
    */
   get isHeld(): boolean {
-    return this.loser?.isAbandoned === true && (this.started ?? this.earlier) === undefined && this.attempts === 0;
+    const { loser, readers } = this;
+    const hasLost = loser?.isAbandoned === true || (readers.isAbandoned && isWork(this) && readers.isInFinishedRace);
+    return hasLost && !this.isReleased && (this.started ?? this.earlier) === undefined && this.attempts === 0;
   }
 
   get isBetweenAttempts(): boolean {
@@ -140,6 +188,12 @@ export class Operation {
 
   /** Updates the operation from one of its journal records. */
   apply(record: Started | Retrying | Ended): void {
+    if (record.type !== 'started' && record.mayHaveHappened) {
+      const wasInterrupted =
+        this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
+      if (wasInterrupted || record.error?.name === 'TimeoutError') this.cutOffMs = record.atMs;
+    }
+    this.isInFlight = record.type === 'started' && this.kind === 'step';
     if (record.type === 'started') {
       this.started = record;
       this.retryAtMs = undefined;

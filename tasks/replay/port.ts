@@ -19,6 +19,7 @@ export interface ChildRequest {
   readonly options: Pick<CallOptions, 'priority' | 'fairnessKey' | 'orderKey'>;
   /** See `Earlier.child`. */
   readonly retryOf?: string | undefined;
+  readonly wasDurable?: true | undefined;
   /** See `DurablePort.isInSaga`. */
   readonly isInSaga: boolean;
 }
@@ -39,6 +40,12 @@ export interface Append<Child extends PreparedChild = PreparedChild> {
   readonly children: readonly Child[];
   /** The children to cancel. Earlier appends created them. */
   readonly cancel: readonly { readonly step: string; readonly taskId: string }[];
+}
+
+/** What a run says about itself in its last read of the inbox. */
+export interface LastRead {
+  /** It is a child, and has steps with an `undo`. */
+  readonly hasUndo?: true;
 }
 
 /** Everything that one execution of a durable function needs from the scheduler. */
@@ -69,9 +76,9 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly inboxReadMs: number;
   /**
    * Advances `inboxReadMs` to the time of this call. One read is in flight at a time. A rejection ends the execution.
-   * @param isLast If a message comes between this read and the run's success, the function is replayed instead.
+   * @param last If a message comes between this read and the run's success, the function is replayed instead.
    */
-  readInbox(isLast: boolean): Promise<void>;
+  readInbox(last?: LastRead): Promise<void>;
   /** Resolves when the write is durable. One append is in flight at a time. A rejection ends the execution. */
   append(append: Append<Child>): Promise<void>;
   /** Validates a child's input and builds its definition. A rejection fails the `run.call`. */

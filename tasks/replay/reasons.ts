@@ -1,3 +1,4 @@
+import { EFFECT_REMAINS } from '../../scheduler/model/index.js';
 import { formatFailure } from '../../service/executors/executor.js';
 import { thrownDetail, thrownText } from '../../service/process/user-code.js';
 import type { FunctionEnd, Operation } from './operation.js';
@@ -64,8 +65,24 @@ export function notAwaitedReason(unfinished: readonly Operation[]): string {
   return `the function ended before ${listOf(unfinished, labelOf)} had finished; await each call, with Promise.all() instead of forEach(), or pass it to Promise.race()`;
 }
 
-export function keptLoserReason(loser: Operation): string {
-  return `${labelOf(loser)} succeeded after it had lost a race, and the function ended without its result; await it again to keep its effect, or set its timeoutMs instead of racing it`;
+export function abandonedEffectReason(abandoned: Operation, later: Operation): string {
+  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(later)} came later and may rely on it; await the first again to keep its effect, or give the second an empty undo if it is harmless`;
+}
+
+export function droppedWorkReason(unfinished: readonly Operation[]): string {
+  return `the function ended before ${listOf(unfinished, labelOf)} of a rejected Promise.all had finished; use Promise.allSettled() if you catch the error`;
+}
+
+export function unknownLoserReason(suspect: Operation): string {
+  return `${labelOf(suspect)} seems to belong to an async function that has lost a race; await that function again to keep its effects, or call it directly in Promise.race() to compensate only them`;
+}
+
+export function staleSignalReason(wait: Operation, failure: Operation): string {
+  return `${labelOf(wait)} took a signal that may be about ${labelOf(failure)}, which has failed and is compensated; to settle a lost response, catch the error inside the step, and return that its outcome is unknown`;
+}
+
+export function irreversibleNote(work: Operation): string {
+  return `${labelOf(work)} ${EFFECT_REMAINS}`;
 }
 
 export function swallowedSignalReason(wait: Operation): string {

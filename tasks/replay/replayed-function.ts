@@ -6,8 +6,10 @@ import { runUserCode } from '../../service/process/user-code.js';
 import { FunctionOwner } from './function-owner.js';
 import { LostWork } from './lost-work.js';
 import { Operation, type Request, type FunctionEnd } from './operation.js';
-import type { Readers } from './readers.js';
-import { Races, turnEnded, turnOpened } from './races.js';
+import { AbandonedEffects } from './races/abandoned-effects.js';
+import { StaleSignals } from './races/stale-signals.js';
+import type { Readers } from './races/readers.js';
+import { Races, turnEnded, turnOpened } from './races/races.js';
 import {
   isFailure,
   isLongJournal,
@@ -53,6 +55,8 @@ export class ReplayedFunction implements ContextHost {
   shouldContinueAsNew = false;
   readonly #races = new Races();
   readonly #lostWork = new LostWork(this.#races);
+  readonly #staleSignals = new StaleSignals();
+  readonly effects: AbandonedEffects = new AbandonedEffects(this.#races);
   #hasCalledInTurn = false;
   /** The current turn. The start of the function is turn 1. */
   #turnNumber = 0;
@@ -77,6 +81,8 @@ export class ReplayedFunction implements ContextHost {
   readonly #readLater: { turn: number; readIn: number }[] = [];
   /** The step whose outcome has started this turn. */
   #origin = '';
+  /** The latest call with an `undo` that has led to this turn. */
+  #lastEffect: Operation | undefined;
   /** The readers of that step, if it had lost a race. */
   #loser: Readers | undefined;
   /** How often this turn has called `now`, `random` and `uuid`. */
@@ -154,9 +160,10 @@ export class ReplayedFunction implements ContextHost {
    * without awaiting a step.
    */
   mistake(open: ReadonlyMap<string, Operation>): string | undefined {
+    if (this.end?.type === 'threw') return undefined;
+    if (this.#staleSignals.reason !== undefined) return this.#staleSignals.reason;
     if (this.end === undefined) return this.#lostWork.whileRunning(open);
-    if (this.end.type === 'threw') return undefined;
-    return this.#lostWork.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]);
+    return this.#lostWork.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ?? this.effects.whyUnsafe(open);
   }
 
   get hasLostRequiredSignal(): boolean {
@@ -175,7 +182,7 @@ export class ReplayedFunction implements ContextHost {
   releaseLosers(open: ReadonlyMap<string, Operation>): boolean {
     if (this.end !== undefined || this.isInTurn) return false;
     const held = [...open.values()].filter(({ isHeld }) => isHeld);
-    for (const operation of held) operation.loser = undefined;
+    for (const operation of held) [operation.loser, operation.isReleased] = [undefined, true];
     return this.#races.releaseLosers() || held.length > 0;
   }
 
@@ -234,12 +241,14 @@ export class ReplayedFunction implements ContextHost {
     this.#origin = operation.step;
     if (isWork(operation)) this.#races.openWorkCount--;
     if (isFailure(ended)) this.#failures.push(operation);
-    const loser = operation.readers.isAbandoned ? operation.readers : undefined;
-    this.#loser = loser;
+    this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
+    this.#lastEffect = operation.hasUndo ? operation : operation.previousEffect;
     this.#races.asyncEntrants.turnStarted(operation);
     const delivered = (): void => {
       this.#loser = undefined;
-      this.#lostWork.delivered(operation, this.#hasCalledInTurn, loser);
+      this.#lostWork.delivered(operation, this.#hasCalledInTurn);
+      this.#staleSignals.delivered(operation);
+      this.effects.delivered(operation);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);
     };
     return this.#runTurn(turnThatDelivers(position), () => operation.deliver(ended), delivered, operation);
@@ -256,6 +265,7 @@ export class ReplayedFunction implements ContextHost {
     operation.origin = this.#origin;
     operation.calledInTurn = this.#turnNumber;
     operation.loser = this.#loser;
+    operation.previousEffect = this.#lastEffect;
     operation.readers.listener = this.#races.asyncEntrants;
     this.#hasCalledInTurn = true;
     if (isWork(operation)) this.#races.openWorkCount++;

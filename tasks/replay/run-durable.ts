@@ -8,7 +8,8 @@ import { Deliveries } from './deliveries.js';
 import { JournalWriter } from './journal-writer.js';
 import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
 import type { Operation } from './operation.js';
-import type { Attachment, DurablePort, ExecutionOptions, Outcome, PreparedChild } from './port.js';
+import type { Attachment, DurablePort, ExecutionOptions, LastRead, Outcome, PreparedChild } from './port.js';
+import { Interruptions } from './races/interruptions.js';
 import { drawsReason, lateCallReason, mismatchReason, missingPatchReason, stuckReason, waitReason } from './reasons.js';
 import {
   NEWER_FORMAT,
@@ -23,8 +24,9 @@ import {
 } from '../../service/journal/records.js';
 import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
+import { Runnable } from './runnable.js';
 import { StepWindow } from './step-window.js';
-import { finalOutcome, STOP_MESSAGES, stopOf, stoppedRecordOf, type RunStatus } from './stopping.js';
+import { finalOutcome, lastReadOf, stopOf, stoppedRecordOf, type RunStatus } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -55,7 +57,7 @@ export function runDurable<Input, Child extends PreparedChild>(
  * and the function gets the outcome (`#deliver`).
  *
  * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stopIfNeeded`). It then
- * ends those operations (`#windDown`), and runs any compensations (`#compensateOrEnd`). A step that has failed in
+ * ends those operations (`windDown`), and runs any compensations (`#compensateOrEnd`). A step that has failed in
  * doubt is compensated earlier, before the function's later calls start.
  *
  * `#run` is the main loop: it applies the durable records, and then calls `#advance`. If only waits are left, the run
@@ -70,14 +72,14 @@ class Execution {
   readonly #writer: JournalWriter;
   readonly #launcher: Launcher;
   readonly #deliveries: Deliveries;
+  readonly #interruptions: Interruptions;
   readonly #changes = new Changes();
   readonly #window = new StepWindow(() => !this.#writer.isIdle, this.#changes.notify);
   readonly #waits = new Waits();
   readonly #compensations = new Compensations();
   /** The function's calls that have no recorded outcome, by step id. */
   readonly #open = new Map<string, Operation>();
-  /** The open operations that have to be started, or started again. */
-  readonly #runnable = new Set<Operation>();
+  readonly #runnable: Runnable;
   /**
    * The new `value` and `patch` records. No step starts until they are durable, because the step may depend on them.
    */
@@ -85,11 +87,11 @@ class Execution {
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
-  /** Whether `#windDown` has run, which happens once, after the `stopped` record is applied. */
+  /** Whether `windDown` has run, which happens once, after the `stopped` record is applied. */
   #isWoundDown = false;
   #hasWaitedForRejections = false;
   #isReadingInbox = false;
-  #hasLookedForLateSignals = false;
+  #lastRead: LastRead | undefined;
   #outcome: Outcome | undefined;
   /** A call that the function made while it was suspended. */
   #lateCall: Operation | undefined;
@@ -97,6 +99,7 @@ class Execution {
   /** `attachment` holds the port and the options. The helpers share it, so that `#resume` can replace both for all. */
   constructor(private readonly attachment: Attachment) {
     this.#deliveries = new Deliveries(attachment.port.records);
+    this.#interruptions = new Interruptions(attachment, this.#open, this.#waits);
     // A retry keeps the idempotency keys of the run that it continues.
     const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
     this.#writer = new JournalWriter(attachment, this.#changes.notify, (error) =>
@@ -104,6 +107,16 @@ class Execution {
     );
     this.#launcher = new Launcher(attachment, this.#writer, this.#changes.notify, keyPrefix);
     this.#launcher.recordsOrigins = this.#deliveries.retried !== undefined;
+    this.#runnable = new Runnable({
+      attachment,
+      compensations: this.#compensations,
+      interruptions: this.#interruptions,
+      launcher: this.#launcher,
+      waits: this.#waits,
+      window: this.#window,
+      writer: this.#writer,
+      isOver: () => this.#isOver(),
+    });
     this.#function = new ReplayedFunction({
       requested: (operation, isLate) => this.#requested(operation, isLate),
       decided: (record) => {
@@ -154,7 +167,8 @@ class Execution {
     await this.#deliver();
     await this.#applyAll(port.records);
     // An earlier execution may have started these steps before it lost its worker.
-    if (port.isResumed) for (const operation of this.#runnable) operation.mayHaveHappened = operation.kind === 'step';
+    for (const operation of port.isResumed ? this.#runnable.operations : [])
+      operation.mayHaveHappened = operation.kind === 'step' && !this.#compensations.blocks(operation);
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
       this.#changes.reset();
@@ -193,9 +207,17 @@ class Execution {
     this.#launcher.hasUndo ||= operation.request.undo !== undefined;
     this.#deliveries.requested(operation);
     // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
-    if (operation.ended !== undefined) return this.#compensations.stepEnded(operation, operation.ended);
+    if (operation.ended !== undefined) return this.#ended(operation);
     this.#open.set(operation.step, operation);
-    this.#runnable.add(operation);
+    this.#runnable.operations.add(operation);
+  }
+
+  #ended(operation: Operation, isAfterEnd = false): void {
+    this.#compensations.stepEnded(operation, operation.outcome, isAfterEnd);
+    this.#function.effects.ended(operation);
+    // A child can succeed although it was cancelled. Its steps are then as unwanted as if it had compensated them.
+    if (isAfterEnd && operation.outcome.hasInnerUndo && this.#function.end?.type !== 'threw')
+      this.#compensations.abandon([operation]);
   }
 
   /** Whether the function may get another outcome. */
@@ -298,7 +320,7 @@ class Execution {
   #nextCompensation(recorded?: string): Operation | undefined {
     const hasFailed = this.#stopped !== undefined && this.#stopped.cause !== 'finished';
     const compensation = this.#compensations.next(hasFailed ? 'all' : 'unwanted', recorded);
-    if (compensation !== undefined) this.#runnable.add(compensation);
+    if (compensation !== undefined) this.#runnable.addCompensation(compensation);
     return compensation;
   }
 
@@ -314,19 +336,19 @@ class Execution {
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
     if (record.type === 'started' || this.#stopped === undefined) this.#compensations.callStarted(operation);
     if (record.type === 'started' && this.#launcher.startRecorded(operation, record)) return undefined;
-    this.#runnable.delete(operation);
+    this.#runnable.operations.delete(operation);
     this.#waits.remove(operation);
     this.#window.recorded(operation, record);
     operation.apply(record);
     // This execution is not running the step, so the record is from an earlier one. The launcher decides what to do.
-    if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
+    if (record.type === 'started' && operation.kind === 'step') this.#runnable.operations.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
     else if (operation.kind !== 'undo') {
       const isAfterEnd = this.#function.end !== undefined;
       // A step that was never awaited must fail the run, and not be compensated as if it had lost a race.
-      if (!isAfterEnd || operation.request.undo === undefined) this.#open.delete(operation.step);
+      if (!isAfterEnd || !operation.hasUndo) this.#open.delete(operation.step);
       this.#launcher.recordsOrigins ||= canBeCut(record);
-      this.#compensations.stepEnded(operation, record, isAfterEnd);
+      this.#ended(operation, isAfterEnd);
       this.#deliveries.ended(operation);
       return this.#deliver();
     }
@@ -339,7 +361,8 @@ class Execution {
       return this.#mismatch('the end of the function');
     this.#stopped = record;
     this.#launcher.isStopping = true;
-    this.#launcher.stopSteps(record.cause);
+    if (record.cause === 'finished' && record.owesUndo) this.#compensations.abandon(this.#function.effects.succeeded);
+    this.#launcher.stopSteps(record.cause, this.#interruptions.isOverdue);
   }
 
   /** Does everything that is possible now, and then ends the execution or waits for a change. */
@@ -358,34 +381,39 @@ class Execution {
     }
 
     // Stop the run if it must stop. If it goes on, compensate the unwanted effects first (see `Compensations`).
+    this.#interruptions.untilMs = undefined;
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
     const owesUndo = !this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise();
     // `NEWER_FORMAT` makes a worker of 0.5.0 pause the run. It would count this compensation as a turn, and draw other
     // values after it.
     if (owesUndo && this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
-    if (this.#stopped !== undefined && !this.#isWoundDown) this.#windDown(this.#stopped);
+    if (this.#stopped !== undefined && !this.#isWoundDown) {
+      this.#isWoundDown = true;
+      this.#runnable.windDown(this.#stopped, this.#cancelled);
+    }
 
-    // Start the work that is ready. Nothing starts between the decision to stop and the wind-down.
-    if (!this.#launcher.isStopping || this.#isWoundDown) {
-      this.#endReadyWaits();
-      this.#launchRunnable();
+    // Start the work that is ready. Nothing starts between a cancellation or the decision to stop, and the wind-down.
+    if (this.#launcher.isStopping ? this.#isWoundDown : this.#interruptions.untilMs === undefined) {
+      const nowMs = this.#port.nowMs();
+      if (!this.#isFinishingSteps) this.#endReadyWaits(nowMs);
+      this.#runnable.launch(nowMs, this.#decisions.size > 0);
     }
     this.#writer.flush(this.#waits.awaitsChildren);
 
     // Wait here while anything is in flight. Otherwise suspend the run if it has work or waits left, or else end it.
-    const dueMs = this.#waits.nextDueMs;
+    const dueMs = this.#isFinishingSteps ? undefined : (this.#interruptions.untilMs ?? this.#waits.nextDueMs);
     if (this.#isReadingInbox) await this.#changes.next(undefined);
     else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
       await this.#changes.next(this.#timeoutMsUntil(dueMs));
-    else if (this.#runnable.values().some((one) => !this.#isBlocked(one)) || this.#writer.withholdsChildren)
-      this.#suspendWithWorkLeft(dueMs);
+    else if (this.#runnable.hasUnblocked || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#awaitsForeignPromise()) await this.#waitForForeignPromise();
     else if (!this.#isResumable() || !this.#function.releaseLosers(this.#open)) this.#compensateOrEnd();
   }
 
-  #isBlocked(operation: Operation): boolean {
-    return operation.isHeld || this.#compensations.blocks(operation);
+  /** Whether the function has ended, and the run is only waiting for steps that are still wanted. */
+  get #isFinishingSteps(): boolean {
+    return this.#function.end !== undefined && !this.#launcher.isStopping && this.#open.size > 0;
   }
 
   #timeoutMsUntil(dueMs: number | undefined): number | undefined {
@@ -395,7 +423,7 @@ class Execution {
 
   /** Suspends a run whose work cannot start here, because the store lacks room or the worker is closing. */
   #suspendWithWorkLeft(dueMs: number | undefined): void {
-    if (this.#writer.withholdsChildren && !this.#mustYield())
+    if (this.#writer.withholdsChildren && !this.#runnable.mustYield())
       this.#suspend(Math.min(dueMs ?? Infinity, this.#port.nowMs() + ROOM_POLL_MS), WAITS_FOR_ROOM);
     else this.#suspend(this.#port.shortage === undefined ? this.#port.nowMs() : 0, 'waiting for another worker');
   }
@@ -408,35 +436,20 @@ class Execution {
   #stopIfNeeded(): void {
     const stop = stopOf(this.#function, this.#deliveries, this.#status, this.#port.runId);
     if (stop === undefined) return;
+    // If the step in flight is the last one, the run succeeds, and so does not refund an order that it has shipped.
+    const wouldUndo = stop.cause === 'cancelled' && this.#function.end === undefined && !this.#compensations.isEmpty;
+    if (wouldUndo && this.#interruptions.defersCancellation(this.#runnable.operations)) return;
     if (stop.isMistake) this.#port.warn(stop.reason);
     this.#launcher.isStopping = true;
     this.#writer.add(stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#deliveries, this.#compensations));
   }
 
-  /** Cancels the children, and gives up the waits and the steps that are not running. */
-  #windDown({ cause }: Stopped): void {
-    this.#isWoundDown = true;
-    // The oldest children are running. Cancelling them first would free their slots for the others.
-    for (const operation of [...this.#runnable, ...[...this.#waits.operations].reverse(), ...this.#waits.abandoned]) {
-      const { kind, step, started, request, attempts } = operation;
-      if (kind === 'undo') continue;
-      if (started?.taskId !== undefined && !this.#cancelled.has(step))
-        this.#writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
-      // A child compensates its own steps, and must have done so before this run compensates its own or ends.
-      if (started?.taskId !== undefined) continue;
-      this.#runnable.delete(operation);
-      this.#waits.remove(operation);
-      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
-        this.#launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
-    }
-  }
-
   /** Ends each wait whose deadline or message has come. For a step between attempts, that starts the next attempt. */
-  #endReadyWaits(): void {
-    const nowMs = this.#port.nowMs();
+  #endReadyWaits(nowMs: number): void {
     // An earlier outcome may end the function or decide a race, and a signal that it has not taken must stay buffered.
+    const holds = (wait: Operation): boolean => !this.#writer.isIdle || this.#interruptions.defersSignal(wait, nowMs);
     const next = (): ReadyWait | undefined =>
-      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, this.#writer.isIdle);
+      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, holds);
     // A gated step may retry only when the scheduler resumes the run, because a circuit breaker or retry budget must
     // agree. So if nothing else is running, the step goes back to waiting, and the run is suspended.
     const gated: Operation[] = [];
@@ -444,7 +457,7 @@ class Execution {
       const { operation } = ready;
       if (!operation.runsCode) this.#launcher.endWait(ready);
       else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
-      else this.#runnable.add(operation);
+      else this.#runnable.operations.add(operation);
     }
     for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
   }
@@ -458,39 +471,13 @@ class Execution {
   #readInbox(): undefined {
     if (this.#isReadingInbox) return;
     this.#isReadingInbox = true;
-    this.#port.readInbox(this.#hasLookedForLateSignals).then(
+    this.#port.readInbox(this.#lastRead).then(
       () => {
         this.#isReadingInbox = false;
         this.#changes.notify();
       },
       (error: unknown) => this.#end({ type: 'interrupted', error }),
     );
-  }
-
-  /** Whether the run must start no more steps and give up its slot: the worker is closing, or the store lacks room. */
-  #mustYield(): boolean {
-    return this.#port.closing?.aborted === true || this.#port.shortage?.mustYield === true;
-  }
-
-  #launchRunnable(): void {
-    // Steps also wait while a signal is held back, because that signal may end the function or decide a race.
-    const holdsSteps = this.#decisions.size > 0 || this.#waits.holdsSignal || this.#mustYield();
-    for (const operation of this.#runnable) {
-      if (this.#isOver() || (holdsSteps && operation.runsCode) || this.#isBlocked(operation)) continue;
-      if (operation.isBetweenAttempts && this.#holdsRetry(operation)) continue;
-      if (operation.kind === 'call' && !this.#launcher.takesChildren) continue;
-      if (operation.kind === 'step' && !this.#window.admit(operation, this.#port.shortage === undefined)) continue;
-      this.#runnable.delete(operation);
-      this.#launcher.launch(operation);
-    }
-  }
-
-  /** A step that has lost a race goes back to waiting. Any other is held while an outcome may still decide its race. */
-  #holdsRetry(step: Operation): boolean {
-    if (!step.canBeSetAside || !step.readers.isAbandoned) return this.#waits.isEnding;
-    this.#runnable.delete(step);
-    this.#waits.add(step, step.retryAtMs);
-    return true;
   }
 
   /**
@@ -521,9 +508,10 @@ class Execution {
 
   #compensateOrEnd(): void {
     if (this.#nextCompensation() !== undefined) return;
-    if (this.#hasLookedForLateSignals || this.#function.missedSignals(this.#open).size === 0)
-      return this.#end(finalOutcome(this.#function, this.#stopped, this.#status, this.#port.runId));
-    this.#hasLookedForLateSignals = true;
+    const outcome = finalOutcome(this.#function, this.#stopped, this.#status, this.#port.runId);
+    const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, this.#open, this.#port.runId);
+    if (lastRead === undefined) return this.#end(outcome);
+    this.#lastRead = lastRead;
     this.#readInbox();
   }
 }

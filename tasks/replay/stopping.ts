@@ -6,8 +6,8 @@ import type { Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
-import type { Outcome } from './port.js';
-import { failureReason, limitReason, staleFailureReason } from './reasons.js';
+import type { LastRead, Outcome } from './port.js';
+import { droppedWorkReason, failureReason, irreversibleNote, limitReason, staleFailureReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 
 /**
@@ -71,7 +71,7 @@ export function stopOf(
       cause: 'failed',
       reason: `the signal ${JSON.stringify(status.lateSignal)} came after the function had stopped waiting`,
     };
-  if (end.type !== 'threw') return status.open.size > 0 ? { cause: 'finished', reason: '' } : undefined;
+  if (end.type !== 'threw') return finish(durable, status);
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
     return { cause: 'failed', reason: staleFailureReason(end.error, recordedFailure) };
@@ -79,6 +79,14 @@ export function stopOf(
   const hasFailedStep = durable.handledPositions !== undefined;
   const concernsRetry = retried !== undefined || hasFailedStep;
   return hasWorkLeft || concernsRetry ? { cause: 'failed', reason: failureReason(end.error) } : undefined;
+}
+
+/** How to stop a function that has returned or continued as new. Wanted steps that are in flight may end first. */
+function finish(durable: ReplayedFunction, { open }: RunStatus): Stop | undefined {
+  const wanted = [...open.values()].filter(({ isStillWanted }) => isStillWanted);
+  if (wanted.some(({ isInFlight }) => isInFlight)) return undefined;
+  if (wanted.length > 0) return { cause: 'failed', reason: droppedWorkReason(wanted), isMistake: true };
+  return open.size + durable.effects.succeeded.length > 0 ? { cause: 'finished', reason: '' } : undefined;
 }
 
 /** Builds the `stopped` record, with the facts that a retry needs. */
@@ -94,6 +102,7 @@ export function stoppedRecordOf(
   const forRetry = {
     handled,
     ...(cause === 'cancelled' && { owesUndo: !compensations.isEmpty }),
+    ...(cause === 'finished' && durable.effects.succeeded.length > 0 && { owesUndo: true }),
     ...(awaitedLater.length > 0 && { awaitedLater }),
     ...(rejectedIn !== undefined && { rejectedIn }),
     ...(deliveries.retried && { order: [...deliveries.delivered] }),
@@ -106,6 +115,17 @@ function whyUnstorable(value: unknown): string | undefined {
   return result.ok ? whyNotKept(result.value) : undefined;
 }
 
+/** The read of the inbox that must precede `outcome`: to find a late signal, or to tell a parent of the run's `undo`s. */
+export function lastReadOf(
+  durable: ReplayedFunction,
+  outcome: Outcome,
+  open: RunStatus['open'],
+  runId: string,
+): LastRead | undefined {
+  if (outcome.type === 'returned' && isChildRunId(runId) && durable.effects.keepsReversible) return { hasUndo: true };
+  return durable.missedSignals(open).size > 0 ? {} : undefined;
+}
+
 /** How a run ends once it has no work and no compensation left. */
 export function finalOutcome(
   durable: ReplayedFunction,
@@ -115,6 +135,10 @@ export function finalOutcome(
 ): Outcome {
   const { cause = 'finished', reason = '' } = stopped ?? {};
   const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
+  // The function has not chosen to stop here, so it may have shipped the order that the run has just refunded.
+  const kept = cause === 'cancelled' ? durable.effects.lastIrreversible : undefined;
+  const isSplit = kept?.previousEffect?.compensation !== undefined;
+  if (isSplit) return { type: 'cancelled', reason: `${reason}; ${irreversibleNote(kept)}`, ...(undo && { undo }) };
   if (cause !== 'finished') return { type: cause, reason, ...(undo && { undo }) };
   if (hasFailed || hasUncompensatedChild || isResumed)
     return { type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) };

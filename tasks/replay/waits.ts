@@ -85,6 +85,16 @@ export class Waits {
     return undefined;
   }
 
+  /** Whether a sleep or a `waitFor` can end now, or is ending. It need not have started. */
+  isDue(operation: Operation, nowMs: number): boolean {
+    const { request, started } = operation;
+    if (request.kind === 'sleep') return (started?.untilMs ?? request.untilMs(nowMs)) <= nowMs;
+    if (request.kind !== 'signal') return false;
+    const untilMs = started?.untilMs ?? nowMs + (request.timeoutMs ?? Infinity);
+    if (untilMs <= nowMs || this.#ending.has(operation)) return true;
+    return this.#messages.values().some(({ body }) => body.kind === 'signal' && body.name === request.name);
+  }
+
   /** Forgets the messages, because another worker may have consumed them. */
   clearInbox(): void {
     this.seen = 0;
@@ -131,14 +141,14 @@ export class Waits {
 
   /**
    * Removes and returns the wait that became ready first.
-   * @param takesSignals If false and a signal is next, the signal stays in the inbox, and no later wait overtakes it.
+   * @param holds If a signal is next and this is true for its wait, it stays in the inbox, and no later wait overtakes it.
    */
-  takeReady(nowMs: number, takesSignals: boolean): ReadyWait | undefined {
+  takeReady(nowMs: number, holds: (wait: Operation) => boolean): ReadyWait | undefined {
     const byMessage = this.#firstAwaitedMessage();
     // A message wins a tie, so a deadline comes first only if it is at least 1 ms earlier.
     const dueByMs = byMessage === undefined ? nowMs : Math.min(nowMs, byMessage.message.atMs - 1);
     const ready = this.#takeDue(dueByMs) ?? byMessage;
-    this.holdsSignal = !takesSignals && ready?.message?.body.kind === 'signal';
+    this.holdsSignal = ready?.message?.body.kind === 'signal' && holds(ready.operation);
     if (ready === undefined || this.holdsSignal) return undefined;
     if (ready.message !== undefined) this.#messages.delete(ready.message);
     this.remove(ready.operation);

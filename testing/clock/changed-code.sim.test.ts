@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { Snooze } from '../../tasks/index.js';
+import type { Callable } from '../../tasks/replay/context.js';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
@@ -91,4 +92,17 @@ test.each<[string, Define, Define]>([
   const next = await deployedAccepting(scheduler, id, (one) => after(one, ship));
   await expect(next.run(id).result()).rejects.toThrow('comes after step charge');
   expect(ship).not.toHaveBeenCalled();
+});
+
+test('the retry of a parent does not give its durable child to a plain handler', async () => {
+  const [{ scheduler }, charge] = [await startedScheduler(), vi.fn()];
+  const parentOf = (one: TestScheduler, pay: Callable<null, unknown>) =>
+    one.durable('order', (_input: null, run) => run.call('pay', pay, null));
+  const pay = scheduler.durable('pay', (_input: null, run) => run.step('charge', () => fail('the response is lost')));
+  const run = await parentOf(scheduler, pay).submit(null);
+  await expect(run.result()).rejects.toThrow('lost');
+  const next = await deployed(scheduler, (one) => parentOf(one, one.handle('pay', charge)));
+  await next.run(run.id).retry();
+  await next.advance('1m');
+  expect(charge).not.toHaveBeenCalled();
 });

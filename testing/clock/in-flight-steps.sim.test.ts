@@ -12,7 +12,12 @@ const SAGAS: Record<string, Saga> = {
     scheduler.durable('order', (_input: null, run) => run.step('charge', charge, options)).submit(null),
   'a step that an earlier step compensates': (scheduler, charge, options) =>
     scheduler
-      .durable('order', (_input: null, run) => run.step('open', () => 1, options).then(() => run.step('pay', charge)))
+      .durable('order', (_input: null, run) =>
+        run
+          .step('open', () => 1, options)
+          .then(() => run.step('pay', charge))
+          .then(() => run.waitFor('ship')),
+      )
       .submit(null),
   'a child': (scheduler, charge, options) => {
     const pay = scheduler.handle('pay', (_input: null, context) => charge(context));
@@ -82,4 +87,9 @@ test('a step finishes before it is compensated for the failure of a sibling', as
   await expectEnd(await order.submit(null), 'FAILED');
   await scheduler.advance(60_000);
   expect([provider.calls, provider.charges.size]).toEqual([['charge', 'refund'], 0]);
+});
+
+test('a cancellation names a step without an undo that came after a compensated one', async () => {
+  const { run } = await cancelDuring(SAGAS['a step that an earlier step compensates']!, 20_000);
+  await expect(run.result()).rejects.toThrow('step "pay" has no undo');
 });

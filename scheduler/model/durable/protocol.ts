@@ -18,7 +18,7 @@ const messageBodies = {
     value: t.plain,
     types: t.optional(t.plain),
     error: t.string,
-    /** The child has failed, but an attempt may have had its effect. */
+    /** The child has failed, but an attempt may have had its effect. Or it has succeeded, and has steps with an `undo`. */
     mayHaveHappened: t.optional(t.bool),
   },
   /** Cancellation was requested. This message cannot be consumed, so every later attempt sees it too. */
@@ -73,8 +73,9 @@ export const journalCallType = t.variants({
   /**
    * Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`.
    * With `isLast`, a success counts only if no message comes after this read. Otherwise the run starts again.
+   * `hasUndo` says that the run has steps with an `undo`, which its parent learns if it succeeds.
    */
-  inbox: { ...callFields, after: t.int, wait: t.bool, isLast: t.optional(t.bool) },
+  inbox: { ...callFields, after: t.int, wait: t.bool, isLast: t.optional(t.bool), hasUndo: t.optional(t.bool) },
   /** Adds at least one record to a journal that has `at` records. All changes are one transaction. Reply: `appended`. */
   append: {
     ...callFields,

@@ -282,3 +282,6 @@ export function lastOutcome(after: RunRecord): AttemptOutcome {
   assert(last !== undefined, `${after.executionId} was reported without an attempt`);
   return last.outcome;
 }
+
+/** Ends the reason of a cancelled run that has compensated a step, but could not compensate a later one. */
+export const EFFECT_REMAINS = 'has no undo, so any effect of it remains';

@@ -117,6 +117,7 @@ function reply(state: RunnerState, call: InboxCall, page: InboxPage): void {
   if (attempt === undefined) return;
   attempt.inboxCall = undefined;
   if (call.isLast === true) attempt.finalSequence = page.messages.at(-1)?.sequence ?? call.after;
+  if (call.hasUndo === true) attempt.hasUndo = true;
   state.journal.replies.push({ kind: 'messages', ...idOf(call), ...page });
 }
 

@@ -33,6 +33,7 @@ import {
   type RunnerState,
 } from './state.js';
 import { MERGE_ENDS } from '../../store/ended-runs.js';
+import { withEffect } from '../../model/run/attempt-effect.js';
 import { requeued } from '../../model/durable/durable-run.js';
 import { holdSignalKeys, operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
 import { isTooLarge, settleLoans, withGrowth } from './room.js';
@@ -53,7 +54,8 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
   sendReport(context, state, attempt, ended, continuation) {
     // A stripped input can still be large. The index of finished runs must list it as detached.
     const detached = attempt.strippedInput && isTerminal(ended.state) ? detachInput(ended) : undefined;
-    const after = withGrowth(state.store, attempt, detached?.run ?? ended);
+    const grown = withGrowth(state.store, attempt, detached?.run ?? ended);
+    const after = attempt.hasUndo && grown.state === 'SUCCEEDED' ? withEffect(grown, true) : grown;
     const move = listingEnd(after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];

@@ -73,6 +73,8 @@ export interface Attempt {
   seenSequence?: number;
   /** For a durable run that must not succeed if a later message comes: the sequence of the last one that it has read. */
   finalSequence?: number;
+  /** For a durable child that is about to succeed: whether it has steps with an `undo`. */
+  hasUndo?: true;
   /** For a durable run: the size of the records that this attempt has read and appended. */
   journalBytes?: number;
   /** See `AttemptResult`. */

@@ -1,4 +1,4 @@
-import { ownerOfRunningCode } from '../../service/process/user-code.js';
+import { ownerOfRunningCode } from '../../../service/process/user-code.js';
 import { AsyncEntrants, isOpenCall } from './async-entrants.js';
 import { Readers, readersOf, uncounted, watch } from './readers.js';
 
@@ -29,6 +29,8 @@ type Combine = (this: unknown, items: unknown) => Promise<unknown>;
 export class Races {
   /** The number of the function's current turn. */
   turnNumber = 0;
+  /** The latest turn that has started a race. */
+  enteredTurn = 0;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
@@ -92,6 +94,7 @@ export class Races {
    * counting as a reader of the others, so they are abandoned unless other code awaits them.
    */
   follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
+    this.enteredTurn = this.turnNumber;
     const sources = items.map(readersOf);
     const unknown = sources.filter(
       (source): source is Readers => source !== undefined && source.listener === undefined,
@@ -121,7 +124,7 @@ export class Races {
         isDecided = true;
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
         else if (this.openWorkCount > 0) this.#noteLosers(sources);
-        race.decide();
+        race.decide(method === 'all' ? undefined : source);
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));
     });

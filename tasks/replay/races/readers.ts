@@ -22,8 +22,6 @@ export class Readers {
   changed: (() => void) | undefined;
   /** Whether the promise has ever had a reader. */
   isRead = false;
-  /** How often the promise has got a reader while it was abandoned. */
-  revivals = 0;
   /** If the promise is the result of a race: the name of that method of `Promise`. */
   method: string | undefined;
   listener: AwaitListener | undefined;
@@ -35,6 +33,8 @@ export class Readers {
   /** The current readers: each `await`, and each derived promise that is not abandoned. */
   #count = 0;
   #isDecided = false;
+  /** The source that has decided this race. A rejected `Promise.all` has none, so all its sources have lost. */
+  #winner: Readers | undefined;
 
   /** @param sources The promises that this one is derived from. */
   constructor(
@@ -56,6 +56,24 @@ export class Readers {
   /** Whether the promise leads to an `await` that is not known to be a loser's. */
   get isAwaited(): boolean {
     return !this.isAbandoned && (this.#awaitCount > 0 || this.#derived.some((one) => one.isAwaited));
+  }
+
+  /** Whether the promise leads to an `await`, even through a race that is over. */
+  get wasAwaited(): boolean {
+    return this.#awaitCount > 0 || this.#derived.some((one) => one.wasAwaited);
+  }
+
+  /** Whether the promise leads only to races that it has lost. Unlike `isAbandoned`, this is false for a winner. */
+  get isLost(): boolean {
+    if (this.#awaitCount > 0 || this.#derived.length === 0) return false;
+    return this.#derived.every((one) => (one.#isDecided && one.#winner !== this) || one.isLost);
+  }
+
+  /** The undecided calls of `Promise.race` and `Promise.any` that the promise leads to. */
+  get openRaces(): readonly Readers[] {
+    if (this.#isDecided) return [];
+    const outer = this.#derived.flatMap((one) => one.openRaces);
+    return this.method === 'race' || this.method === 'any' ? [this, ...outer] : outer;
   }
 
   /** Whether the promise leads to a `Promise.race` or `Promise.any` that is over. */
@@ -114,15 +132,15 @@ export class Readers {
   }
 
   /** This promise is the result of a race, and no longer needs its sources. */
-  decide(): void {
+  decide(winner?: Readers): void {
     const wasAbandoned = this.isAbandoned;
+    this.#winner ??= winner;
     this.#isDecided = true;
     this.#propagate(wasAbandoned);
   }
 
   #propagate(wasAbandoned: boolean): void {
     if (this.isAbandoned === wasAbandoned) return;
-    if (wasAbandoned) this.revivals++;
     for (const source of this.sources) source.add(wasAbandoned ? 1 : -1);
     for (const source of this.#adopted) source.add(wasAbandoned ? 1 : -1);
     this.changed?.();

@@ -1,0 +1,260 @@
+import { describe, expect, test } from 'vitest';
+import { checkCrashes } from '../../testing/durable/check-crashes.js';
+import { defining, delay, fail, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
+import { PermanentFailure } from '../errors.js';
+import type { DurableContext } from './context.js';
+import { TestJournal } from './port.fixture.js';
+
+const at = (name: string, atMs: number) => ({ name, atMs, payload: name });
+
+function shopOf(...[run, effect]: Parameters<Body>) {
+  const step = (name: string, ms = 0, options = {}) =>
+    run.step(name, ({ idempotencyKey }) => delay(ms).then(() => effect(name, idempotencyKey)), options);
+  const undo = (_result: unknown, { idempotencyKey }: { idempotencyKey: string }) => effect('refund', idempotencyKey);
+  const charge = (ms = 0) => step('charge', ms, { undo });
+  return {
+    run,
+    step,
+    charge,
+    sleep: (ms: number) => run.sleep('sleep', { ms }),
+    cancel: () => run.waitFor('cancel'),
+    soldOut: (ms: number) => run.step('reserve', () => delay(ms).then(() => Promise.reject(new PermanentFailure('')))),
+    lostCharge: () => run.step('charge', () => delay(100).then(() => fail('lost')), { ...ONCE, undo }),
+    async fulfil() {
+      await charge();
+      await run.sleep('pack', { ms: 1_000 });
+      await step('ship');
+    },
+  };
+}
+
+type Shop = ReturnType<typeof shopOf>;
+type Order = (shop: Shop) => Promise<unknown>;
+
+async function ledgerOf(order: Order, options: Parameters<typeof trialOf>[1] = {}): Promise<string> {
+  const { outcome } = await trialOf((run, effect) => order(shopOf(run, effect)), options);
+  return `${outcome.state} ${outcome.effects.join(' ')}`;
+}
+
+const CANCEL = { signals: [at('cancel', 500)] };
+
+describe.each<[string, Order]>([
+  ['in a helper that has lost', (shop) => Promise.race([shop.fulfil(), shop.cancel()])],
+  ['in a chain that has lost', (shop) => Promise.race([shop.charge().then(() => shop.sleep(999)), shop.cancel()])],
+  ['in a nested race', (shop) => Promise.race([Promise.all([shop.charge(), shop.sleep(999)]), shop.cancel()])],
+  ['in a helper of a rejected all', (shop) => Promise.all([shop.fulfil(), shop.soldOut(50)]).catch(String)],
+  ['that ends before its all rejects', (shop) => Promise.all([shop.charge(), shop.soldOut(50)]).catch(String)],
+  ['that ends after its all rejects', (shop) => Promise.all([shop.charge(90), shop.soldOut(50)]).catch(String)],
+  ['that ends after its deadline', (shop) => Promise.race([shop.charge(90), shop.sleep(50)])],
+])('a step with an undo %s', (_where, lose) => {
+  test.each([0, 5_000])('is compensated if the function returns %i ms later', async (ms) => {
+    const order: Order = (shop) => lose(shop).then(() => shop.sleep(ms));
+    expect(await ledgerOf(order, CANCEL)).toBe('SUCCEEDED charge refund');
+  });
+
+  test.each([1, 5_000])('fails the run if a later step of %i ms may rely on it', async (ms) => {
+    const order: Order = (shop) => lose(shop).then(() => shop.step('mail', ms));
+    expect(await ledgerOf(order, CANCEL)).toMatch(/^FAILED (charge mail|mail charge) refund$/);
+  });
+});
+
+test('a later step with an empty undo fails nothing', async () => {
+  const order: Order = ({ fulfil, cancel, step }) =>
+    Promise.race([fulfil(), cancel()]).then(() => step('mail', 0, { undo: () => {} }));
+  expect(await ledgerOf(order, CANCEL)).toBe('SUCCEEDED charge mail refund');
+});
+
+describe('a step without an undo in a rejected Promise.all', () => {
+  test('finishes its attempt although the function has returned', async () => {
+    const order: Order = ({ step, soldOut }) => Promise.all([step('pay back', 900), soldOut(50)]).catch(String);
+    expect(await ledgerOf(order)).toBe('SUCCEEDED pay back');
+  });
+
+  test.each([10, 900])('fails the run if that attempt fails after %i ms', async (ms) => {
+    const order: Order = ({ run, soldOut }) =>
+      Promise.all([run.step('pay back', () => delay(ms).then(() => fail('busy'))), soldOut(50)]).catch(String);
+    expect(await ledgerOf(order)).toBe('FAILED ');
+  });
+});
+
+test('the compensation of a step that a shutdown has interrupted waits for its late request', async () => {
+  const [journal, stop] = [new TestJournal(), new AbortController()];
+  const order = (run: DurableContext) => run.step('charge', () => stop.abort(), { ...ONCE, undo: () => 'refund' });
+  await journal.execute(order, { signal: stop.signal });
+  expect(await journal.execute(order, {}, { abortGraceMs: 60_000 })).toMatchObject({
+    type: 'suspended',
+    untilMs: 31_000,
+  });
+});
+
+test('a loser is compensated wherever the worker crashes', async () => {
+  const define = defining((run, effect) => {
+    const { charge, cancel } = shopOf(run, effect);
+    return Promise.race([charge().then(() => run.waitFor('packed')), cancel()]);
+  });
+  await checkCrashes({
+    define,
+    ...CANCEL,
+    check: ({ state, effects }) => state === 'SUCCEEDED' && effects.at(-1) === 'refund',
+  });
+});
+
+test('a failure names the abandoned step, and the step that may rely on it', async () => {
+  const { outcome } = await trialOf((run, effect) => {
+    const { charge, step, sleep } = shopOf(run, effect);
+    const order = async () => (await charge(), await step('ship'), sleep(999));
+    return Promise.race([order(), sleep(500)]);
+  });
+  expect(outcome.reason).toMatch(/step "charge".*step "ship"/);
+});
+
+test('a loser whose steps cannot be told from others fails the run', async () => {
+  const order: Order = async ({ fulfil, sleep, cancel }) => {
+    const fulfilled = fulfil();
+    await sleep(10);
+    await Promise.race([fulfilled, cancel()]);
+  };
+  expect(await ledgerOf(order, CANCEL)).toBe('FAILED charge refund');
+});
+
+describe('ordinary code keeps its charge', () => {
+  const remind = async ({ sleep, step }: Shop): Promise<void> => {
+    for (;;) await sleep(400).then(() => step('mail', 200));
+  };
+  const approve = async (shop: Shop): Promise<void> => {
+    await shop.charge();
+    const reminders = remind(shop);
+    await shop.sleep(1);
+    await Promise.race([reminders, shop.run.waitFor('approve')]);
+  };
+
+  test.each<[string, Order]>([
+    ['a helper wins', (shop) => Promise.race([shop.fulfil(), shop.cancel()])],
+    ['a reminder loses', (shop) => shop.charge().then(() => Promise.race([remind(shop), shop.run.waitFor('approve')]))],
+    ['an earlier reminder loses', approve],
+    ['an earlier reminder loses in a helper', (shop) => Promise.all([approve(shop), shop.sleep(900)])],
+    [
+      'a reminder with an empty undo loses',
+      async ({ charge, step, run }) => {
+        await charge();
+        await Promise.race([
+          step('mail', 0, { undo: () => {} }).then(() => run.waitFor('never')),
+          run.waitFor('approve'),
+        ]);
+      },
+    ],
+    ['a timeout wins', (shop) => shop.charge().then(() => Promise.race([shop.cancel(), shop.sleep(10)]))],
+    ['allSettled has a failure', (shop) => Promise.allSettled([shop.charge(), shop.soldOut(50)])],
+    [
+      'a loser is awaited again',
+      async ({ charge, soldOut }) => {
+        const charged = charge();
+        await Promise.all([charged, soldOut(50)]).catch(() => charged);
+      },
+    ],
+  ])('if %s', async (_what, order) => {
+    const ledger = await ledgerOf((shop) => order(shop).then(() => shop.step('last')), {
+      signals: [at('approve', 500)],
+    });
+    expect(ledger).toMatch(/^SUCCEEDED charge( mail| ship)* last$/);
+  });
+});
+
+describe('a step without an undo', () => {
+  const refunding =
+    (rival: Order): Order =>
+    async (shop) => {
+      await shop.step('pay', 1_000);
+      const ship = async () => await shop.step('ship', 1_000).then(() => 'shipped');
+      if ((await Promise.race([ship(), rival(shop)])) !== 'shipped') await shop.step('pay back', 2_000);
+    };
+
+  test.each<[string, Order]>([
+    ['a buffered signal', (shop) => shop.cancel()],
+    ['a deadline that has passed', (shop) => shop.run.sleep('deadline', { until: new Date(0) })],
+  ])('does not start in a race with %s', async (_what, rival) => {
+    expect(await ledgerOf(refunding(rival), CANCEL)).toBe('SUCCEEDED pay pay back');
+  });
+
+  test('finishes before a signal can win, which then fails the run as unread', async () => {
+    const order = refunding((shop) => shop.cancel());
+    expect(await ledgerOf(order, { signals: [at('cancel', 1_500)] })).toBe('FAILED pay ship');
+  });
+
+  test('delays a signal for only 30 s', async () => {
+    const order: Order = ({ step, cancel }) => Promise.race([step('render', 50_000), cancel()]);
+    expect(await ledgerOf(order, CANCEL)).toMatch(/^SUCCEEDED $/);
+  });
+
+  test('lets the run succeed if it is the last, and in flight at a cancellation', async () => {
+    const order: Order = ({ charge, step }) => charge().then(() => step('ship', 5_000));
+    expect(await ledgerOf(order, { cancelAtMs: 1_000 })).toBe('SUCCEEDED charge ship');
+  });
+});
+
+describe('a signal after a caught failure', () => {
+  const paid = ({ run }: Shop) => run.waitFor('paid');
+  const shipping =
+    (pay: Order): Order =>
+    (shop) =>
+      pay(shop).then(() => shop.step('ship'));
+
+  test.each<[string, Order]>([
+    ['in the catch block', (shop) => shop.lostCharge().catch(() => paid(shop))],
+    ['after another step', (shop) => shop.lostCharge().catch(() => shop.step('log').then(() => paid(shop)))],
+    ['concurrently', (shop) => Promise.allSettled([shop.lostCharge(), paid(shop)])],
+  ])('fails the run if it was sent before the compensation, and is read %s', async (_where, pay) => {
+    expect(await ledgerOf(shipping(pay), { signals: [at('paid', 50)] })).toMatch(/^FAILED refund( log)?$/);
+  });
+
+  test.each<[string, Order, number[]]>([
+    ['was sent after the compensation', (shop) => shop.lostCharge().catch(() => paid(shop)), [500]],
+    [
+      'is the next input of a loop',
+      (shop) =>
+        paid(shop)
+          .then(shop.lostCharge)
+          .catch(() => paid(shop)),
+      [0, 50],
+    ],
+    ['goes to a listener', (shop) => (void paid(shop).then(String), shop.lostCharge().catch(String)), [50]],
+  ])('fails nothing if it %s', async (_what, pay, times) => {
+    const signals = times.map((atMs) => at('paid', atMs));
+    expect(await ledgerOf(shipping(pay), { signals })).toBe('SUCCEEDED refund ship');
+  });
+});
+
+test('the compensation of a step that has timed out waits for its late request', async () => {
+  const { outcome } = await trialOf((run, effect) =>
+    run.step('charge', ({ signal }) => (void delay(15_000).then(() => effect('charge')), delay(15_000, signal)), {
+      ...ONCE,
+      timeoutMs: 1_000,
+      undo: () => effect('refund'),
+    }),
+  );
+  expect(outcome.effects).toEqual(['charge', 'refund']);
+});
+
+test.each(['has ended', 'was interrupted'])('a deploy cannot drop the undo of a step that %s', async (how) => {
+  const [journal, crash, refunds] = [new TestJournal(), new AbortController(), [] as unknown[]];
+  const order = (options: object) => async (run: DurableContext) => {
+    await run.step('charge', () => (how === 'has ended' ? undefined : crash.abort()), options);
+    await run.step('pack', () => crash.abort());
+    fail('sold out');
+  };
+  const withUndo = order({ undo: () => refunds.push('refund') });
+  await journal.execute(withUndo, { signal: crash.signal });
+  const undo = { state: 'UNDO_FAILED', reason: expect.stringContaining('"charge"') };
+  expect(await journal.execute(order({}))).toMatchObject({ type: 'failed', undo });
+  journal.records.push({ type: 'undo-resumed', runId: 'retry' });
+  expect([await journal.execute(withUndo), refunds]).toMatchObject([{ undo: { state: 'UNDONE' } }, ['refund']]);
+});
+
+test('a loser keeps the steps that release 0.5.0 has recorded', async () => {
+  const journal = new TestJournal();
+  journal.records.push({ type: 'ended', kind: 'step', step: 'charge', atMs: 0 });
+  const bill = (run: DurableContext) =>
+    run.step('charge', () => 1, { undo: () => fail('refunded') }).then(() => run.waitFor('next'));
+  const outcome = await journal.execute((run) => Promise.race([bill(run), run.sleep('end', { ms: 0 })]));
+  expect(outcome.type).toBe('returned');
+});

@@ -1,0 +1,102 @@
+import { finishingMs } from '../../scheduler/model/index.js';
+import { isWork, type Stopped } from '../../service/journal/records.js';
+import type { Compensations } from './compensations.js';
+import type { JournalWriter } from './journal-writer.js';
+import type { Launcher } from './launcher.js';
+import type { Operation } from './operation.js';
+import type { Attachment } from './port.js';
+import type { Interruptions } from './races/interruptions.js';
+import type { StepWindow } from './step-window.js';
+import { STOP_MESSAGES } from './stopping.js';
+import type { Waits } from './waits.js';
+
+/** The parts of the execution that decide whether an operation may start. */
+interface Parts {
+  readonly attachment: Attachment;
+  readonly compensations: Compensations;
+  readonly interruptions: Interruptions;
+  readonly launcher: Launcher;
+  readonly waits: Waits;
+  readonly window: StepWindow;
+  readonly writer: JournalWriter;
+  isOver(): boolean;
+}
+
+/** The open operations that have to be started, or started again. It passes each to the launcher once it may start. */
+export class Runnable {
+  readonly operations: Set<Operation> = new Set();
+
+  constructor(private readonly parts: Parts) {}
+
+  get hasUnblocked(): boolean {
+    return this.operations.values().some((one) => !this.#isBlocked(one));
+  }
+
+  #isBlocked(operation: Operation): boolean {
+    return operation.isHeld || this.parts.compensations.blocks(operation);
+  }
+
+  addCompensation(compensation: Operation): void {
+    // The request of an attempt that was cut off may still be on its way, and the compensation must not overtake it.
+    const dueMs = (compensation.cutOffMs ?? -Infinity) + finishingMs(this.parts.attachment.options.abortGraceMs);
+    if (dueMs <= this.parts.attachment.port.nowMs()) this.operations.add(compensation);
+    else this.parts.waits.add(compensation, (compensation.retryAtMs = dueMs));
+  }
+
+  /** Cancels the children, and gives up the waits and the steps that are not running. */
+  windDown({ cause }: Stopped, cancelled: ReadonlySet<string>): void {
+    // The oldest children are running. Cancelling them first would free their slots for the others.
+    for (const operation of [
+      ...this.operations,
+      ...[...this.parts.waits.operations].reverse(),
+      ...this.parts.waits.abandoned,
+    ]) {
+      const { kind, step, started, request, attempts } = operation;
+      if (kind === 'undo') continue;
+      if (started?.taskId !== undefined && !cancelled.has(step))
+        this.parts.writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
+      // A child compensates its own steps, and must have done so before this run compensates its own or ends.
+      if (started?.taskId !== undefined) continue;
+      this.operations.delete(operation);
+      this.parts.waits.remove(operation);
+      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
+        this.parts.launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
+    }
+  }
+
+  /** Whether the run must start no more steps and give up its slot: the worker is closing, or the store lacks room. */
+  mustYield(): boolean {
+    return (
+      this.parts.attachment.port.closing?.aborted === true || this.parts.attachment.port.shortage?.mustYield === true
+    );
+  }
+
+  /** @param awaitsDecisions A new `value` or `patch` record is not durable yet. */
+  launch(nowMs: number, awaitsDecisions: boolean): void {
+    const holdsSteps = awaitsDecisions || this.mustYield();
+    const isOutrun = this.parts.interruptions.outrun(nowMs);
+    for (const operation of this.operations) {
+      if (this.parts.isOver() || (holdsSteps && operation.runsCode) || this.#isBlocked(operation)) continue;
+      // A signal that is held back may end the function or decide a race. But it may be waiting for an interrupted step.
+      if (this.parts.waits.holdsSignal && operation.runsCode && !operation.isInFlight) continue;
+      if (isWork(operation) && isOutrun(operation)) continue;
+      if (operation.isBetweenAttempts && this.#holdsRetry(operation)) continue;
+      if (operation.kind === 'call' && !this.parts.launcher.takesChildren) continue;
+      if (
+        operation.kind === 'step' &&
+        !this.parts.window.admit(operation, this.parts.attachment.port.shortage === undefined)
+      )
+        continue;
+      this.operations.delete(operation);
+      this.parts.launcher.launch(operation);
+    }
+  }
+
+  /** A step that has lost a race goes back to waiting. Any other is held while an outcome may still decide its race. */
+  #holdsRetry(step: Operation): boolean {
+    if (!step.canBeSetAside || !step.readers.isAbandoned) return this.parts.waits.isEnding;
+    this.operations.delete(step);
+    this.parts.waits.add(step, step.retryAtMs);
+    return true;
+  }
+}
