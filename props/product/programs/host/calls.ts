@@ -108,14 +108,17 @@ export class Calls {
    * It does the same with `same:values`, because no generated step takes a random value as its key, and with
    * `same:signals`, because a generated `undo` reverses only its own step.
    */
-  async retry(runId: string, fromFailedStep: boolean): Promise<string> {
-    const run = this.client.run(runId);
-    const next = await run.retry({ fromFailedStep }).catch((error: unknown) => {
-      const repeat = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g);
-      if (repeat === null) throw error;
-      return run.retry({ fromFailedStep, repeat, keepOthers: true });
-    });
-    return next.id;
+  async retry(runId: string, fromFailedStep: boolean, repeat: string[] = []): Promise<string> {
+    const options = { fromFailedStep, ...(repeat.length > 0 && { repeat, keepOthers: true }) };
+    try {
+      return (await this.client.run(runId).retry(options)).id;
+    } catch (error) {
+      // An override can move the cut, and so lead to another refusal.
+      const named = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g) ?? [];
+      const all = [...new Set([...repeat, ...named])];
+      if (all.length === repeat.length) throw error;
+      return this.retry(runId, fromFailedStep, all);
+    }
   }
 
   /** Retries a run with the input of another path. */
