@@ -36,15 +36,7 @@ export {
   type WatchHub,
   type WatchInterest,
 } from './watch-hub.js';
-export {
-  addKey,
-  emptyKeys,
-  keysFrom,
-  keysWithin,
-  removeKey,
-  type SortedKeys,
-  type Span,
-} from './data/sorted-keys.js';
+export { addKey, emptyKeys, keysFrom, keysWithin, removeKey, type SortedKeys, type Span } from './data/sorted-keys.js';
 export { versionBefore } from './history/versions.js';
 export { boundsInto, compareOutOf, eventsOutOf, operationsInto, resultsOutOf, transactionInto } from './namespace.js';
 export { countEntries } from './data/entries.js';

@@ -28,8 +28,7 @@ export function jitteredMs(calendar: Calendar, cursor: Cursor, nominalMs: number
  */
 export function withMissedTicks(calendar: Calendar, before: Cursor, changed: Cursor): Cursor | undefined {
   const { replaced } = changed;
-  if (replaced === null || validateTimetables(before, calendar) !== undefined)
-    return undefined;
+  if (replaced === null || validateTimetables(before, calendar) !== undefined) return undefined;
   if (idleReasonOf(changed.task.schedule) !== undefined) return undefined;
   const afterMs = runsAfterMs(calendar, before, replaced.endMs);
   if (afterMs === undefined) return undefined;
