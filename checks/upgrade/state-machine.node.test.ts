@@ -1,6 +1,7 @@
 // In release 0.5.0, a command that throws keeps its changes. All members must switch to the new rule at the same entry.
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { raftClient, raftMember, stateMachine } from '../../protocols/node/raft/index.js';
 import { startNode } from '../../runtime/node/index.js';
@@ -106,8 +107,11 @@ it.skipIf(!hasRelease)('a mixed group keeps the old rule until its last member i
     // The member misses enough to need a snapshot.
     const firstIndexOf = ({ node }) => node.stateOf('raft', ({ log }) => log.firstIndex);
     const others = Object.values(running).filter((member) => member !== running[id]);
-    for (; count < 1000 && others.some((member) => firstIndexOf(member) <= appliedIndex + 3); count++)
+    for (; count < 1000 && others.some((member) => firstIndexOf(member) <= appliedIndex + 3); count++) {
       await spoil(other);
+      // Each command enlarges the next snapshot. Without a pause, the commands can run out before that snapshot ends.
+      await sleep(10);
+    }
     await start(id, name);
     expect(await group.counts()).toEqual([count, count, count]);
   }
