@@ -42,7 +42,10 @@ function setupOf(base: Scenario, random: Random, params: Plain): Setup {
   return { nodes, workload, storage: {} };
 }
 
-/** Registers the schedules, submits each other task once around the lead-in, and adds the probes. */
+/**
+ * Submits each task once: a schedule as soon as the cluster has formed, and any other task at a random time in the
+ * `leadInMs.max` after that. The probe task, whose runs measure the time without service, is submitted at a steady rate.
+ */
 function drawWorkload(random: Random, tasks: readonly TaskDefinition[]): readonly WorkItem[] {
   const { submitted, scheduled } = PROBES;
   const own = [scheduled.definition, ...tasks].map((task) => ({
