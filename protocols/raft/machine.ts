@@ -42,6 +42,11 @@ export interface StateMachine<State> {
    * notifications (`notice`) for the entries in the snapshot. Default: null.
    */
   summary?(state: State): Plain;
+  /**
+   * Whether the state shows that all members run cluster version 15. They then tell each other how far they have got,
+   * which exposes a member that runs on a backup.
+   */
+  hasVersion15?(state: State): boolean;
   /** Runs a query. Must not change the state. */
   query(state: State, query: Plain): Plain;
 }

@@ -11,6 +11,8 @@ const entryType = t.object({
   session: t.optional(sessionOperationType),
 });
 
+const watermarkType = t.object({ disk: t.string, incarnation: t.string, term: t.int, index: t.int });
+
 /**
  * A member responds with this `round` value to a message from an earlier term. Echoing the original round would be
  * unsafe. The sender may be leader again and have restarted its heartbeat numbers. It would then mistake the response
@@ -97,6 +99,8 @@ const peerMessages = {
   'you-accepted': { term: t.int, index: t.int, entryTerm: t.optional(t.int) },
   /** The receiver has been the leader of `term`. It halts if its disk is older than that. */
   'you-led': { term: t.int },
+  /** How far the sender has got, and what the receiver has reported to it. See `identity/watermarks.ts`. */
+  watermarks: { own: watermarkType, yours: t.array(watermarkType) },
 };
 
 /** Requests from clients and local actors. Send them to any member with `ask`. */

@@ -18,6 +18,7 @@ import {
   onYouAccepted,
   onYouLed,
 } from './identity/identity.js';
+import { onWatermarks, reportWatermarks } from './identity/watermarks.js';
 import { advanceDurableIndex } from './log/durability.js';
 import type { AnyStateMachine } from './machine.js';
 import { checkMachine, summaryOf } from './machine-calls.js';
@@ -82,6 +83,7 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       introduced: (context, state, message) => onIntroduced(turnOf(context, state), message),
       'you-accepted': (context, state, message) => onYouAccepted(turnOf(context, state), message),
       'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),
+      watermarks: (context, state, message) => onWatermarks(turnOf(context, state), message),
       'introductions-due': (context, state) => onIntroductionsDue(turnOf(context, state)),
       'snapshot-due'(context, state) {
         const turn = turnOf(context, state);
@@ -131,6 +133,7 @@ function start(turn: RaftTurn, given: RaftParameters): void {
   honourLeaseAfterRestart(turn);
   recordFounders(turn, given);
   introduce(turn);
+  reportWatermarks(turn);
   postponeElection(turn);
   armElectionTimer(turn);
 }

@@ -1,5 +1,13 @@
 import { NEVER_MUTATES, type Plain } from '../../runtime/schema/data.js';
-import type { KeyValue, Operation, OperationResult, StoreUsage, WatchEvent } from '../coordinator/index.js';
+import {
+  CLUSTER_VERSION_KEY,
+  clusterVersionOf,
+  type KeyValue,
+  type Operation,
+  type OperationResult,
+  type StoreUsage,
+  type WatchEvent,
+} from '../coordinator/index.js';
 import type { ImageInParts, StateMachine } from '../raft/index.js';
 import {
   applyCommand,
@@ -108,6 +116,7 @@ export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMach
       const entry = command as StoreEntry | PackedTransaction;
       return options.packs === true && entry.kind === 'txn' ? packTransaction(entry) : undefined;
     },
+    hasVersion15,
     query: (store: Store, query: Plain) => answerQuery(store, query as StoreQuery),
   });
 }
@@ -127,6 +136,11 @@ const storeInParts: ImageInParts<Store> = Object.freeze({
     restore: (image: Plain, parts: readonly Uint8Array[]) => storeOfImage(image as StoreImage, parts),
   },
 });
+
+function hasVersion15(store: Store): boolean {
+  const [read] = readStore(store, [{ kind: 'get', key: CLUSTER_VERSION_KEY }]);
+  return read?.kind === 'get' && clusterVersionOf(read.found?.value ?? null) >= 15;
+}
 
 function applyEntry(
   store: Store,

@@ -1,5 +1,6 @@
 import { mayCampaign } from '../configuration/active.js';
 import { isVoter, voteResult } from '../configuration/configuration.js';
+import { reportWatermarks } from '../identity/watermarks.js';
 import { lastIndex, lastTerm } from '../log/log.js';
 import { memberAddress, type RaftTurn } from '../state.js';
 import { armElectionTimer, postponeElection, REQUEST_VOTES_TIMER } from './election-timer.js';
@@ -16,6 +17,7 @@ export function onElectionDue(turn: RaftTurn): void {
   if (isDue || campaignsEarly) postponeElection(turn);
   armElectionTimer(turn);
   if (!mayCampaign(state)) return;
+  if (isDue) reportWatermarks(turn);
   if (campaignsEarly || (isDue && !state.parameters.preVote)) startElection(turn, false);
   else if (isDue) askForPreVotes(turn);
 }

@@ -22,6 +22,28 @@ export interface Identity {
   lastLeader: { readonly node: NodeId; readonly term: number } | undefined;
   /** What this member has lost, and the write that records it. */
   loss: { readonly text: string; readonly lsn: number } | undefined;
+  readonly watermarks: Watermarks;
+}
+
+/** A member's term and commit index. The message that reports them leaves only once both are on its disk. */
+export type Watermark = {
+  readonly disk: string;
+  /** A random id of the incarnation. Its number would repeat on a backup. */
+  readonly incarnation: string;
+  readonly term: number;
+  readonly index: number;
+};
+
+/** The state of `watermarks.ts`. */
+interface Watermarks {
+  /** What this member's disk held when it started. */
+  atStart: Pick<Watermark, 'term' | 'index'>;
+  /** This incarnation's id, or '' before its first report. */
+  incarnation: string;
+  /** For each peer, the highest watermarks of its last incarnations. */
+  readonly ofPeers: Map<NodeId, readonly Watermark[]>;
+  /** When the next report is due. */
+  nextAtMs: number;
 }
 
 export function newIdentity(): Identity {
@@ -34,6 +56,7 @@ export function newIdentity(): Identity {
     ledTermMax: 0,
     lastLeader: undefined,
     loss: undefined,
+    watermarks: { atStart: { term: 0, index: 0 }, incarnation: '', ofPeers: new Map(), nextAtMs: 0 },
   };
 }
 

@@ -5,6 +5,7 @@ import { wholeOf } from '../snapshots/image-in-parts.js';
 import { withoutBase } from '../snapshots/log-replacement.js';
 import { HARD_STATE_CELL } from './durability.js';
 import { recoverIdentity, recoverLoss } from '../identity/identity.js';
+import { recoverWatermarks } from '../identity/watermarks.js';
 import { isIntact, replicaOf } from '../snapshots/snapshot.js';
 import type { StoredSnapshot } from '../snapshots/types.js';
 import { appendEntry, lastIndex, lastTerm, resetLog, type LogEntry } from './log.js';
@@ -51,6 +52,7 @@ export function recoverState(durable: Durable, parameters: RaftParameters, machi
   state.durableIndex = lastIndex(state.log);
   recoverIdentity(state.identity, durable.cells, hasRaftState);
   recoverLoss(state, durable.cells);
+  recoverWatermarks(state, durable.cells);
   return state;
 }
 

@@ -8,6 +8,7 @@ import { isQuorum } from '../configuration/configuration.js';
 import { recordRoundSent } from '../reads/lease.js';
 import { answerAppliedReads, confirmRound } from '../reads/reads.js';
 import { remindOfLostData, unknownDiskFlag } from '../identity/identity.js';
+import { reportWatermarksIfDue } from '../identity/watermarks.js';
 import { HEARTBEAT_TIMER } from '../election/election-timer.js';
 import { continueTransfer, yieldToPriority } from '../election/transfer.js';
 import { becomeFollower, follow, isStaleRound, observeTerm } from '../election/roles.js';
@@ -27,6 +28,7 @@ export function onHeartbeatDue(turn: RaftTurn): void {
   state.reads.round++;
   recordRoundSent(turn);
   heartbeatToAll(turn);
+  reportWatermarksIfDue(turn);
   // Check pending reads again. After a member has been removed, the responses received so far may form a quorum.
   confirmRound(turn);
   continueTransfer(turn);
@@ -61,6 +63,7 @@ export function onAppendEntries(turn: RaftTurn, message: RaftMessageOf<'append-e
   if (message.term < state.term) return reject(turn, leader, message, lastIndex(state.log));
   if (isStaleRound(state, message.term, message.round)) return;
   follow(turn, leader, message.round);
+  reportWatermarksIfDue(turn);
   const { prevIndex, prevTerm, entries, round } = withoutCompacted(state, message);
   if (termAt(state.log, prevIndex) !== prevTerm) {
     const hint = lastIndexOfTermAtMost(state.log, prevIndex, prevTerm);

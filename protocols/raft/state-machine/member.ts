@@ -1,4 +1,4 @@
-import type { Actor, AnyActorDefinition, Durable } from '../../../runtime/actor/actor.js';
+import type { Actor, AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import { warn } from '../../../runtime/actor/turn.js';
 import type { Message } from '../../../runtime/schema/data.js';
@@ -31,7 +31,6 @@ import {
   continueUpgrade,
   type Upgrade,
 } from './upgrade.js';
-import { onWatermarks, recoverWatermarks, reportWatermarks, watermarkType, type Watermarks } from './watermarks.js';
 
 const upgradeMessages = messages('raft', {
   'upgrade-due': {},
@@ -43,15 +42,12 @@ const upgradeMessages = messages('raft', {
   /** A leader asks for the hash of the state after the entry `index`. */
   'hash-state': { index: t.int, seed: t.int },
   'state-hashed': { index: t.int, seed: t.int, hash: t.int, calls: t.array(t.string) },
-  /** How far the sender has got, and what the receiver has reported to it. */
-  watermarks: { own: watermarkType, yours: t.array(watermarkType) },
 });
 type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
 interface MemberState extends RaftState {
   readonly upgrade: Upgrade;
   readonly comparison: Comparison;
-  readonly watermarks: Watermarks;
 }
 
 const TIMER = 'upgrade';
@@ -69,7 +65,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
     ...(raft as AnyActorDefinition & Pick<Actor<MemberState, Message, RaftParameters>, 'at'>),
     messages: combineMessages('raft', raftMessages, upgradeMessages),
     init: (params) => extendState(definition, raft.init(params)),
-    recover: (durable, params) => extendState(definition, raft.recover!(durable, params), durable),
+    recover: (durable, params) => extendState(definition, raft.recover!(durable, params)),
     start(context, state, params) {
       raft.start!(context, state, params);
       const suspect = findNondeterminism(definition);
@@ -106,8 +102,6 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
         context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
       founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
       'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, { index, seed }),
-      watermarks: (context, state, message) =>
-        onWatermarks(turnOf(context, state), state.watermarks, message.own, message.yours),
       'state-hashed'(context, state, { index, seed, hash, calls }) {
         const sender = context.sender === context.self ? state.self : sendingMember(context, state);
         if (sender === '' || !plainEqual({ index, seed }, { ...state.comparison.request })) return;
@@ -120,7 +114,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
   return member as AnyActorDefinition as RaftActor;
 }
 
-function extendState(definition: AnyDefinition, state: RaftState, durable?: Durable): MemberState {
+function extendState(definition: AnyDefinition, state: RaftState): MemberState {
   const first = replicaOfMember(state).agreed === null ? ownState(definition.init(), 'init') : null;
   const upgrade: Upgrade = {
     first,
@@ -130,7 +124,7 @@ function extendState(definition: AnyDefinition, state: RaftState, durable?: Dura
     writing: undefined,
   };
   const comparison: Comparison = { nextAtMs: 0, request: undefined, hashes: new Map(), named: new Set() };
-  return Object.assign(state, { upgrade, comparison, watermarks: recoverWatermarks(state, durable) });
+  return Object.assign(state, { upgrade, comparison });
 }
 
 function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature): void {
@@ -156,7 +150,6 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   if (!isDue) requestHashes(turn, state.comparison, own);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
-  reportWatermarks(turn, state.watermarks);
   const isBusy = isDue || replicaOfMember(state).hashing.running !== undefined;
   context.setTimer(TIMER, isBusy ? STEP_PAUSE_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
 }

@@ -38,6 +38,7 @@ export function stateMachine<
   const machine: StateMachine<MachineReplica> = {
     init: newReplica,
     apply: (replica, command, index) => applyEntry(given, replica, command, index),
+    hasVersion15: (replica) => replica.hasVersion15,
     query: (replica, query) => (isCall(query) ? runQuery(given, replica, query) : null),
     ...imageMethodsOf(given),
   };
