@@ -12,6 +12,7 @@ import type { DatabaseRecording } from '../run.js';
 import type { Database, DatabaseFacts, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/invalid-run.js';
 import { ChangeTracker } from '../races/changes/change-tracker.js';
+import { SessionProbes, type ProbeRequest } from '../races/changes/postgres/session-probes.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
 import type * as Footprints from '../races/footprints/access-logs.js';
@@ -65,6 +66,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   /** The latest search for jobs. */
   private search: { reply: string } | undefined;
   private tracker: ChangeTracker | undefined;
+  private sessionProbes: SessionProbes | undefined;
   private catalog: unknown;
   private accessLogs: Footprints.AccessLogs | undefined;
 
@@ -157,6 +159,10 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   }
 
   override receiveMessage(value: unknown): void {
+    if ('probe' in Object(value)) {
+      this.sessionProbes ??= new SessionProbes((report) => this.observe(report));
+      return void this.inputs.push(...this.sessionProbes.start(value as ProbeRequest, this.sessions.values()));
+    }
     this.tracker ??= new ChangeTracker(this, this.params, (onOutput) => this.openOwnSession(onOutput));
     this.tracker.receive(value);
   }
@@ -235,7 +241,9 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
       if (!this.sessions.has(session.id)) changed.delete(session);
       else if (!delays.holds(session)) this.readFrom(session);
     }
-    for (const session of changed) if (!delays.holds(session)) this.inputs.push(...session.takeInputs());
+    for (const session of changed)
+      if (!delays.holds(session))
+        this.inputs.push(...(this.sessionProbes?.takeInputs(session) ?? session.takeInputs()));
     const inputs = this.inputs.splice(0);
     // The timers that were skipped must fire first, for example to expire keys.
     if (this.serverDueUs <= this.nowUs && (inputs.length > 0 || this.needsTimers())) this.runServer([]);
@@ -295,17 +303,21 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     if (session === undefined) return;
     this.changed.add(session);
     if (event.kind === 'closed') return session.serverClosed();
-    if (event.kind === 'output') {
-      if (this.catalog !== undefined && SCHEMA_CHANGE.test(event.bytes)) this.catalog = undefined;
-      this.hasRefusedLogin ||= this.engine.refusesLogin(event.bytes, session.statement);
-      if (session.unsentBytes <= OUTPUT_BYTES_MAX) return session.send(event.bytes);
-      return this.fail('the client does not read the replies, and too many have piled up', session);
-    }
+    if (event.kind === 'output')
+      return this.passOn(session, this.sessionProbes?.forClient(session, event.bytes) ?? event.bytes);
     session.waitsForLock = event.kind === 'lock-wait';
     if (session.waitsForLock) session.report('lock:wait');
     const holder = event.kind === 'lock-wait-end' ? this.sessions.get(event.holder)?.label : undefined;
     const type = session.waitsForLock ? 'database-wait' : 'database-wait-end';
     this.narrate({ type, connection: session.label, ...(holder !== undefined && { holder }) } satisfies LockRecord);
+  }
+
+  private passOn(session: Session, bytes: string): void {
+    if (bytes === '') return;
+    if (this.catalog !== undefined && SCHEMA_CHANGE.test(bytes)) this.catalog = undefined;
+    this.hasRefusedLogin ||= this.engine.refusesLogin(bytes, session.statement);
+    if (session.unsentBytes <= OUTPUT_BYTES_MAX) session.send(bytes);
+    else this.fail('the client does not read the replies, and too many have piled up', session);
   }
 
   private ask(request: Request): Response {

@@ -10,6 +10,8 @@ import type { Input } from './server/server.js';
 import { statementNames, type StatementNames } from '../faults/aiming/statement-names.js';
 
 const SSL_REQUEST = '\0\0\0\x08\x04\xd2\x16\x2f';
+/** The start of PostgreSQL's ReadyForQuery message. An `I` follows if no transaction is open. */
+const READY = 'Z\0\0\0\x05';
 
 /** The database node's end of one simulated connection. */
 export class Session {
@@ -19,6 +21,8 @@ export class Session {
   /** Whether the server may send something when one of its timers fires. */
   needsTimers = false;
   waitsForLock = false;
+  /** Whether PostgreSQL waits for the client's next statement, outside of a transaction. */
+  isIdle = false;
   /** Whether the simulated socket is closed. The server may still be working for the session. */
   private isClosed = false;
   private hasServerClosed = false;
@@ -72,6 +76,7 @@ export class Session {
     const inputs: Input[] = [];
     if (input !== '') {
       this.input = '';
+      this.isIdle = false;
       this.narrate('read', input);
       this.report('socket:read');
       // Simulated TLS is not encrypted, so the server must not learn of it.
@@ -81,12 +86,15 @@ export class Session {
     }
     if (this.hasInputEnded || this.isClosed || readableBytes > 0 || !(hasPeerEnded || error)) return inputs;
     this.hasInputEnded = true;
+    this.isIdle = false;
     this.narrate(hasPeerEnded ? 'peer-end' : 'error');
     return [...inputs, { kind: 'end', id }];
   }
 
   send(bytes: string): void {
     if (this.endpoint.connection.error !== undefined) return;
+    const ready = bytes.lastIndexOf(READY);
+    if (ready >= 0) this.isIdle = bytes[ready + READY.length] === 'I';
     const buffer = Buffer.from(bytes, 'latin1');
     this.system.host.recordOutput(this.label, buffer);
     this.narrate('write', bytes);

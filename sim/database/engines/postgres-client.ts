@@ -87,6 +87,15 @@ export function postgresSession(user: string, database: string, sql: string): re
   return [startUp(user, database), message('Q', sql), message('X')];
 }
 
+/** A query under a name of its own. Unlike a simple query, it keeps the unnamed statement that the session has prepared. */
+export function namedQuery(name: string, sql: string): Buffer {
+  const none = int(0, 2);
+  const close = message('C', `S${name}`);
+  const run = [message('B', name, name, none, none, none), message('D', `P${name}`), message('E', name, int(0, 4))];
+  // After an error the server skips the second Close, so the first one removes that statement.
+  return Buffer.concat([close, message('P', name, sql, none), ...run, close, message('S')]);
+}
+
 export function startUp(user: string, database: string): Buffer {
   const options = { user, database, client_encoding: 'UTF8', default_transaction_read_only: 'off' };
   return message('', int(PROTOCOL_VERSION, 4), ...Object.entries(options).flat(), '');

@@ -54,6 +54,8 @@ export interface DatabaseSession {
   readonly opened: Moment;
   /** When either side first closed the connection or saw it fail. */
   readonly ended?: Moment;
+  /** Set if it carried so many bytes that its later statements are missing from the log. */
+  readonly isCut?: true;
 }
 
 /** A line of the application as `file:line`, and the step in which it ran. */
@@ -98,7 +100,7 @@ export interface Access {
   readonly isRandom?: true;
   /** Set if it gave a Redis key a lifetime, which counts from `started`. */
   readonly expiry?: { readonly key: string; readonly afterMs: number };
-  /** What it changed in its session. */
+  /** What it may have changed in its session, also through a function or trigger. */
   readonly sessionChanges?: readonly SessionChange[];
   /** The first function that it calls directly and that may change data. */
   readonly writingFunction?: string;
@@ -107,12 +109,12 @@ export interface Access {
 /** The name of the setting that says which numbered database a connection to Redis uses. */
 export const REDIS_DATABASE = 'SELECT';
 
-/** A change of a session that outlasts its statement. Without a `name`, `reset` affects all settings. */
+/** A change of a session that may outlast its statement. `lock` and `unlock` concern advisory locks, and `unknown` may be any change. */
 export interface SessionChange {
-  readonly kind: 'set' | 'reset' | 'lock' | 'unlock';
-  /** The start of the statement that changes the setting, such as `SET role`, or `SELECT` for the database in Redis. */
+  readonly kind: 'set' | 'lock' | 'unlock' | 'unknown';
+  /** Such as `SET role`, or `SELECT` for the database in Redis. Unset if the name is computed. For `unknown`, it is a guess. */
   readonly name?: string;
-  /** The setting's value, or the key of an advisory lock. Without a key, `unlock` affects all locks. */
+  /** Only for Redis. */
   readonly value?: string;
 }
 

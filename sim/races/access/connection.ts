@@ -42,6 +42,8 @@ export class Connection {
   readonly node: string;
   readonly database: string;
   ended: Moment | undefined;
+  /** Whether bytes were left out, because a stream had reached its limit. */
+  isCut = false;
   /** The bytes from the client, and those from the server. */
   private readonly client = new Stream();
   private readonly server = new Stream();
@@ -68,7 +70,9 @@ export class Connection {
     const stream = isFromClient ? this.client : this.server;
     const transfers = event === 'write' ? stream.writes : stream.reads;
     transfers.push({ ...attribution, moment, end: (transfers.at(-1)?.end ?? 0) + bytes.length, settled: [] });
-    if (event === 'write' && stream.bytes.length < STREAM_BYTES_MAX) stream.bytes += latin1(bytes);
+    if (event !== 'write') return;
+    if (stream.bytes.length < STREAM_BYTES_MAX) stream.bytes += latin1(bytes);
+    else this.isCut = true;
   }
 
   /** Notes that the driver settled a promise while it handled its latest read. */

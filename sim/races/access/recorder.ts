@@ -105,11 +105,12 @@ export class AccessRecorder {
     );
     const served = [...this.requests].filter(([, { isHttp }]) => isHttp).map(([key]) => workOf(key));
     const all = new Set([...served, ...accesses.map(({ work }) => work), ...waiting]);
-    const sessions = this.connections.map(({ session: id, database, opened, ended }) => ({
+    const sessions = this.connections.map(({ session: id, database, opened, ended, isCut }) => ({
       id,
       database,
       opened,
       ...(ended && { ended }),
+      ...(isCut && { isCut }),
     }));
     this.forgetFinished();
     return { accesses, works: [...all].sort((a, b) => a.started.order - b.started.order), sessions };
@@ -287,7 +288,7 @@ function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: 
     }),
     ...(expiry && { expiry }),
     ...(isRandom && { isRandom }),
-    ...(sessionChanges.length > 0 && errorCode === undefined && { sessionChanges }),
+    ...(sessionChanges.length > 0 && { sessionChanges }),
     ...(writingFunction !== undefined && { writingFunction }),
   };
 }

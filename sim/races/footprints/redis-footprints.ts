@@ -29,7 +29,7 @@ export class RedisFootprints {
     this.used.add(connection);
     this.hasSwitched ||= isSwitch;
     if (isSelect) {
-      const change = { kind: Number(value) === 0 ? 'reset' : 'set', name: DATABASE.name, value } as const;
+      const change = { kind: 'set', name: DATABASE.name, value } as const;
       return { touches: isSwitch ? [{ ...DATABASE, mode: 'write' }] : [], sessionChanges: [change] };
     }
     const footprint = this.ofCommand(words, exchange.reply, serverClockMs);

@@ -7,7 +7,7 @@
 // When in doubt, the analysis claims more: a needless conflict costs a trial, but a missing one hides a race. `Values` are
 // the possible values of an expression, where undefined means any value. `Bindings` has them by column or variable.
 import type * as Sql from 'libpg-query';
-import type { Touch } from '../access/access.js';
+import type { SessionChange, Touch } from '../access/access.js';
 import { changesData } from '../access/conflicts.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
 import { firstOf } from '../../../runtime/collections/lists.js';
@@ -18,6 +18,7 @@ import { addChange, anything, hasSideEffects, keyColumns, touchOf, type Analysis
 import { namesOf, parseSql, walk } from './sql-parser.js';
 import { bodyOf, optionOf, variablesIn } from './sql-routines.js';
 import { fromWire, Scope, Source, union, type Bindings, type Values } from './sql-scope.js';
+import { changesOfCall, changesOfSet, unknownChanges } from './sql-session.js';
 
 /** What the server replied to a statement. */
 export interface Result {
@@ -43,6 +44,7 @@ const NOTHING: Bindings = new Map();
 /** Call `visit` with a statement's tree, and then read the public fields. */
 export class SqlAnalysis implements Analysis {
   readonly touches: Touch[] = [];
+  readonly sessionChanges: SessionChange[] = [];
   isCheckedAtCommit = false;
   /**
    * Whether a new row may have met an existing one with the same key. That is assumed if the result is unknown, and with `DO
@@ -93,7 +95,10 @@ export class SqlAnalysis implements Analysis {
   run(routine: Pick<Routine, 'language' | 'definition' | 'isVolatile'>, given: Bindings): void {
     this.once([routine.definition, [...given]], () => {
       const body = bodyOf(routine);
-      if (body === undefined) return this.add(anything(routine.isVolatile ? 'write' : 'read'));
+      if (body === undefined) {
+        this.sessionChanges.push(...unknownChanges([routine.definition]));
+        return this.add(anything(routine.isVolatile ? 'write' : 'read'));
+      }
       for (const { defexpr } of body.parameters) this.visit(defexpr, new Scope(NOTHING));
       this.visit(body.statements, new Scope(variablesIn(body, given)));
     });
@@ -129,9 +134,10 @@ export class SqlAnalysis implements Analysis {
     else if ('UnlistenStmt' in node) this.add(...named('channel', 'read', fromWire(node.UnlistenStmt.conditionname)));
     else if ('DiscardStmt' in node) this.add(...named('lock', 'lock', undefined));
     else if ('VariableShowStmt' in node) this.add(...setting('read', fromWire(node.VariableShowStmt.name)));
-    else if ('VariableSetStmt' in node)
+    else if ('VariableSetStmt' in node) {
       this.add(...setting('write', node.VariableSetStmt.is_local ? [] : fromWire(node.VariableSetStmt.name)));
-    else if ('DoStmt' in node) {
+      this.sessionChanges.push(...changesOfSet(node.VariableSetStmt));
+    } else if ('DoStmt' in node) {
       const source = optionOf(node.DoStmt.args, 'as') ?? '';
       const language = optionOf(node.DoStmt.args, 'language') ?? 'plpgsql';
       this.run({ language, definition: `DO '${source.replaceAll("'", "''")}'`, isVolatile: true }, NOTHING);
@@ -407,6 +413,7 @@ export class SqlAnalysis implements Analysis {
     // This replaces the name of any function that this one calls.
     if (this.touches.slice(length).some(changesData)) this.writingFunction = writingFunction ?? name;
     this.add(...builtInTouches(name, args, scope));
+    this.sessionChanges.push(...changesOfCall(name, args, scope));
   }
 }
 

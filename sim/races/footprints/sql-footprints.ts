@@ -2,7 +2,7 @@
 // the rows of `items` whose `id` is 7. `SqlAnalysis` works that out. This file adds what depends on the session.
 // A statement that cannot be analysed may write anything.
 import type { Node } from 'libpg-query';
-import type { Touch } from '../access/access.js';
+import type { SessionChange, Touch } from '../access/access.js';
 import type { Call } from '../access/call.js';
 import { distinct, type Footprint } from '../access/transactions.js';
 import type { SqlCommand } from '../access/wire/exchange.js';
@@ -12,7 +12,7 @@ import { AMBIENT_SETTINGS, setting } from './sql-built-ins.js';
 import { anything } from './sql-changes.js';
 import { parseSql, walk } from './sql-parser.js';
 import { fromWire, Scope } from './sql-scope.js';
-import { sessionChangesOf } from './sql-session.js';
+import { unknownChanges } from './sql-session.js';
 
 const CONTROLS = new Map<string | undefined, Footprint['control']>([
   ['TRANS_STMT_BEGIN', 'begin'],
@@ -36,7 +36,7 @@ export class SqlFootprints {
   /** Call this in the order of sending. `catalog` is undefined if the server's schema could not be read. */
   of(command: SqlCommand, call: Call, catalog = EMPTY_CATALOG): Footprint {
     const statements = parseSql(command.sql);
-    if (statements === undefined) return { touches: [anything('write')] };
+    if (statements === undefined) return { touches: [anything('write')], sessionChanges: unknownChanges([]) };
     const scope = new Scope(new Map(command.parameters.map((value, index) => [`$${index + 1}`, fromWire(value)])));
     const analysis = this.analyse(statements, command, call, catalog, scope);
     const last = statements.at(-1);
@@ -51,7 +51,7 @@ export class SqlFootprints {
       ...(analysis.queue !== undefined && { queue: analysis.queue }),
       ...(RANDOM_FUNCTIONS.some((name) => analysis.calls.has(name)) && { isRandom: true }),
       ...(analysis.writingFunction !== undefined && { writingFunction: analysis.writingFunction }),
-      sessionChanges: sessionChangesOf(statements, analysis.calls, scope, command),
+      sessionChanges: sessionChangesOf(analysis, command),
       lacksLock: lacksAdvisoryLock([...analysis.calls], command),
       hasSnapshot: SNAPSHOT_ISOLATION.test(isolation),
       isCheckedAtCommit: analysis.isCheckedAtCommit || /serializable/i.test(isolation),
@@ -103,6 +103,15 @@ export class SqlFootprints {
     if (setsDefault && level !== undefined) this.defaultIsolations.set(connection, level);
     return level;
   }
+}
+
+function sessionChangesOf(
+  { touches, sessionChanges }: SqlAnalysis,
+  { sql, parameters }: SqlCommand,
+): readonly SessionChange[] {
+  if (!touches.some(({ kind, mode }) => kind === 'anything' && mode === 'write')) return sessionChanges;
+  const names = parameters.flatMap((value) => fromWire(value) ?? []).filter((value) => /^[\w.]+$/.test(value));
+  return [...sessionChanges, ...unknownChanges([sql, ...names])];
 }
 
 /** Whether it is `BEGIN`, `COMMIT`, `SET` or the like, which name no table. */

@@ -1,61 +1,33 @@
-// Finds what an SQL statement changes in its session: its settings and its advisory locks. A function's own statements are not
-// followed, because they may not run. The exception is an unlock, so that no lock is wrongly taken for held.
+// Finds what an SQL statement may change in its session: settings and advisory locks. This only decides which sessions the server
+// is asked about, and for which settings. So it claims too much when in doubt.
 import type * as Sql from 'libpg-query';
-import { lastOf } from '../../../runtime/collections/lists.js';
 import type { SessionChange } from '../access/access.js';
-import type { SqlCommand } from '../access/wire/exchange.js';
-import { lockKey } from './sql-built-ins.js';
-import { namesOf, walk } from './sql-parser.js';
 import type { Scope } from './sql-scope.js';
 
-/** These end with the transaction, or only name the connection. */
-const NOT_INHERITED = /^(transaction|application_name$)/i;
-const SESSION_FUNCTION = /^(set_config|pg_(try_)?advisory_(un)?lock(_shared|_all)?)$/;
+/** The form of the name of an application's own setting, such as `app.tenant`. */
+const DOTTED_NAME = /\b[a-z_]\w{0,62}(?:\.[a-z_]\w{0,62})+/gi;
 
-/** @param calls The names of all functions that the statements may call, also through other functions. */
-export function sessionChangesOf(
-  statements: readonly Sql.Node[],
-  calls: ReadonlySet<string>,
-  scope: Scope,
-  command: SqlCommand,
-): readonly SessionChange[] {
-  const changes: SessionChange[] = [];
-  const names = [...calls].filter((name) => SESSION_FUNCTION.test(name));
-  for (const statement of statements) {
-    if ('VariableSetStmt' in statement) changes.push(...changesOfSet(statement.VariableSetStmt, scope));
-    else if ('DiscardStmt' in statement && statement.DiscardStmt.target === 'DISCARD_ALL')
-      changes.push({ kind: 'reset' }, { kind: 'unlock' });
-    else if ('SelectStmt' in statement && names.length > 0)
-      walk(statement, (type, node) => {
-        if (type === 'FuncCall') changes.push(...changesOfCall(node as Sql.FuncCall, scope, command));
-      });
-  }
-  const hidesUnlock = names.some((name) => name.includes('unlock')) && !changes.some(({ kind }) => kind === 'unlock');
-  return hidesUnlock ? [...changes, { kind: 'unlock' }] : changes;
+export function changesOfSet({ kind, name = '', is_local }: Sql.VariableSetStmt): readonly SessionChange[] {
+  if (is_local || kind?.startsWith('VAR_RESET') || name.startsWith('TRANSACTION')) return [];
+  // `SET SESSION CHARACTERISTICS` changes settings of other names.
+  return [kind === 'VAR_SET_MULTI' ? { kind: 'unknown' } : { kind: 'set', name: nameOf(name) }];
 }
 
-function changesOfSet({ kind, name = '', args = [], is_local }: Sql.VariableSetStmt, scope: Scope): SessionChange[] {
-  if (is_local) return [];
-  if (kind === 'VAR_RESET_ALL') return [{ kind: 'reset' }];
-  return changesOfSetting(name, args.map((arg) => scope.valuesOf(arg)?.join() ?? '?').join());
+export function changesOfCall(name: string, args: readonly Sql.Node[], scope: Scope): readonly SessionChange[] {
+  if (/^pg_(try_)?advisory_lock/.test(name)) return [{ kind: 'lock' }];
+  if (name.startsWith('pg_advisory_unlock')) return [{ kind: 'unlock' }];
+  if (name !== 'set_config') return [];
+  const [settings, , isLocal] = args.map((arg) => scope.valuesOf(arg));
+  if (isLocal?.every((value) => /^(t|y|on|1)/i.test(value))) return [];
+  return settings?.map((setting) => ({ kind: 'set', name: nameOf(setting) })) ?? [{ kind: 'set' }];
 }
 
-function changesOfSetting(setting: string, value: string): SessionChange[] {
-  if (NOT_INHERITED.test(setting)) return [];
-  const name = `SET ${setting.toLowerCase()}`;
-  return [/^(none)?$/i.test(value) ? { kind: 'reset', name } : { kind: 'set', name, value }];
+/** The changes of code that cannot be analysed. Any dotted name in its source or parameters may be a setting. */
+export function unknownChanges(texts: readonly string[]): readonly SessionChange[] {
+  const names = new Set(texts.flatMap((text) => text.match(DOTTED_NAME) ?? []).map(nameOf));
+  return [{ kind: 'unknown' }, ...[...names].map((name) => ({ kind: 'unknown', name }) as const)];
 }
 
-function changesOfCall({ funcname, args = [] }: Sql.FuncCall, scope: Scope, { returned }: SqlCommand): SessionChange[] {
-  const name = lastOf(namesOf(funcname));
-  if (!SESSION_FUNCTION.test(name)) return [];
-  if (name === 'set_config') {
-    const [setting, value = '?', isLocal = ''] = args.map((arg) => scope.valuesOf(arg)?.join());
-    return setting !== undefined && /^f/i.test(isLocal) ? changesOfSetting(setting, value) : [];
-  }
-  const key = args.length === 0 ? undefined : lockKey(args, scope);
-  if (name.includes('unlock')) return [{ kind: 'unlock', ...(key !== undefined && { value: key }) }];
-  // A computed column has the number 0.
-  const isTaken = !name.includes('try') || /^t(rue)?$/.test(returned?.get(0)?.join() ?? '');
-  return isTaken ? [{ kind: 'lock', value: key ?? '?' }] : [];
+function nameOf(setting: string): string {
+  return `SET ${setting.toLowerCase()}`;
 }

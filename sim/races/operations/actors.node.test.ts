@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { testOperations } from '../../hunt/operations-test.js';
 import { writeProject } from '../../process/simulate.fixture.js';
+import { entriesIn, report } from './service.fixture.js';
 
 test('an operation that uses the actors of its server fails, because their state is not compared', async () => {
   const folder = writeProject({
@@ -26,6 +27,36 @@ test('an operation that uses the actors of its server fails, because their state
   const servers = { api: { module: './api.mjs', replicas: 2 }, mail: { module: './mail.cjs', role: 'sink' } };
   const definition = { servers, operations: { count() {} }, healMs: 500 };
   const place = { file: join(folder, 'api.test.mjs'), test: 'api', index: 0 };
-  const { report } = await testOperations(place, definition, 0, async () => []);
-  expect(report).toContain('count wrote to api/raft, which Orrery cannot compare');
+  const outcome = await testOperations(place, definition, 0, async () => []);
+  expect(outcome.report).toContain('count wrote to api/raft, which Orrery cannot compare');
+});
+
+const BANK = { bank: { module: './bank.cjs', role: 'sink' } };
+
+/** None of these actors observes anything. `clock` changes by itself, and `router` only forwards. */
+const ACTORS = `import { actor, messages } from 'orrery'; import { startNode } from 'orrery/node';
+  const accepted = messages('all', { get: {}, add: {}, tick: {}, done: {} });
+  const spec = (name, on, start = () => {}) => ({ name, params: null, definition: actor(accepted, { init: () => ({ n: 0 }), on, start }) });
+  const get = (context) => context.reply({ type: 'done' });
+  const tickLater = (context) => context.setTimer('tick', 100, { type: 'tick' });
+  const actors = [
+    spec('counter', { get, add: (_, state) => void state.n++ }),
+    spec('router', { add(context) { context.send('api/counter', { type: 'add' }); get(context); } }),
+    ...(TICKS ? [spec('clock', { add(context, state) { state.n++; get(context); }, tick(context, state) { state.n++; tickLater(context); } }, tickLater)] : []),
+  ];
+  const node = await startNode({ node: 'api', cluster: 'c', listen: { host: '127.0.0.1', port: 7100 }, peers: {}, dataDirectory: 'data', actors });`;
+
+test.each([
+  ['changes an actor through another', false, "node.ask('api/router', { type: 'add' })", ['api/counter']],
+  ['changes an actor that also changes by itself', true, "node.ask('api/clock', { type: 'add' })", ['api/clock']],
+  ['only reads an actor', false, "node.ask('api/counter', { type: 'get' })", []],
+  ['leaves a busy actor alone', true, '0', []],
+  ['writes a file', false, "fs.writeFileSync(`/tmp/order-${crypto.randomUUID()}.json`, '1')", ['api:/tmp/*.json']],
+  ['removes its temporary file', false, "fs.writeFileSync('/tmp/upload', '1'), fs.rmSync('/tmp/upload')", []],
+])('an operation that %s', async (_name, ticks, code, entries) => {
+  const service = `const TICKS = ${ticks}; const fs = load('fs'); ${ACTORS}
+    async function handle() { await (${code}); await fetch('http://bank', { method: 'POST' }); }`;
+  const text = await report(service, BANK);
+  expect(entriesIn(text), text).toEqual(entries);
+  expect(text).toMatch(new RegExp(`^${entries.length} failure`));
 });

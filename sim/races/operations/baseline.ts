@@ -42,6 +42,8 @@ export class Baseline {
   readonly idle: IdleWork;
   /** Each write that Orrery cannot compare, with the operations of the first trial that made it. */
   readonly uncompared = new Map<string, string>();
+  /** The checks that have left out some rounds of a loop. */
+  readonly longLoops = new Set<string>();
   /** The operations that have succeeded in some trial. */
   readonly succeeded = new Set<string>();
   /** The operations that have used a Redis key in some serial order. */
@@ -49,6 +51,8 @@ export class Baseline {
   /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
   private readonly sessionState: SessionState;
+  /** The actors and files that idle servers change. */
+  private readonly idleWrites = new Set<string>();
   private readonly aloneByOperation = new Map<string, Repetition>();
   /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
@@ -167,34 +171,42 @@ export class Baseline {
 
   /**
    * The names of the session state that a trial has left on open connections, although no serial order does. The trial is
-   * repeated first, because it may have ended before its background work did. The next trial gets a new boot.
+   * repeated first, because it may have ended before its background work did. So is its serial order, to see which values vary.
    * @param isKnown Whether a name has been reported already, and needs no repeat.
    */
   async leakedSessionState(run: TrialRun, isKnown: (name: string) => boolean): Promise<readonly string[]> {
-    const names = this.sessionState.unusualIn(run);
-    if (names.length === 0) return [];
-    this.lab.retire();
-    if (names.every(isKnown)) return [];
-    const again = await this.run({ ...run.trial, isBrief: false, waitsFully: true }, 'used');
-    this.lab.retire();
-    return this.sessionState.unusualIn(again);
+    if (this.sessionState.unusualIn(run).every(isKnown)) return [];
+    const serial = { operations: run.trial.operations, waitsFully: true };
+    await this.runAll([serial, variedTrial(serial)], 'used');
+    return this.sessionState.unusualIn(await this.run({ ...run.trial, isBrief: false, waitsFully: true }, 'used'));
   }
 
-  /** Each trial shows some noise, successes and uncompared writes. An ordinary serial one also shows its operations' own writes and lag. */
+  /** Each trial shows some noise, successes and uncompared writes. An ordinary serial one also shows its operations' own writes and lag. Any other trial that leaves session state ends its boot, so that no serial run inherits it. */
   private async runAndLearn(trial: Trial, kind: BootKind): Promise<TrialRun> {
     this.reportProgress();
     const run = await this.lab.run(trial, kind);
     this.comparison.noise.notice(run.rows);
     for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
-    for (const entry of run.uncompared)
-      if (!this.uncompared.has(entry)) this.uncompared.set(entry, [...new Set(trial.operations)].join(' + '));
+    this.noteUncompared(run);
     if (isSerial(trial) && trial.timing === undefined) {
       this.sessionState.learn(run);
       this.idle.noteOwnWrites(run);
       if (lastUsesKey(run)) this.keyUsers.add(lastOf(trial.operations));
       this.noteLag(run);
-    }
+    } else if (this.sessionState.unusualIn(run).length > 0) this.lab.retire();
     return run;
+  }
+
+  private noteUncompared({ trial, uncompared, localWrites = [], sessionValues, sessions = [] }: TrialRun): void {
+    const { idleWrites } = this;
+    if (trial.operations.length === 0) {
+      for (const { name } of localWrites) idleWrites.add(name);
+      return;
+    }
+    const local = localWrites.filter(({ name, isPrompted }) => isPrompted || !idleWrites.has(name));
+    const cut = sessions.filter(({ isCut }) => isCut).map(({ database }) => `${database} (over 256 MiB)`);
+    for (const entry of [...uncompared, ...local.map(({ name }) => name), ...(sessionValues?.uncompared ?? []), ...cut])
+      if (!this.uncompared.has(entry)) this.uncompared.set(entry, [...new Set(trial.operations)].join(' + '));
   }
 
   /** Tells `Lab` when the compared rows were written. The *lag* is the time from an operation's return to its last write. */

@@ -3,15 +3,15 @@
 //
 // Throughout, `isAcross` means that the second operation goes to another replica than the first.
 import { changesData } from '../access/conflicts.js';
-import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
+import { firstOf, getOrInsert, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
 import { ConflictIndex } from './trials/conflict-index.js';
-import { holdsOf, lateRepliesOf, lossesOf, stepsOf, type Rival } from './trials/interruptions.js';
+import { holdsOf, lateRepliesOf, lossesOf, stepsOf, type Plan, type Rival } from './trials/interruptions.js';
 import type { Lab } from './trials/lab.js';
 import { hasWritten } from './trials/periodic-jobs.js';
-import type { Interruption, Trial, TrialRun } from './trials/trial.js';
+import type { Trial, TrialRun } from './trials/trial.js';
 
 /** A group of trials, and the serial orders with which they are compared. */
 export interface Check {
@@ -61,8 +61,9 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
         const heldFirst = itemAt(serial, index);
         const rivalFirst = itemAt(serial, orders.length - 1 - index);
         const rival = rivalOf(lastOf(operations), rivalFirst, heldFirst);
-        const holds = holdsOf(stepsOf(heldFirst, 0, idle.polls), rival, isAcross);
-        return holds.map((interruption) => ({ operations, isAcross, interruption }));
+        const plan = holdsOf(stepsOf(heldFirst, 0, idle.polls), rival, isAcross);
+        if (plan.skipsRounds) baseline.longLoops.add(`${a} + ${b}`);
+        return plan.interruptions.map((interruption) => ({ operations, isAcross, interruption }));
       });
       // The first trial that shows a race is reported, and one hold is easier to read than two.
       held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
@@ -102,20 +103,33 @@ export function briefCheck(pair: Check, baseline: Baseline, lab: Lab): Check | u
   const shortLifetimesMs = ({ accesses }: TrialRun): number[] =>
     accesses.flatMap(({ expiry }) => expiry?.afterMs ?? []).filter((afterMs) => afterMs <= lab.period.lengthMs);
   if (!pair.operations.some((name) => shortLifetimesMs(baseline.aloneOf(name).runs[0]).length > 0)) return undefined;
-  // If a key expired during a serial order, that order would differ from the concurrent runs without any race.
-  const outlastsRun = (run: TrialRun): boolean =>
-    shortLifetimesMs(run).every((afterMs) => afterMs > 2 * (run.endMs - run.startMs));
+  /**
+   * Keys with at most this lifetime are left out. If one expired during a serial order, that order would differ from the
+   * concurrent runs without any race. No lifetime lies just above the limit, so each key stays on its side throughout a trial.
+   */
+  const fleetingMs = (serial: readonly TrialRun[]): number => {
+    const marginMs = 2 * Math.max(...serial.map(({ startMs, endMs }) => endMs - startMs));
+    const lifetimesMs = serial.flatMap(shortLifetimesMs).sort((a, b) => a - b);
+    return lifetimesMs.reduce((limitMs, lifetimeMs) => (lifetimeMs <= limitMs + marginMs ? lifetimeMs : limitMs), 0);
+  };
+  let limitMs = 0;
+  // `withLaterReads` recognises a serial order by the identity of its rows.
+  const filtered = new WeakMap<TrialRun, TrialRun>();
+  const withoutFleeting = (run: TrialRun): TrialRun =>
+    getOrInsert(filtered, run, () => ({ ...run, rows: run.rows.filter(({ ttlMs = Infinity }) => ttlMs > limitMs) }));
   const leavesKey = ({ rows }: TrialRun): boolean => rows.some(({ ttlMs = Infinity }) => ttlMs <= lab.period.lengthMs);
   const brief = (trials: readonly Trial[]): Trial[] => trials.map((trial) => ({ ...trial, isBrief: true }));
   return {
     ...pair,
     kind: 'brief',
     orders: (isAcross) => brief(pair.orders(isAcross)),
-    trials: (serial, isAcross) =>
-      serial.some(leavesKey) && serial.every(outlastsRun) ? brief(pair.trials(serial, isAcross)) : [],
+    trials(serial, isAcross) {
+      limitMs = fleetingMs(serial);
+      return serial.map(withoutFleeting).some(leavesKey) ? brief(pair.trials(serial, isAcross)) : [];
+    },
     problemOf(run, serial) {
       // Other data may differ only because background work was cut short.
-      const problem = pair.problemOf(run, serial);
+      const problem = pair.problemOf(withoutFleeting(run), serial.map(withoutFleeting));
       return problem?.cacheMatches?.length ? problem : undefined;
     },
   };
@@ -128,9 +142,11 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
   // A strict check also compares traces, such as timestamps (see `effectProblem`), and always tries crashes.
   const isStrict = atomic || isRepeated;
   const operations = isRepeated ? [name, name] : [name];
-  const interruptionsOf = (alone: TrialRun): readonly Interruption[] => {
+  const interruptionsOf = (alone: TrialRun): Plan['interruptions'] => {
     const steps = stepsOf(alone, 0, baseline.idle.polls);
-    return kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
+    const plan = kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
+    if (plan.skipsRounds) baseline.longLoops.add(`${name} ${kind}`);
+    return plan.interruptions;
   };
   return {
     name: `${name} ${kind}`,
@@ -139,8 +155,7 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
     orders: () => [{ operations: [name] }],
     trials(serial, isAcross) {
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
-      // With replicas, this method is called for both values of `isAcross`. The interruptions are tried only across replicas
-      // then.
+      // With replicas, this method is called for both values of `isAcross`, and only one call needs the interruptions.
       const interruptions = isAcross === hasReplicas ? interruptionsOf(firstOf(serial)) : [];
       return [...(isRepeated ? [trial] : []), ...interruptions.map((interruption) => ({ ...trial, interruption }))];
     },

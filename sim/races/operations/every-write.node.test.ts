@@ -1,11 +1,8 @@
 // Each kind of write, in a racy and in a correct service. Both count their requests correctly. The racy one writes only if
 // another request came in between, so nothing but that write shows its race. The correct one writes in its first request.
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { hasDatabases, PRELUDE } from '../../database/database.fixture.js';
+import { hasDatabases } from '../../database/database.fixture.js';
 import { postgres, redis } from '../../database/databases.js';
-import { testOperations } from '../../hunt/operations-test.js';
-import { writeProject } from '../../process/simulate.fixture.js';
 import {
   postgresKinds,
   REDIS_RUNNER,
@@ -16,29 +13,7 @@ import {
 } from '../changes/kinds.fixture.js';
 import { POSTGRES_WRITES } from '../changes/postgres/writes.fixture.js';
 import { REDIS_FLUSHES, REDIS_UNCOMPARED, REDIS_WRITES } from '../changes/redis/writes.fixture.js';
-
-async function report(code: string, servers: object, replicas = 1): Promise<string> {
-  const folder = writeProject({
-    'api.mjs': `${PRELUDE}
-      const pool = new (load('pg').Pool)({ host: 'db', user: 'postgres', idleTimeoutMillis: 0 });
-      const turn = async (sql) => (await pool.query(sql)).rows[0].n;
-      ${code}
-      load('http').createServer((_, response) => handle().then(() => response.end())).listen(80);`,
-    'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
-    'api.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { setTimeout } from 'node:timers/promises';
-      simulateServers('api', { setup: () => setTimeout(3000), operations: { send: () => fetch('http://api') } });`,
-  });
-  const place = { file: join(folder, 'api.test.mjs'), test: 'api', index: 0 };
-  const definition = {
-    servers: { ...servers, api: { module: './api.mjs', replicas } },
-    operations: { send() {} },
-    healMs: 1000,
-  };
-  return (await testOperations(place, definition, 0, async () => [])).report;
-}
-
-const TURNS = 'CREATE TABLE turns AS SELECT 0 AS n;';
-const NEXT_TURN = "await turn('UPDATE turns SET n = n + 1 RETURNING n')";
+import { NEXT_TURN, report, TURNS, WAS_OVERTAKEN } from './service.fixture.js';
 
 /** @param code Defines `run(write)`. */
 async function compare(kinds: readonly Kind[], code: string, servers: object): Promise<void> {
@@ -46,7 +21,7 @@ async function compare(kinds: readonly Kind[], code: string, servers: object): P
     async function handle() {
       if (${condition}) for (const write of ${JSON.stringify(kinds.map(({ write }) => write))}) await run(write);
     }`;
-  const racy = await report(service(`await turn('TABLE turns') + 1 !== ${NEXT_TURN}`), servers);
+  const racy = await report(service(WAS_OVERTAKEN), servers);
   const entries = racy.match(/add accept: .*/g)?.join() ?? '';
   const unseen = kinds.filter((kind) => !entries.includes(reportedName(kind)));
   expect(

@@ -40,6 +40,11 @@ export class Examination {
   /** The serial runs with which each trial is compared. */
   private readonly allowed = new Set<TrialRun>();
   private readonly leaks = new Set<string>();
+  /**
+   * The entries that differ between two runs of a serial order in a brief check, because its trials end in the middle of background
+   * work. The check ignores these, and compares the other keys.
+   */
+  private readonly unfinished = new Set<string>();
 
   constructor(
     private readonly check: Check,
@@ -91,11 +96,16 @@ export class Examination {
       const first = await baseline.run({ ...order, waitsFully: true }, kind);
       const { runs, unstable, needsFreshBoots } = await baseline.repeat(first, kind);
       const failed = runs.find(hasFailed);
-      if (failed !== undefined) this.suspects.push(errorSuspect(check.name, failed));
-      // The trials of a brief check end early, so their unfinished background work may differ. The pair's own check compares it.
-      else if (unstable.length > 0 && check.kind !== 'brief') host.onUnstable(unstable);
-      if (failed !== undefined || unstable.length > 0) return 'cannot-compare';
-      if (needsFreshBoots) return 'needs-fresh-boots';
+      if (failed !== undefined) {
+        this.suspects.push(errorSuspect(check.name, failed));
+        return 'cannot-compare';
+      }
+      if (unstable.length > 0 && check.kind !== 'brief') {
+        host.onUnstable(unstable);
+        return 'cannot-compare';
+      }
+      for (const entry of unstable) this.unfinished.add(`${check.name}: ${entry}`);
+      if (needsFreshBoots && unstable.length === 0) return 'needs-fresh-boots';
       this.allow(runs);
     }
     if (kind === 'fresh') this.allow(await host.allowedRuns(isAcross));
@@ -129,6 +139,8 @@ export class Examination {
   }
 
   private isNew(suspect: Suspect | undefined): suspect is Suspect {
-    return suspect !== undefined && addsTo([...this.host.findings, ...this.suspects], suspect);
+    if (suspect === undefined) return false;
+    const entries = suspect.entries.filter((entry) => !this.unfinished.has(entry));
+    return addsTo([...this.host.findings, ...this.suspects], { ...suspect, entries });
   }
 }

@@ -2,7 +2,7 @@
 // was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
 import { firstOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
-import { stepsOf } from './trials/interruptions.js';
+import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
 
 export interface Gap {
   /** The name of the operation or check. */
@@ -21,6 +21,12 @@ export function unstableGap(name: string, entries: readonly string[]): Gap {
 export function leakGap(name: string, state: string): Gap {
   const text = `${name} left session state on an open connection, which no serial order does: ${state}.`;
   return { name, text: `${text} The next request on that connection inherits it.`, entries: [`${name}: ${state}`] };
+}
+
+export function longLoopGap(name: string): Gap {
+  const reason = `a loop has more than ${ROUNDS_MAX} rounds, and only its first and last ones were interrupted`;
+  const text = `${name} was not fully checked, because ${reason}. Give it less data in setup.`;
+  return { name, text, entries: [`${name}: long loop`] };
 }
 
 /** The gap of an operation that always fails, or that reaches no database or other server. Undefined for any other operation. */

@@ -16,7 +16,7 @@ import { Baseline } from './baseline.js';
 import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
 import { Examination } from './examination.js';
-import { leakGap, uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
+import { leakGap, longLoopGap, uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
 import { allRows } from './outcome/collector.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
 import type { Coverage, SearchResult } from './report/report.js';
@@ -181,7 +181,7 @@ export class OperationSearch implements SearchResult {
       allowedRuns: (isAcross) => this.allowedRuns(check, isAcross),
       warn: (texts) => this.warn(check.name, texts),
       onUnstable: (entries) => this.reportUnstable(check.name, entries),
-      onLeak: (state) => this.reportLeak(leakGap(check.name, state)),
+      onLeak: (state) => this.addUnlessAccepted(leakGap(check.name, state)),
       onTrial: ({ trial, interrupted }) => {
         coverage.trials++;
         coverage.usedFreshBoots ||= this.failedRestores > failedRestores;
@@ -303,7 +303,7 @@ export class OperationSearch implements SearchResult {
     if (!this.applyAccept(name)) this.addGap(unstableGap(name, entries));
   }
 
-  private reportLeak(gap: Gap): void {
+  private addUnlessAccepted(gap: Gap): void {
     const isAccepted = gap.entries.every((entry) => this.baseline.accepted.applyToPart(entry));
     if (!this.applyAccept(gap.name) && !isAccepted) this.addGap(gap);
   }
@@ -316,6 +316,7 @@ export class OperationSearch implements SearchResult {
       if (gap === undefined) this.tested.add(name);
       else if (!gap.entries.every((entry) => baseline.accepted.applyToPart(entry))) this.addGap(gap);
     }
+    for (const name of baseline.longLoops) this.addUnlessAccepted(longLoopGap(name));
     for (const gap of uncomparedGaps(baseline)) this.addGap(gap);
     for (const warning of warningsOf(this.tested, baseline)) this.warnings.add(warning);
   }

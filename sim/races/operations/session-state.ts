@@ -4,16 +4,16 @@
 // The rule: a trial may leave only what `setup` or some serial run has left too. It does not matter on how many connections,
 // because concurrent requests use more of them. So an application may set its tenant whenever it takes a connection, and never
 // reset it. But a request that skips its `RESET ROLE` or its unlock only after a conflict is reported.
-import { getOrInsert, groupBy, lastOf } from '../../../runtime/collections/lists.js';
-import type { Access, SessionChange } from '../access/access.js';
+//
+// PostgreSQL reports its settings and locks itself (`trials/session-reader.ts`). The statements only say who may have caused them.
+import { firstOf, getOrInsert, groupBy, lastOf } from '../../../runtime/collections/lists.js';
+import { REDIS_DATABASE, type Access, type SessionChange } from '../access/access.js';
 import { leavesTransactionOpen } from '../access/conflicts.js';
+import type { SessionValue } from '../changes/postgres/session-probes.js';
 import type { Polls, TrialRun } from './trials/trial.js';
 
-interface Leftover {
-  /** For example `SET role`, `SELECT` or `advisory lock`. */
-  readonly name: string;
-  readonly value: string;
-  /** The statement that caused it. */
+interface Leftover extends SessionValue {
+  /** The statement that has most likely caused it. */
   readonly access: Access;
 }
 
@@ -31,62 +31,88 @@ export class SessionState {
 
   constructor(private readonly polls: Polls) {}
 
-  learn({ trial, accesses, earlierAccesses = [] }: TrialRun): void {
-    const leftovers = leftoversOf(accesses);
-    for (const { name, value } of [...statesOf(earlierAccesses), ...leftovers])
+  learn(run: TrialRun): void {
+    const { trial, accesses, earlierAccesses = [] } = run;
+    const leftovers = this.leftoversOf(accesses, run);
+    for (const { name, value } of [...this.statesOf(earlierAccesses, run), ...leftovers])
       getOrInsert(this.usual, name, () => new Set()).add(value);
+    // A periodic job that happens to hold a lock says nothing about the order's own state.
+    const own = leftovers.filter(({ access }) => !this.isLatePoll(access, run));
     const order = JSON.stringify(trial.operations);
     for (const [name, earlier] of groupBy(this.latest.get(order) ?? [], ({ name }) => name)) {
       const isNew = (one: Leftover): boolean => one.name === name && !earlier.some(({ value }) => value === one.value);
-      if (leftovers.some(isNew)) this.varying.add(name);
+      if (own.some(isNew)) this.varying.add(name);
     }
-    this.latest.set(order, leftovers);
+    this.latest.set(order, own);
   }
 
-  /** The names of the state that this run has left on open connections, and that no serial run has. */
-  unusualIn({ accesses, sessions = [], spans }: TrialRun): readonly string[] {
-    const endUs = Math.max(...spans.map(({ endMs }) => endMs * 1000));
-    const isUnusual = ({ name, value, access: { session, shape, sent } }: Leftover): boolean => {
+  /** The names of the state that this run may have left on open connections, and that no serial run has. */
+  unusualIn(run: TrialRun): readonly string[] {
+    const isUnusual = ({ name, value, access }: Leftover): boolean => {
       // A periodic job may be running when the trial ends.
-      if (this.polls.has(shape) && sent.atUs > endUs) return false;
-      const closedUs = sessions.find(({ id }) => id === session)?.ended?.atUs ?? Infinity;
-      if (closedUs < Math.max(endUs, sent.atUs) + KEPT_MS_MIN * 1000) return false;
+      if (this.isLatePoll(access, run)) return false;
+      const closedUs = run.sessions?.find(({ id }) => id === access.session)?.ended?.atUs ?? Infinity;
+      if (closedUs < Math.max(endUsOf(run), access.sent.atUs) + KEPT_MS_MIN * 1000) return false;
       return !this.varying.has(name) && this.usual.get(name)?.has(value) !== true;
     };
-    const unusual = leftoversOf(accesses).filter(isUnusual);
-    return [...new Set(unusual.map(({ name }) => name))];
+    const unusual = this.leftoversOf(run.accesses, run).filter(isUnusual);
+    return [...new Set([...unusual.map(({ name }) => name), ...(run.sessionValues?.unread ?? [])])];
+  }
+
+  private leftoversOf(accesses: readonly Access[], run: TrialRun): readonly Leftover[] {
+    const transactions = bySession(accesses).flatMap((ofSession) => {
+      const last = lastOf(ofSession);
+      const first = ofSession.find(({ id }) => id === last.transaction?.first) ?? last;
+      return leavesTransactionOpen(last) ? [{ name: 'open transaction', value: '', access: first }] : [];
+    });
+    return [...this.statesOf(accesses, run), ...transactions];
+  }
+
+  /** The settings and locks that these statements may have caused, and that their sessions still have. */
+  private statesOf(accesses: readonly Access[], run: TrialRun): readonly Leftover[] {
+    return bySession(accesses).flatMap((ofSession) => {
+      const values = run.sessionValues?.byConnection.get(firstOf(ofSession).connection) ?? redisDatabaseOf(ofSession);
+      return values.flatMap((value) => {
+        const access = this.causeOf(value.name, ofSession, run);
+        return access === undefined ? [] : { ...value, access };
+      });
+    });
+  }
+
+  /**
+   * The last statement of a session that may have left this state. A periodic job gets the blame only if nothing else can, or if
+   * it has just taken a lock or changed this very setting.
+   */
+  private causeOf(name: string, ofSession: readonly Access[], run: TrialRun): Access | undefined {
+    const having = (isMatch: (change: SessionChange) => boolean): readonly Access[] =>
+      ofSession.filter(({ sessionChanges }) => sessionChanges?.some(isMatch));
+    const named = having((change) =>
+      name === LOCK ? change.kind === 'lock' : change.kind === 'set' && change.name === name,
+    );
+    const last = named.at(-1);
+    const unlock = name === LOCK ? having(({ kind }) => kind === 'unlock').at(-1) : undefined;
+    if (last !== undefined && (unlock === undefined || unlock.offset < last.offset)) return last;
+    const possible = [...having(({ kind }) => kind === 'unknown'), ...named];
+    return possible.findLast((access) => !this.isLatePoll(access, run)) ?? possible.at(-1);
+  }
+
+  private isLatePoll({ shape, sent }: Access, run: TrialRun): boolean {
+    return this.polls.has(shape) && sent.atUs > endUsOf(run);
   }
 }
 
-function leftoversOf(accesses: readonly Access[]): readonly Leftover[] {
-  const transactions = [...groupBy(accesses, ({ session }) => session).values()].flatMap((ofSession) => {
-    const last = lastOf(ofSession);
-    const first = ofSession.find(({ id }) => id === last.transaction?.first) ?? last;
-    return leavesTransactionOpen(last) ? [{ name: 'open transaction', value: '', access: first }] : [];
-  });
-  return [...statesOf(accesses), ...transactions];
+/** When the last operation returned. */
+function endUsOf({ spans }: TrialRun): number {
+  return Math.max(...spans.map(({ endMs }) => endMs * 1000));
 }
 
-/** The settings and locks that all sessions have after these statements. */
-function statesOf(accesses: readonly Access[]): readonly Leftover[] {
-  const states = new Map<string, readonly Leftover[]>();
-  for (const access of accesses)
-    for (const change of access.sessionChanges ?? [])
-      states.set(access.session, changed(states.get(access.session) ?? [], change, access));
-  return [...states.values()].flat();
+function bySession(accesses: readonly Access[]): readonly (readonly Access[])[] {
+  return [...groupBy(accesses, ({ session }) => session).values()];
 }
 
-function changed(state: readonly Leftover[], change: SessionChange, access: Access): readonly Leftover[] {
-  const { kind, name = '', value = '' } = change;
-  const isLock = (one: Leftover): boolean => one.name === LOCK;
-  if (kind === 'lock') return [...state, { name: LOCK, value, access }];
-  if (kind === 'unlock') {
-    // A session can hold one lock several times.
-    const released = state.find((one) => isLock(one) && one.value === value);
-    return state.filter((one) => (value === '' ? !isLock(one) : one !== released));
-  }
-  // A rollback takes back a setting, but not a lock.
-  if (access.transaction?.outcome === 'rolled-back') return state;
-  const others = state.filter((one) => (name === '' ? isLock(one) : one.name !== name));
-  return kind === 'set' ? [...others, { name, value, access }] : others;
+/** The database that the last `SELECT` of a connection to Redis chose, unless it is the default. */
+function redisDatabaseOf(ofSession: readonly Access[]): readonly SessionValue[] {
+  const changes = ofSession.flatMap(({ sessionChanges = [], reply }) => (reply?.errorCode ? [] : sessionChanges));
+  const value = changes.findLast(({ name }) => name === REDIS_DATABASE)?.value ?? '0';
+  return Number(value) === 0 ? [] : [{ name: REDIS_DATABASE, value }];
 }

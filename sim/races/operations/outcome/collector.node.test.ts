@@ -76,3 +76,16 @@ test("a replica's host name is masked, but data that looks like its id is not", 
     expect(rows.map((row) => row.value)).toMatchObject([value, value]);
   });
 });
+
+test('a returned value counts with its maps, sets, big integers and cycles', async () => {
+  const values = ['new Map([[1, N]])', 'new Set([N])', '[[[[[1n, N]]]]]', '((a) => (a.a = a))({ b: [[[[N]]]] })'];
+  const operations = values.flatMap((value, index) =>
+    [1, 2].map((n) => `get${index}${n}: () => ${value.replace('N', n)}`),
+  );
+  await withLab({}, {}, operations, async (lab) => {
+    for (const [index, value] of values.entries()) {
+      const { results } = await lab.run({ operations: [`get${index}1`, `get${index}2`] }, 'used');
+      expect.soft(results[0].value, value).not.toBe(results[1].value);
+    }
+  });
+});

@@ -20,6 +20,8 @@ test.each([
   ['PUT /a 1, PUT /a 2, PUT /a 1', 'PUT /a 2, PUT /a 1', true],
   ['PUT /a 1, PUT /a 1', 'PUT /a 1', true],
   ['PUT /a 1, PUT /b 2', 'PUT /b 2, PUT /a 1', true],
+  ['POST /a?n=1 {"n":0}', 'POST /a?n=2 {"n":0}', false],
+  ['POST /a {"n":9007199254740993}', 'POST /a {"n":9007199254740992}', false],
   ['POST /a 1, POST /a 2', 'POST /a 2, POST /a 1', true],
 ])('%s has the outcome of %s: %s', (first, second, isSame) => {
   expect(digestOf(first) === digestOf(second)).toBe(isSame);

@@ -1,6 +1,6 @@
 import { append } from '../../../../runtime/collections/lists.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
-import { HEADER, uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
+import { HEADER, parseJson, uncompared as uncomparedRow, type Row } from '../../changes/change-log.js';
 import type { ChangeReport } from '../../changes/change-tracker.js';
 import { PROCESS_ACTOR } from '../../../process-nodes.js';
 import type { Setup } from '../../../setup.js';
@@ -48,7 +48,7 @@ export class Collector {
 
   observe({ node, actor, observation, atUs }: ObservedRecord): void {
     const { type } = observation;
-    // The state of the actors that a process has started is neither compared nor restored.
+    // An actor's observation, such as a committed command, is a write even if the actor's state ends up the same.
     if (actor !== '' && actor !== PROCESS_ACTOR) this.rows.push(uncomparedRow(`${this.hostNameOf(node)}/${actor}`));
     else if (type === 'setup-ended') this.isSetUp = true;
     else if (type === 'operation-ended') this.results.push(observation as Result);
@@ -82,13 +82,21 @@ export class Collector {
     const isIdempotent = replaces || idempotencyKey !== '';
     const identity = name + (idempotencyKey || url + body);
     const earlier = isIdempotent ? this.requests.get(identity) : undefined;
-    const fields = earlier ?? { ...formOf(query), ...(isForm ? formOf : fieldsOf)(withoutReplicas(body)) };
+    const fields = earlier ?? withQuery((isForm ? formOf : fieldsOf)(withoutReplicas(body)), formOf(query));
     const value = { ...fields, ...columnsOf(headers) };
     this.rows.push({ kind: 'request', name, value, count: 1, writtenMs, ...(isIdempotent && { identity }) });
     if (isIdempotent) this.requests.set(identity, fields);
     if (replaces && (earlier === undefined || idempotencyKey === ''))
       append(this.versions, this.hostNameOf(node) + url, identity);
   }
+}
+
+/** A parameter that has the name of a field of the body gets a column such as `?id`. */
+function withQuery(fields: object, query: object): object {
+  const parameters = Object.entries(query).map(
+    ([name, value]) => [Object.hasOwn(fields, name) ? `?${name}` : name, value] as const,
+  );
+  return { ...Object.fromEntries(parameters), ...fields };
 }
 
 function columnsOf(headers: SinkRequest['headers']): object {
@@ -125,7 +133,7 @@ function formOf(text: string | undefined): object {
 function fieldsOf(body: string): object {
   if (body === '') return {};
   try {
-    return body.startsWith('{') ? (JSON.parse(body) as object) : { body };
+    return body.startsWith('{') ? (parseJson(body) as object) : { body };
   } catch {
     return { body };
   }

@@ -16,7 +16,7 @@ export interface Difference extends FlatRow {
   readonly count: number;
 }
 
-/** An id's name depends on the rows that are up to this many references away. */
+/** `digest` names ids in this many rounds. `differences` goes on for as long as a round tells more ids apart. */
 const NAMING_ROUNDS = 3;
 
 export class Comparison {
@@ -35,11 +35,15 @@ export class Comparison {
     // ids.
     let actualNames = new Map<string, string>();
     let expectedNames = new Map<string, string>();
+    let lastNameCount = 0;
     for (let round = 0; ; round++) {
       const maskedActual = this.masked(actual, actualNames);
       const maskedExpected = this.masked(expected, expectedNames);
       const found = sum([...maskedActual.rows, ...maskedExpected.rows.map((row) => ({ ...row, count: -row.count }))]);
-      if (found.length > 0 || round === NAMING_ROUNDS || maskedActual.names.size === 0) return found;
+      const nameCount = new Set(actualNames.values()).size;
+      const isSettled = round >= NAMING_ROUNDS && nameCount <= lastNameCount;
+      if (found.length > 0 || isSettled || maskedActual.names.size === 0) return found;
+      lastNameCount = nameCount;
       actualNames = maskedActual.names;
       expectedNames = maskedExpected.names;
     }

@@ -2,6 +2,7 @@
 import { groupBy } from '../../../../runtime/collections/lists.js';
 import { POSITION } from '../../changes/change-log.js';
 import type { Difference } from './comparison.js';
+import { isTimestamp } from './deadlines.js';
 
 /** A column, table, key or kind of request that differs. */
 export interface Change {
@@ -71,7 +72,7 @@ function cellsOf(rows: readonly Difference[]): readonly Cell[] {
 /** A deadline, such as `<time + 30 d>`, is data and no timestamp. */
 function areTimes(cells: readonly Cell[]): boolean {
   const values = cells.filter(({ text }) => text !== 'null');
-  return values.length > 0 && values.every(({ text }) => text === '<time>');
+  return values.length > 0 && values.every(({ text }) => isTimestamp(text));
 }
 
 /** The signed sum, in which a surplus and a missing item cancel out. `sizeOf` counts both. */

@@ -46,7 +46,9 @@ export function flatten({ kind, name, value }: Row, reader: FieldReader): FlatRo
   function visit(given: unknown, path: string, label: string, key: string, depth: number): void {
     const item = unpacked(given);
     const entries = typeof item === 'object' && item !== null && depth < DEPTH_MAX ? Object.entries(item) : [];
-    if (entries.length === 0) columns.push([label, reader.read(field(`${path}=`, key, item))]);
+    // JSON that is nested too deeply counts as one string.
+    const whole = depth === DEPTH_MAX && typeof item === 'object' && item !== null ? JSON.stringify(item) : item;
+    if (entries.length === 0) columns.push([label, reader.read(field(`${path}=`, key, whole))]);
     for (const [part, inner] of entries) {
       if (Array.isArray(item)) visit(inner, `${path}[]`, `${label}[${part}]`, key, depth + 1);
       else {

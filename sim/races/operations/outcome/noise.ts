@@ -7,12 +7,14 @@
 // in a row, and its *path* is its place, such as `orders.id`.
 import { HEADER, type Row } from '../../changes/change-log.js';
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
+import { daysOf, isRecent, maskedTime, msUntil } from './deadlines.js';
 import { flatten, typeOf, type Field, type FlatRow } from './fields.js';
 import { evenedOut, jitterMs, lifetimeMsOf } from './lifetimes.js';
 import { fillHoles, templateOf } from './templates.js';
 
 /** What a `Noise` knows, as plain data. */
 export type SavedNoise = Readonly<Record<'words' | 'ids' | 'ignored' | 'constants', readonly string[]>> & {
+  readonly steady?: readonly string[];
   readonly templates?: readonly (readonly [path: string, templates: readonly string[]])[];
 };
 
@@ -38,14 +40,8 @@ const ID_WITHIN_TEXT = /^[\w-]{5,64}$/;
 const JITTER = { marginMs: 150_000, smallMs: 5_000 };
 /** Matches a string that may be random: it has six or more word characters, with a digit or a capital among them. */
 const RANDOM_PART = /(?=[\w-]*(\d|[a-z][A-Z]))[\w-]{6}/;
-/** A time this close to the write of its row is taken for a timestamp of that write. */
-const RECENT_MS = 60_000;
-const DAY_MS = 86_400_000;
-/**
- * Added to a number of days before it is rounded down, so that 17.5 hours or more count as a day. Lifetimes are usually
- * whole hours, and none lies near that boundary, so a few seconds of jitter cannot change the result.
- */
-const ROUNDED_UP_DAYS = 0.27;
+/** A deadline is steady if its distance from its write differs by at most this much between two runs. */
+const STEADY_MS = 5_000;
 
 export class Noise {
   /** The JSON keys and the parts of names that are the same in each run, such as `cart` in `cart:f81d`. */
@@ -56,6 +52,8 @@ export class Noise {
   private readonly ignored: Set<string>;
   /** The paths of the lifetimes that vary by a few seconds. */
   private readonly jittered = new Set<string>();
+  /** For each path of times: whether they have had the same distance from their write in all repeated runs. */
+  private readonly isSteady: Map<string, boolean>;
   /** The values that existed before a trial or are the same in each, with their paths. They are never renamed. */
   private readonly constants: Set<string>;
   /** For each path: the templates of its strings that contain generated values (see `templates.ts`). */
@@ -67,6 +65,7 @@ export class Noise {
     this.ignored = new Set(saved?.ignored);
     this.constants = new Set(saved?.constants);
     this.templates = new Map(saved?.templates);
+    this.isSteady = new Map(saved?.steady?.map((path) => [path, true]));
   }
 
   /** Returns only the knowledge that masking these rows needs, to be stored with a failure. */
@@ -79,6 +78,7 @@ export class Noise {
       ids: among(this.ids, paths),
       ignored: among(this.ignored, paths),
       constants: among(this.constants, fields.filter(({ path }) => this.ids.has(path)).map(constantOf)),
+      steady: [...new Set(paths)].filter((path) => this.isSteady.get(path)),
       templates: [...this.templates].filter(([path]) => paths.includes(path)),
     };
   }
@@ -100,6 +100,7 @@ export class Noise {
     for (const word of wordsOf(first)) if (repeated.has(word)) this.words.add(word);
     this.notice([...first, ...second]);
     this.learnJitter(first, second);
+    this.learnDeadlines(first, second);
     const secondFields = this.addedByPath(second);
     // A field varies if the second run has as many fields at its path, and none with its value.
     const varying: Field[] = [];
@@ -155,7 +156,8 @@ export class Noise {
         return this.ignored.has(field.path) ? `${daysOf(Number(field.text) * 1000)} d` : `${field.text} s`;
       const templates = this.templates.get(field.path) ?? [];
       if (this.ignored.has(field.path)) {
-        if (field.type === 'time') return maskedTime(field.text, row.writtenMs);
+        if (field.type === 'time')
+          return maskedTime(field.text, row.writtenMs, row.count > 0 && this.isSteady.get(field.path));
         return fillHoles(templates, field.text, () => '<varies>') ?? '<varies>';
       }
       if (!this.ids.has(field.path) || this.constants.has(constantOf(field))) return field.text;
@@ -189,6 +191,31 @@ export class Noise {
       const mostMs = rows.reduce((most, row, index) => Math.max(most, jitterMs(row, itemAt(others, index))), 0);
       if (mostMs > 0) (mostMs > JITTER.smallMs ? this.ignored : this.jittered).add(path);
     }
+  }
+
+  private learnDeadlines(first: readonly Row[], second: readonly Row[]): void {
+    const secondDistances = this.distancesByPath(second);
+    for (const [path, distances] of this.distancesByPath(first)) {
+      const others = secondDistances.get(path) ?? [];
+      if (others.length !== distances.length) continue;
+      const agree = distances.every(({ ms }, index) => Math.abs(ms - itemAt(others, index).ms) <= STEADY_MS);
+      this.isSteady.set(path, agree && this.isSteady.get(path) !== false);
+    }
+  }
+
+  /** By path: how far each time in the added rows is ahead of its write, with the nearest first. */
+  private distancesByPath(rows: readonly Row[]): ReadonlyMap<string, readonly { readonly ms: number }[]> {
+    const distances = rows
+      .filter(({ count }) => count > 0)
+      .flatMap((row) =>
+        this.fieldsOf([row])
+          .filter(({ type }) => type === 'time')
+          .map(({ path, text }) => ({ path, ms: msUntil(text, row.writtenMs ?? NaN) })),
+      );
+    return groupBy(
+      distances.sort((a, b) => a.ms - b.ms),
+      ({ path }) => path,
+    );
   }
 
   /** The rows that have a lifetime, by its path, with the shortest first. */
@@ -255,25 +282,4 @@ function wordsOf(rows: readonly Row[]): ReadonlySet<string> {
  */
 function looksGenerated({ type, text, key }: Field): boolean {
   return type === 'text' ? !/^([a-z_ -]{0,15}|[A-Z_]{0,15})$/.test(text) : type === 'number' && ID_KEY.test(key);
-}
-
-/** A deadline keeps its distance in days, so that one renewal differs from two. */
-function maskedTime(time: string, nowMs: number | undefined): string {
-  if (nowMs === undefined) return '<time>';
-  const days = daysOf(msUntil(time, nowMs));
-  return days > 0 ? `<time + ${days} d>` : '<time>';
-}
-
-function daysOf(ms: number): number {
-  return Math.floor(ms / DAY_MS + ROUNDED_UP_DAYS);
-}
-
-function isRecent(time: string, nowMs: number | undefined): boolean {
-  return nowMs !== undefined && Math.abs(msUntil(time, nowMs)) < RECENT_MS;
-}
-
-function msUntil(time: string, nowMs: number): number {
-  // A numeric time starts with ten digits of seconds, whatever its unit.
-  const ms = time.includes('-') ? Date.parse(`${time.slice(0, 19)}Z`) : Number(time.slice(0, 10)) * 1000;
-  return ms - nowMs;
 }

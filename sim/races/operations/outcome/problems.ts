@@ -182,7 +182,8 @@ export function effectProblem(
   const { isRefused, value } = firstOf(results);
   const hasFailed = isRefused || (isRefusal(value) && value !== firstOf(whole).results[0]?.value);
   const allowed = results.length === 1 && hasFailed ? [...whole, NOTHING] : whole;
-  // A retry may announce itself in any header.
+  // The retry of an idempotent request counts as the same request, even if it adds a header such as `X-Resent: 1`.
+  // No serial order has a retry, so such a header cannot be learnt as noise.
   const withoutRetries = (all: readonly Row[]): readonly Row[] => uniqueBy(all, ({ identity }) => identity ?? {});
   const matches = allowed.map((nearest) => {
     const differences = comparison.differences(withoutRetries(rows), withoutRetries(nearest.rows));

@@ -3,6 +3,7 @@
 // A *template* has one character for each token of a string. If one run writes `order 17 costs 500` and the next
 // `order 18 costs 500`, the template is `w x w w`, where `x` is a *hole* for the id. It also matches `order 19 costs 700`, in which only
 // `19` is then masked. Any word or number may replace another, because the comparison must see that difference.
+import { itemAt, lastOf } from '../../../../runtime/collections/lists.js';
 import { MOMENTS_AND_UUIDS } from '../../changes/change-log.js';
 
 /** A time, a UUID, a number or a word. */
@@ -14,21 +15,40 @@ const TIME_OR_UUID = new RegExp(`^(?:${MOMENTS_AND_UUIDS.source})$`, 'i');
 const WITHIN_VALUE = /^[-_+/=.]$/;
 /** The letters of a template. Any other character stands for itself. A `hole` has no spaces, and a `wideHole` may. */
 const SYMBOL = Object.freeze({ value: 'w', hole: 'x', wideHole: 'X' });
-/** A string with more holes is mostly random, so its template would not fit other runs. */
+/**
+ * The tokens that cannot be part of a random value. The first pattern is right for ids and Base64URL, and the second for Base64
+ * and signed tokens.
+ */
+const SEPARATORS = [/^[^\p{L}\p{N}_+-]$/u, /^[^\p{L}\p{N}_+/=.-]$/u];
+/** If even their separators differ, strings with more holes are random bytes. Their common tokens are then a coincidence. */
 const HOLES_MAX = 8;
 
+/** The tokens that two strings share, with undefined for a hole. */
+type Common = readonly (string | undefined)[];
 /** The indexes of a hole's first token, and of the token after its last. */
 type Hole = readonly [start: number, end: number];
 
 /**
  * The template that fits two strings, with a hole wherever they differ. Returns undefined if the strings share no word or
- * number, or differ in too many places.
+ * number, or are random throughout.
  */
 export function templateOf(first: string, second: string): string | undefined {
   const [a, b] = [tokensOf(first), tokensOf(second)];
-  const common = joinedHoles(commonTokens(a, b));
-  const template = common.map((token) => (token === undefined ? SYMBOL.hole : symbolOf(token))).join('');
-  if (!template.includes(SYMBOL.value) || template.split(SYMBOL.hole).length > HOLES_MAX + 1) return undefined;
+  for (const separator of SEPARATORS) {
+    const common = commonTokensByPart(a, b, separator);
+    const template = common && fittingTemplate(common, a, b);
+    if (template !== undefined) return template;
+  }
+  const common = commonTokens(a, b);
+  const holeCount = joinedHoles(common).filter((token) => token === undefined).length;
+  return holeCount > HOLES_MAX ? undefined : fittingTemplate(common, a, b);
+}
+
+function fittingTemplate(common: Common, a: readonly string[], b: readonly string[]): string | undefined {
+  const template = joinedHoles(common)
+    .map((token) => (token === undefined ? SYMBOL.hole : symbolOf(token)))
+    .join('');
+  if (!template.includes(SYMBOL.value)) return undefined;
   // Prefer holes without spaces, because they cannot hide further words.
   return [template, template.replaceAll(SYMBOL.hole, SYMBOL.wideHole)].find((each) =>
     [a, b].every((tokens) => holesIn(tokens, each) !== undefined),
@@ -75,8 +95,33 @@ function holesIn(tokens: readonly string[], template: string): readonly Hole[] |
   return start === symbols.length ? holes : undefined;
 }
 
+/**
+ * Aligns the parts between the separators one by one, because two random ids may have different numbers of tokens. Returns
+ * undefined if the strings have different separators.
+ */
+function commonTokensByPart(a: readonly string[], b: readonly string[], separator: RegExp): Common | undefined {
+  const [ownParts, otherParts] = [partsOf(a, separator), partsOf(b, separator)];
+  const separatorsOf = (tokens: readonly string[]): string => tokens.filter((token) => separator.test(token)).join('');
+  if (separatorsOf(a) !== separatorsOf(b)) return undefined;
+  return ownParts.flatMap((part, index) => {
+    const other = itemAt(otherParts, index);
+    const common = commonTokens(part, other);
+    return common.length === 0 && other.length > 0 ? [undefined] : common;
+  });
+}
+
+/** Splits tokens into parts. Each separator is a part of its own. */
+function partsOf(tokens: readonly string[], separator: RegExp): readonly (readonly string[])[] {
+  const parts: string[][] = [[]];
+  for (const token of tokens) {
+    if (separator.test(token)) parts.push([token], []);
+    else lastOf(parts).push(token);
+  }
+  return parts;
+}
+
 /** The tokens of `a`, with undefined for a hole. A time is always a hole, because two runs can share a minute. */
-function commonTokens(a: readonly string[], b: readonly string[]): readonly (string | undefined)[] {
+function commonTokens(a: readonly string[], b: readonly string[]): Common {
   const common = (other: (index: number) => string | undefined): (string | undefined)[] =>
     a.map((token, index) => (token === other(index) && !TIME_OR_UUID.test(token) ? token : undefined));
   const fromStart = common((index) => b[index]);
@@ -90,7 +135,7 @@ function commonTokens(a: readonly string[], b: readonly string[]): readonly (str
 }
 
 /** Merges the holes that have only `WITHIN_VALUE` characters between them. */
-function joinedHoles(tokens: readonly (string | undefined)[]): readonly (string | undefined)[] {
+function joinedHoles(tokens: Common): Common {
   const joined: (string | undefined)[] = [];
   for (const token of tokens) {
     const last = token === undefined ? joined.findLastIndex((each) => !WITHIN_VALUE.test(each ?? '')) : -1;

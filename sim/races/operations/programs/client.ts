@@ -1,6 +1,6 @@
 // Runs inside a simulated process. Loads a test file, runs the setup of one of its tests, and then operations on command.
 
-import { inspect } from 'node:util';
+import { inspect, types } from 'node:util';
 import { loadDefinition } from '../../../process/inline-client/test-api.js';
 import { observe } from '../../../process/observe.js';
 import type { OperationsDefinition } from '../definition.js';
@@ -52,11 +52,18 @@ function statusOf(value: unknown): number | undefined {
   return typeof status === 'number' && status >= 100 && status < 600 ? status : undefined;
 }
 
+/** Plain JSON would drop the contents of a map or set. A value that has no JSON, such as a cycle, counts by its description. */
 function jsonOf(value: unknown): string {
+  const withCollections = (_key: string, item: unknown): unknown => {
+    if (types.isMap(item))
+      return Object.fromEntries([...item].map(([key, inner]) => [typeof key === 'string' ? key : jsonOf(key), inner]));
+    if (types.isSet(item)) return [...item].map(jsonOf).sort();
+    return typeof item === 'bigint' ? String(item) : item;
+  };
   try {
-    return JSON.stringify(value) ?? 'null';
+    return JSON.stringify(value, withCollections) ?? 'null';
   } catch {
-    return JSON.stringify(inspect(value));
+    return JSON.stringify(inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null }));
   }
 }
 

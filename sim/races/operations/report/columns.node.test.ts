@@ -21,6 +21,7 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
       if ((await pool.query("INSERT INTO fees SELECT FROM parcels WHERE state = 'new'")).rowCount === 0) return;
       setTimeout(() => pool.query("UPDATE parcels SET state = 'paid'"), 300);
     },
+    count: async () => pool.query('WITH done AS (UPDATE parcels SET scans = $1) SELECT 1', [Number(await routes.read()) + 1]),
     read: async () => String((await pool.query('SELECT scans FROM parcels')).rows[0].scans),
     write: (scans) => pool.query('UPDATE parcels SET scans = $1', [scans]),
   };
@@ -80,6 +81,10 @@ describe.skipIf(!hasDatabases)('a finding', () => {
     const report = await reportOf('http://api/scan');
     expect.soft(report).toMatch(/^Race on parcels, at .*set_scans\(\) on parcels/m);
     expect.soft(report.match(/SELECT set_scans/g)).toHaveLength(2);
+  });
+
+  test('names a WITH query after its write', async () => {
+    expect(await reportOf('http://api/count')).toMatch(/^Race on parcels, at SELECT parcels .*UPDATE parcels/m);
   });
 
   test('says if the second request only overtook the background work of the first', async () => {

@@ -16,7 +16,10 @@ export function placesOf(run: TrialRun, tables: ReadonlySet<string>, shown: read
   if (subject === undefined) return [];
   const access = interruptedAccess(run, shown);
   // The subject `db (UPDATE carts)` has the statement `UPDATE carts`.
-  return [placeOf(callOf(access) ?? subject.replace(/^\S+ \((.*)\)$/, '$1'), access)];
+  const statement = subject
+    .replace(/^\S+ \((.*)\)$/, '$1')
+    .replace(/^WITH\b/, (word) => (access ? verbOf(access) : word));
+  return [placeOf(callOf(access) ?? statement, access)];
 }
 
 function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
@@ -34,11 +37,17 @@ function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): read
   if (best === undefined) return [];
   const name = best.name === REDIS_DATABASE ? '' : best.name;
   const places = [best.first, best.second].map((access) => {
-    const [verb = ''] = /^\w+/.exec(access.text) ?? [];
     const call = callOf(access);
-    return placeOf(`${call === undefined ? verb.toUpperCase() : `${call} on`} ${name}`.trim(), access);
+    return placeOf(`${call === undefined ? verbOf(access) : `${call} on`} ${name}`.trim(), access);
   });
   return [...new Set(places)];
+}
+
+/** The first word of a statement. A `WITH` query is named after its first write, or else counts as a `SELECT`. */
+function verbOf({ text, shape }: Access): string {
+  const [verb = ''] = /^\w+/.exec(text) ?? [];
+  if (!/^with$/i.test(verb)) return verb.toUpperCase();
+  return /[()]\s*(insert|update|delete|merge)\b/i.exec(shape)?.[1]?.toUpperCase() ?? 'SELECT';
 }
 
 /** For example `add_job()`, if a statement writes through a function. Its verb would make it look like a read. */
@@ -50,5 +59,5 @@ function callOf(access: Access | undefined): string | undefined {
 /** For example `UPDATE carts (src/cart.js:12)`. */
 function placeOf(statement: string, access: Access | undefined): string {
   const line = lineOf(access);
-  return `${statement.replace(/^WITH /, 'a statement on ')}${line === undefined ? '' : ` (${line})`}`;
+  return `${statement}${line === undefined ? '' : ` (${line})`}`;
 }

@@ -2,20 +2,24 @@
 // the databases' changes. After each trial, `readChanges` reports them and `restore` undoes them. Commands reach the
 // simulated processes as messages, and their replies come back as observations, which the `Collector` gathers.
 import { addressOf } from '../../../../runtime/actor/address.js';
+import type { Envelope } from '../../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
 import { createCalendar } from '../../../../runtime/node/calendar.js';
 import type { Random } from '../../../../runtime/ports.js';
 import type { Access } from '../../access/access.js';
 import type { ChangeRequest } from '../../changes/change-tracker.js';
+import type { ProbeReport, ProbeRequest } from '../../changes/postgres/session-probes.js';
 import { drawSetup } from '../../../draw-setup.js';
 import { isMessage, type LoggedActivity, type Message } from '../../ordering/messages.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import type { RunResult } from '../../../run.js';
-import type { Scenario } from '../../../scenario.js';
+import type { NodePlan, Scenario } from '../../../scenario.js';
 import type { Setup } from '../../../setup.js';
 import { PROCESS_ACTOR, databaseOf } from '../../../process-nodes.js';
 import { InvalidRun } from '../../../world/inputs/invalid-run.js';
+import { isFromProcess, LocalState, type LocalWrite } from './local-state.js';
 import { PlainStatements } from './plain-statements.js';
+import { SessionReader } from './session-reader.js';
 import { SteeredRun } from './steered-run.js';
 import { Collector } from '../outcome/collector.js';
 import type { Command } from '../programs/protocol.js';
@@ -33,38 +37,58 @@ export class Boot {
   readonly run: SteeredRun;
   readonly setup: Setup;
   readonly collector: Collector;
+  readonly sessions: SessionReader;
   /** Called for each message between two servers. */
   onMessage: ((message: Message) => void) | undefined;
   private readonly databases: readonly string[];
+  private readonly postgresNodes: readonly string[];
+  /** The servers under test, without the databases and sinks. */
+  private readonly servers: readonly NodePlan[];
+  /** Whether a process has sent a message to an actor since `watchServers`. */
+  private hasAskedActors = false;
   private readonly plain = new PlainStatements();
   /** The machines' random sources, which `vary` advances. */
   private readonly randoms: Random[] = [];
 
-  /** @param isRecorded Whether the run keeps what an artifact and a report need. */
+  /**
+   * @param isRecorded Whether the run keeps what an artifact and a report need.
+   * @param settings The application's own settings in PostgreSQL, as far as earlier boots have seen them.
+   */
   constructor(
     scenario: Scenario,
     readonly isRecorded: boolean,
+    settings: Set<string>,
     private readonly onFailedRestore: (error: string) => void,
   ) {
     const setup = drawSetup(scenario, SEED, {});
     this.setup = setup;
     this.collector = new Collector(setup);
     this.databases = setup.nodes.filter((node) => databaseOf(scenario, node)).map(({ id }) => id);
+    this.postgresNodes = setup.nodes.filter((node) => databaseOf(scenario, node) === 'postgres').map(({ id }) => id);
+    this.servers = setup.nodes.filter(
+      ({ id, role }) => role !== 'sink' && id !== CLIENT && !this.databases.includes(id),
+    );
     // A property sees every observation, so the collector is registered as one. It never fails.
-    const collects = () => ({ observe: (record: ObservedRecord) => void this.collector.observe(record) });
+    const collects = () => ({ observe: (record: ObservedRecord) => void this.observe(record) });
     const properties = { always: { ...(isRecorded && scenario.properties.always), collects } };
     // This hook leaves each random source as it is, and only keeps it for `vary`.
     const machineRandom = (_name: string, own: Random): Random => {
       this.randoms.push(own);
       return own;
     };
+    // Nor does this one change a message.
+    const envelope = (sent: Envelope): Envelope => {
+      this.hasAskedActors ||= isFromProcess(sent);
+      return sent;
+    };
     this.run = new SteeredRun(
       { ...scenario, properties },
       { seed: SEED, setup },
       { keepAccesses: true, omitOwners: !isRecorded, keepTrace: isRecorded, narrate: isRecorded },
-      { calendar: createCalendar(), machineRandom },
+      { calendar: createCalendar(), machineRandom, tamper: { envelope } },
       (activity) => this.note(activity),
     );
+    this.sessions = new SessionReader(this.run, (node, request) => this.send(node, request), settings);
   }
 
   /** Runs `setup` and its background work, at least until `untilMs`, and starts to log changes. Returns any failure. */
@@ -73,6 +97,7 @@ export class Boot {
     if (!run.runUntil(() => this.collector.isSetUp, SETUP_MS_MAX))
       return this.failure() ?? `setup() did not return within an hour of simulated time: ${run.waitsOf(CLIENT)}`;
     run.runFor(Math.max(healMs, untilMs - run.nowMs));
+    if (!this.isRecorded) for (const node of this.postgresNodes) this.sessions.watch(node);
     this.askOrThrow({ changes: 'start', skippedIds: isVaried ? VARIED_SKIPPED_IDS : 0 });
     return this.failure();
   }
@@ -90,6 +115,13 @@ export class Boot {
   /** Skips one value of each random source, so that the servers get other values from now on than on other boots. */
   vary(): void {
     for (const random of this.randoms) random.uint32();
+  }
+
+  /** Starts to follow the servers' actors and files. The returned function stops that, and returns what has changed. */
+  watchServers(isOperationRunning: () => boolean): () => readonly LocalWrite[] {
+    this.hasAskedActors = false;
+    const states = this.servers.map((node) => new LocalState(this.run, node, isOperationRunning));
+    return () => states.flatMap((state) => state.finish(this.hasAskedActors));
   }
 
   command(command: Command): void {
@@ -126,6 +158,11 @@ export class Boot {
     return this.run.stop();
   }
 
+  private observe(record: ObservedRecord): void {
+    if (record.observation.type === 'database-session') this.sessions.note(record.observation as ProbeReport);
+    else this.collector.observe(record);
+  }
+
   private askOrThrow(request: ChangeRequest): void {
     const error = this.ask(request);
     if (error !== undefined && !this.run.hasStopped) throw new InvalidRun(`cannot follow the changes of ${error}`);
@@ -144,7 +181,7 @@ export class Boot {
     return undefined;
   }
 
-  private send(node: string, value: Command | ChangeRequest): void {
+  private send(node: string, value: Command | ChangeRequest | ProbeRequest): void {
     this.run.send(addressOf(node, PROCESS_ACTOR), { type: 'message', value });
   }
 

@@ -5,7 +5,7 @@ import { isWrite, leavesTransactionOpen, readsWriteOf, type DataUse } from '../.
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { LATE_REPLY_MAX_MS } from '../../ordering/late-replies.js';
 import { timelineOf } from '../../search/timeline.js';
-import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
+import { firstOf, groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Interruption, Place, Polls, TrialRun } from './trial.js';
 
@@ -17,9 +17,18 @@ export interface Step {
   readonly place: Place;
   readonly peer: string;
   readonly accesses: readonly Access[];
+  /** Whether idle servers send it too, and it came after the operation had returned. */
+  readonly isLatePoll: boolean;
 }
 
-/** A loop over many rows is interrupted only in its first and last rounds. */
+/** The interruptions of one operation. `skipsRounds` is set if a loop was too long to interrupt each of its rounds. */
+export interface Plan {
+  readonly interruptions: readonly Interruption[];
+  readonly skipsRounds: boolean;
+}
+
+/** A loop is interrupted in each round, unless it has more than `ROUNDS_MAX`. Then only those at each end are tried. */
+export const ROUNDS_MAX = 50;
 const ROUNDS_AT_EACH_END = 4;
 /** On a fresh boot, the rival may have to connect and load modules first. */
 const COLD_START_MS = 100;
@@ -37,15 +46,17 @@ export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Poll
   const log = { accesses: own, works: [], sessions: [] };
   const { statements } = timelineOf({ log, activities: messages, routing: {}, hasFailed: false }, new Set());
   const carried = groupBy(statements, ({ message }) => message);
+  const isLatePoll = ({ shape, sent }: Access): boolean => polls.has(shape) && sent.atUs > endMs * 1000;
   const steps = messages.flatMap((message) => {
     const { place, peer, call } = message;
     const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
-    return call || sent.length > 0 ? [{ place, peer, accesses: sent }] : [];
+    return call || sent.length > 0
+      ? [{ place, peer, accesses: sent, isLatePoll: sent.length > 0 && sent.every(isLatePoll) }]
+      : [];
   });
   // Polls that lead to no write or request are not the operation's background work.
   const lastEffect = steps.findLastIndex((step) => step.accesses.length === 0 || step.accesses.some(isWrite));
-  const isLatePoll = ({ shape, sent }: Access): boolean => polls.has(shape) && sent.atUs > endMs * 1000;
-  return steps.filter((step, index) => index <= lastEffect || !step.accesses.every(isLatePoll));
+  return steps.filter((step, index) => index <= lastEffect || !step.isLatePoll);
 }
 
 /** What is known about the operation that runs while another is held. */
@@ -63,7 +74,7 @@ export interface Rival {
  * A *meeting* also holds a statement of the rival, and releases both statements together. It is added where both steps commit
  * by themselves and one reads what the other writes, also at the first step.
  */
-export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): readonly Interruption[] {
+export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): Plan {
   const rivalSteps = rival.steps.flat();
   const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
   const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
@@ -76,7 +87,7 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   // The rival gets twice its observed duration, plus time for a cold start and for its background work.
   const neededMs = COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
   const limitMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
-  return withoutMiddleRounds(conflicting).flatMap((step, index): Interruption[] => {
+  return planFor(conflicting, (step, index) => {
     const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
     // One statement can race with another that starts before it has committed.
     const partner = commitsItself(step) && rivalCommits.find((other) => mayOverlap(step, other));
@@ -94,13 +105,13 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
  * Breaks the connection before each write. If the write commits, further trials lose its reply, and may crash its sender.
  * @param alwaysCrashes Whether to try crashes even if the operation does not write to Redis.
  */
-export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readonly Interruption[] {
+export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): Plan {
   const writes = steps.filter(
     ({ accesses, place }) => accesses.some(isWrite) || /\((POST|PUT|PATCH|DELETE) \//.test(place.subject),
   );
   // Clients of Redis send a command again after a lost connection, so only a crash stops the operation there.
   const crashes = alwaysCrashes || writes.some(usesRedis);
-  return withoutMiddleRounds(writes).flatMap(({ place, accesses }): Interruption[] => {
+  return planFor(writes, ({ place, accesses }) => {
     const lost = { kind: 'reset', place } as const;
     const last = accesses.at(-1);
     if (last && leavesTransactionOpen(last)) return [lost];
@@ -111,13 +122,11 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): readon
 }
 
 /** Holds the reply to each request to another server, so that the caller's timeout fires although the request had its effect. */
-export function lateRepliesOf(steps: readonly Step[]): readonly Interruption[] {
-  return withoutMiddleRounds(steps.filter(({ accesses }) => accesses.length === 0)).map(({ place }) => ({
-    kind: 'hold',
-    place: { ...place, isReply: true },
-    limitMs: LATE_REPLY_MAX_MS,
-    settleMs: 0,
-  }));
+export function lateRepliesOf(steps: readonly Step[]): Plan {
+  const calls = steps.filter(({ accesses }) => accesses.length === 0);
+  return planFor(calls, ({ place }) => [
+    { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_REPLY_MAX_MS, settleMs: 0 },
+  ]);
 }
 
 function footprintOf({ peer, accesses }: Step): DataUse {
@@ -139,9 +148,16 @@ function commitsItself(step: Step): boolean {
   return !usesRedis(step) && step.accesses.some((access) => isWrite(access) && isWhole(access));
 }
 
-/** Of the steps that repeat one statement or request, keeps only the first and last `ROUNDS_AT_EACH_END`. */
-function withoutMiddleRounds(steps: readonly Step[]): readonly Step[] {
-  const rounds = groupBy(steps, ({ accesses, place }) => accesses[0]?.shape ?? place.subject);
-  const skipped = new Set([...rounds.values()].flatMap((all) => all.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));
-  return steps.filter((step) => !skipped.has(step));
+/** Interrupts the steps. A poller repeats its statement for as long as the trial lasts, so its middle rounds add nothing. */
+function planFor(steps: readonly Step[], interrupt: (step: Step, index: number) => readonly Interruption[]): Plan {
+  const loops = groupBy(
+    steps,
+    ({ accesses, place, isLatePoll }) => `${isLatePoll} ${accesses[0]?.shape ?? place.subject}`,
+  );
+  const shortened = [...loops.values()].filter((rounds) => rounds.length > ROUNDS_MAX || firstOf(rounds).isLatePoll);
+  const skipped = new Set(shortened.flatMap((rounds) => rounds.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));
+  return {
+    interruptions: steps.filter((step) => !skipped.has(step)).flatMap(interrupt),
+    skipsRounds: [...skipped].some(({ isLatePoll }) => !isLatePoll),
+  };
 }

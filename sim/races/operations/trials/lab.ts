@@ -47,6 +47,8 @@ export class Lab {
   private usableUntilMs: number | undefined;
   /** By operation: the longest time from its return to its last write, which is how long its background work takes. */
   private readonly lagsMs = new Map<string, number>();
+  /** The names of the application's own settings in PostgreSQL. */
+  private readonly settings = new Set<string>();
 
   /** @param healMs The longest wait for background work. */
   constructor(
@@ -155,7 +157,7 @@ export class Lab {
     this.boots++;
     this.trialsOfBoot = 0;
     this.hasRunOperation = false;
-    this.boot = new Boot(this.scenario, kind === 'recorded', (error) => {
+    this.boot = new Boot(this.scenario, kind === 'recorded', this.settings, (error) => {
       // If the idle servers' start-up changes cannot be undone, that costs only one more boot, and needs no warning.
       if (this.hasRunOperation) this.onFailedRestore(error);
     });

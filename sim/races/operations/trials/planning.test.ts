@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { conflicts } from '../../access/conflicts.js';
 import { ConflictIndex } from './conflict-index.js';
-import { holdsOf, stepsOf } from './interruptions.js';
+import { holdsOf, lateRepliesOf, stepsOf } from './interruptions.js';
 import { quietPeriod } from './quiet-period.js';
 
 test.each([[['id']], [['id', 'owner']]])('the index finds the conflicts of rows selected by %j', async (keys) => {
@@ -39,12 +39,24 @@ function deriveHolds(length: number) {
     return stepsOf({ spans: [{ messages }], accesses }, 0, new Set());
   };
   const holds = holdsOf(loop('a'), { steps: [loop('b'), []], durationMs: 1, settleMs: 1 }, true);
-  expect(holds.map(({ place }) => place.occurrence)).toEqual([30]);
+  expect(holds.interruptions.map(({ place }) => place.occurrence)).toEqual([30]);
   return reads;
 }
 
 test('deriving the holds of a loop takes about linear work', () => {
   expect(deriveHolds(500) / deriveHolds(50)).toBeLessThan(15);
+});
+
+test.each([
+  [50, 50, false],
+  [51, 8, true],
+])('a loop of %i rounds is interrupted in %i', (length, count, skipsRounds) => {
+  const steps = Array.from({ length }, (_, n) => ({
+    place: { subject: 'bank', occurrence: n },
+    accesses: [],
+    isLatePoll: false,
+  }));
+  expect(lateRepliesOf(steps)).toMatchObject({ interruptions: { length: count }, skipsRounds });
 });
 
 test('a poll after the response is a step only if a write follows', () => {

@@ -15,6 +15,7 @@ import type { RunSpec, Scenario } from '../../../scenario.js';
 import type { WorkItem } from '../../../setup.js';
 import { adviceOf } from '../../../world/final-databases.js';
 import { Group } from '../../../world/group.js';
+import type { NodeHost } from '../../../world/host/node-host.js';
 import { prepareRun, type PreparedRun } from '../../../world/inputs/prepared-run.js';
 import type { RunHooks } from '../../../world/run-hooks.js';
 import { resultOf } from '../../../world/run-in-progress.js';
@@ -117,8 +118,12 @@ export class SteeredRun {
 
   /** Describes what a node's process is waiting for. */
   waitsOf(node: string): string {
+    return this.hostOf(node).waits().join(', ');
+  }
+
+  hostOf(node: string): NodeHost {
     const nodeIndex = this.prepared.setup.nodes.findIndex(({ id }) => id === node);
-    return required(this.group.hostOf(nodeIndex), 'the host of a node').waits().join(', ');
+    return required(this.group.hostOf(nodeIndex), 'the host of a node');
   }
 
   /** Says how to correct the addresses and logins that have failed. */

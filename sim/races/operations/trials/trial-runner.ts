@@ -5,7 +5,7 @@ import { crashFault, holdFault, resetFault, type Message } from '../../ordering/
 import type { PlannedFault } from '../../../faults/plan.js';
 import { itemAt } from '../../../../runtime/collections/lists.js';
 import { required } from '../../../../runtime/assert.js';
-import { NO_ACCESSES, type Access } from '../../access/access.js';
+import { NO_ACCESSES, type Access, type AccessLog } from '../../access/access.js';
 import type { Boot } from './boot.js';
 import { isRace, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
@@ -60,17 +60,26 @@ export class TrialRunner {
     collector.results = [];
     const startUs = run.nowMs * 1000;
     boot.onMessage = (message) => this.note(message);
+    const stopWatching = boot.watchServers(() => this.spans.some((_, slot) => !this.hasEnded(slot)));
     this.runOperations();
     run.runFor(Math.max(this.waits.afterMs, earliestEndMs - run.nowMs));
     const endMs = run.nowMs;
     boot.onMessage = undefined;
     run.endFaults();
-    const statements = this.readChanges(startUs);
+    const localWrites = stopWatching();
+    const log = this.readChanges();
+    // Reading the sessions takes time, so the outcome is taken first.
+    const { outcome } = collector;
+    const statements = {
+      ...statementsOf(log, startUs),
+      ...(!boot.isRecorded && { sessionValues: boot.sessions.read(log) }),
+    };
     const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
     const spans = this.spans.map((span) => ({ ...span, endMs: required(span.endMs, 'the end of an operation') }));
     const ended = {
-      ...collector.outcome,
+      ...outcome,
+      localWrites,
       trial,
       startMs,
       endMs,
@@ -93,7 +102,7 @@ export class TrialRunner {
     // Its background work must not reach into the next trial.
     boot.run.runFor(this.waits.laterMs);
     // A change log undoes only what it has read. Unread notifications would also count for the next trial.
-    return this.readChanges(startUs).accesses;
+    return statementsOf(this.readChanges(), startUs).accesses;
   }
 
   private vary(): void {
@@ -104,17 +113,13 @@ export class TrialRunner {
   }
 
   /** Adds the databases' changes to the outcome, and returns the statements. */
-  private readChanges(fromUs: number): Pick<TrialRun, 'accesses' | 'earlierAccesses' | 'sessions'> {
+  private readChanges(): AccessLog {
     const { boot, trial } = this;
     // A recorded run keeps its accesses for its report, unless it only serves to time a periodic job.
     const isKept = boot.isRecorded && trial.timing === undefined;
     const log = isKept || boot.run.hasStopped ? undefined : boot.run.takeAccessLog();
     boot.readChanges(log?.accesses);
-    const { accesses, sessions } = log ?? NO_ACCESSES;
-    const { own = [], earlier = [] } = Object.groupBy(accesses, ({ sent }) =>
-      sent.atUs >= fromUs ? 'own' : 'earlier',
-    );
-    return { accesses: own, earlierAccesses: earlier.filter(({ sessionChanges }) => sessionChanges), sessions };
+    return log ?? NO_ACCESSES;
   }
 
   /** Starts the operations as the trial says: with a hold, together, or one after the other. Waits until all have returned. */
@@ -219,6 +224,14 @@ export class TrialRunner {
     this.interrupted.push(message);
     this.boot.run.inject(faultFor(kind, message, this.trial), message);
   }
+}
+
+function statementsOf(
+  { accesses, sessions }: AccessLog,
+  fromUs: number,
+): Pick<TrialRun, 'accesses' | 'earlierAccesses' | 'sessions'> {
+  const { own = [], earlier = [] } = Object.groupBy(accesses, ({ sent }) => (sent.atUs >= fromUs ? 'own' : 'earlier'));
+  return { accesses: own, earlierAccesses: earlier.filter(({ sessionChanges }) => sessionChanges), sessions };
 }
 
 function faultFor(kind: Interruption['kind'], message: Message, trial: Trial): PlannedFault {

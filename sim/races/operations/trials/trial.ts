@@ -2,6 +2,8 @@
 import type { Access, DatabaseSession } from '../../access/access.js';
 import type { Message, Write } from '../../ordering/messages.js';
 import type { Outcome } from '../outcome/collector.js';
+import type { LocalWrite } from './local-state.js';
+import type { SessionValues } from './session-reader.js';
 
 /** The shapes of the statements that idle servers send. */
 export type Polls = ReadonlySet<string>;
@@ -74,9 +76,12 @@ export interface TrialRun extends Outcome {
   readonly spans: readonly Span[];
   /** The trial's statements. On a recorded boot, they usually stay in the run's own log for the report, and this list is empty. */
   readonly accesses: readonly Access[];
-  /** The statements since the previous trial that changed a session, such as those of `setup`. */
+  /** The statements since the previous trial that may have changed a session, such as those of `setup`. */
   readonly earlierAccesses?: readonly Access[];
   readonly sessions?: readonly DatabaseSession[];
+  /** Unset on a recorded boot. */
+  readonly sessionValues?: SessionValues;
+  readonly localWrites?: readonly LocalWrite[];
   /** The statements of the trial's `later` operation. */
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
