@@ -11,15 +11,16 @@ const DATE = Reflect.get(globalThis, 'Date');
 const clone = (value: unknown): unknown =>
   (Reflect.get(globalThis, 'structuredClone') as (value: unknown) => unknown)(value);
 
+/** V8 wrongly calls a sealed array without items frozen, although its length can change. It is right about a proxy. */
+const isFrozen = (object: object): boolean => Object.isFrozen(new Proxy(object, {}));
+
 /* oxlint-disable typescript/no-explicit-any -- a step works on whatever it finds */
 type Action = (target: any, key: any, value: any, count: number) => unknown;
 
 const ANY_OBJECT: readonly Action[] = Object.freeze<Action[]>([
-  (target) => [Object.isFrozen(target), Object.isSealed(target), Object.isExtensible(target)],
+  (target) => [isFrozen(target), Object.isSealed(target), Object.isExtensible(target)],
   (target, _key, _value, count) => (count > 0 ? null : Object.freeze(target)),
-  // V8 wrongly calls a sealed array without items frozen, but not a proxy of one.
-  (target, _key, _value, count) =>
-    count > 0 || (Array.isArray(target) && !target.some(() => true)) ? null : Object.seal(target),
+  (target, _key, _value, count) => (count > 0 ? null : Object.seal(target)),
   (target) => clone(target),
   (target) => JSON.stringify(target),
   (target) => [Array.isArray(target), target instanceof Map, target instanceof Set, target instanceof DATE],
@@ -217,6 +218,6 @@ export function picture(value: unknown, seen = new Map<object, number>()): strin
     value instanceof Map || value instanceof Set ? [...value.entries()] : Object.entries(value);
   const kind = (Object.getPrototypeOf(value) as object | null)?.constructor.name;
   const size = value instanceof DATE ? value.getTime() : Array.isArray(value) ? value.length : '';
-  const lock = Object.isExtensible(value) ? '' : Object.isFrozen(value) ? 'frozen ' : 'sealed ';
+  const lock = Object.isExtensible(value) ? '' : isFrozen(value) ? 'frozen ' : 'sealed ';
   return `${lock}${kind}${size}(${entries.map((entry) => entry.map((part) => picture(part, seen)).join(': ')).join(', ')})`;
 }

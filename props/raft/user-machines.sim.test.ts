@@ -32,7 +32,10 @@ function retry(context, id) {
   context.setTimer(context.uniqueId(), 40, { type: 'call', id });
 }
 
-/** Runs the commands on three members under faults. Returns the results in log order, and the members' final states. */
+/**
+ * Runs the commands on three members under faults. Returns the results in log order, and the members' final states.
+ * With `differs`, the leader must report that the states differ, and no other failure is allowed.
+ */
 function replicate({ seed, commands, programs, parameters, scripted = () => [], healMs = 5000, differs = false }) {
   const results = [];
   const replicas = [];
@@ -68,7 +71,9 @@ function replicate({ seed, commands, programs, parameters, scripted = () => [], 
     },
   });
   const { violations, failures = [] } = runInline(definition, { seed }, {});
-  expect([...violations, ...failures.filter(({ property }) => property !== 'actor-warning')]).toEqual([]);
+  const isDifference = ({ text }) => /the states of n\d and n\d differ at log index/.test(text);
+  expect([...violations, ...failures.filter((failure) => !(differs && isDifference(failure)))]).toEqual([]);
+  expect(failures.some(isDifference), `whether the leader reports a difference in seed ${seed}`).toBe(differs);
   expect(results).toHaveLength(2 * commands.length);
   return { results: results.toSorted((left, right) => left.index - right.index), replicas, restores };
 }
