@@ -6,7 +6,8 @@ import { FinalRequestError, retry, type AttemptOptions, type RetryOptions } from
 export interface Write<Request, Reply> {
   /** Builds the request with the store's current position. See `isLate`. */
   prepare(attempt: AttemptOptions): Request | Promise<Request>;
-  send(request: Request, attempt: AttemptOptions): Promise<Reply>;
+  /** @param mayHaveHappened Whether an earlier attempt may have taken effect. */
+  send(request: Request, attempt: AttemptOptions, mayHaveHappened: boolean): Promise<Reply>;
 }
 
 /**
@@ -26,7 +27,7 @@ export function writeOnce<Request, Reply>(
       request = prepared instanceof Promise ? await prepared : prepared;
     }
     try {
-      return await send(request, attempt);
+      return await send(request, attempt, mayHaveHappened);
     } catch (error) {
       if (!isLateRefusal(error)) throw error;
       if (!mayHaveHappened && !error.mayHaveHappened) {

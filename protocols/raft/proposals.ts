@@ -251,7 +251,8 @@ function forward(turn: RaftTurn, message: Request, bytes: number, replyTo: Reply
     state.forwardedCount > 0 || state.forwardedBytes === 0,
     'forwardedBytes must be 0 when no request is in flight',
   );
-  const refusal = whyNotForward(state, message, bytes);
+  // A leader of release 0.5.0 would not refuse a late request.
+  const refusal = whyNotForward(state, message, bytes) ?? findLateRequest(state, positionIn(requestId));
   if (refusal !== undefined) return failProposal(turn, replyTo, requestId, { error: 'unavailable', ...refusal });
   state.forwardedCount++;
   state.forwardedBytes += bytes;

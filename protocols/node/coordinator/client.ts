@@ -180,7 +180,8 @@ class Client implements CoordinatorClient {
         }
         return this.#position.newRequestId(attempt);
       },
-      send: (requestId, attempt) => askOnce(this.#node, { requestId, ...txn }, attempt),
+      send: async (requestId, attempt, mayHaveHappened) =>
+        askOnce(this.#node, { requestId, ...txn }, mayHaveHappened ? await this.#position.catchUp(attempt) : attempt),
     };
     const call = { what, bytes: estimatedBytes(operation) };
     const { succeeded, revision } = await this.#limit.run(call, options, async (timed) => {

@@ -34,6 +34,17 @@ export class StorePosition {
     return isStale ? this.#refresh(attempt).then(() => this.#idFromState()) : this.#idFromState();
   }
 
+  /**
+   * Brings this node's replica up to date with a linearizable read. The replica can then answer or refuse a retry itself,
+   * which a Raft leader of release 0.5.0 might apply again. Returns what is left of the attempt.
+   */
+  async catchUp(attempt: AttemptOptions): Promise<AttemptOptions> {
+    if (this.#isRemote) return attempt;
+    const deadlineMs = performance.now() + attempt.timeoutMs;
+    await askOnce(this.node, { type: 'read', operations: [] }, attempt).catch(withoutEffect);
+    return { ...attempt, timeoutMs: Math.max(0, Math.ceil(deadlineMs - performance.now())) };
+  }
+
   /** The id has no position if the coordinator reports none, like a lease store of release 0.5.0. */
   #idFromState(): string {
     const position = this.node.stateOf(
