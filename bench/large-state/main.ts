@@ -1,4 +1,4 @@
-// Runs a `stateMachine` on three processes. It checks that snapshots cause no election, and compares the speed with a release.
+// Runs a `stateMachine` on three processes. It checks that a large state causes no election, and compares the speed with a release.
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -24,9 +24,9 @@ const flags = parseFlags(
     entries: flag.number('entries in the state', 1_000_000, 2000, 10_000_000),
     against: flag.text(`speed: the commit or built clone to compare with; default ${LAST_RELEASE}`),
     rounds: flag.number('speed: alternating rounds', 3, 1, 20),
-    seconds: flag.number('speed: the length of a round', 10, 1, 600),
+    commands: flag.number('speed: the commands in a round', 600_000, 1000, 100_000_000),
   },
-  ['snapshots', 'install', 'speed'],
+  ['snapshots', 'install', 'restart', 'scan', 'speed'],
 );
 const { entries } = flags;
 
@@ -107,15 +107,47 @@ async function installSnapshot(group: Group): Promise<Report[]> {
   return [...reports, ...(await visitUntil(group, 1))];
 }
 
-async function commandsPerSecond(group: Group): Promise<number> {
-  await group.order({ kind: 'load', entries }, 1);
-  await group.order({ kind: 'visit', entries, forMs: STEP_MS, padding: 0 });
-  const startMs = performance.now();
-  const reports = await group.order({ kind: 'visit', entries, forMs: 1000 * flags.seconds, padding: 0 });
-  return (1000 * reports.reduce((sum, { commands }) => sum + commands, 0)) / (performance.now() - startMs);
+/** A follower loads its snapshot from disk while the others serve. */
+async function restartFollower(group: Group): Promise<Report[]> {
+  const reports = [...(await group.order({ kind: 'load', entries }, 1)), ...(await visitUntil(group, 1))];
+  const [follower = ''] = MEMBERS.filter((id) => id !== reports[0]?.leader);
+  await group.kill(follower);
+  await group.start(follower);
+  return [...reports, ...(await visitUntil(group, 0))];
 }
 
-for (const [section, drill] of Object.entries({ snapshots: takeSnapshots, install: installSnapshot })) {
+async function scanState(group: Group): Promise<Report[]> {
+  const reports = await group.order({ kind: 'load', entries }, 1);
+  return [...reports, ...(await group.order({ kind: 'scan' })), ...(await visitUntil(group, 0))];
+}
+
+interface Round {
+  readonly perSecond: number;
+  /** The snapshots of the member that took the fewest. */
+  readonly snapshots: number;
+  readonly elections: number;
+}
+
+/** Each build runs the same number of commands, so it owes the same snapshots. A warm-up would hide the first of them. */
+async function runRound(group: Group): Promise<Round> {
+  const [first] = await group.order({ kind: 'load', entries }, 1);
+  const startMs = performance.now();
+  let reports: Report[] = [];
+  let count = 0;
+  while (count < flags.commands) {
+    reports = await group.order({ kind: 'visit', entries, forMs: STEP_MS, padding: 0 });
+    for (const { commands } of reports) count += commands;
+  }
+  return {
+    perSecond: (1000 * count) / (performance.now() - startMs),
+    snapshots: Math.min(...reports.map(({ snapshots }) => snapshots)),
+    elections: Math.max(...reports.map(({ term }) => term)) - (first?.term ?? 0),
+  };
+}
+
+const DRILLS = { snapshots: takeSnapshots, install: installSnapshot, restart: restartFollower, scan: scanState };
+
+for (const [section, drill] of Object.entries(DRILLS)) {
   if (!flags.sections.includes(section)) continue;
   const reports = await withGroup(THIS_BUILD, drill);
   const terms = [...new Set(reports.map(({ term }) => term))];
@@ -127,9 +159,16 @@ if (flags.sections.includes('speed')) {
   const release = builtClone(flags.against ?? LAST_RELEASE, console.error);
   const [own, other]: [number[], number[]] = [[], []];
   for (let round = 1; round <= flags.rounds; round++) {
-    own.push(await withGroup(THIS_BUILD, commandsPerSecond));
-    other.push(await withGroup(release, commandsPerSecond));
-    console.error(`round ${round}: ${own.at(-1)?.toFixed(0)} and ${other.at(-1)?.toFixed(0)} commands per second`);
+    for (const [name, build, speeds] of [
+      ['this build', THIS_BUILD, own],
+      ['the release', release, other],
+    ] as const) {
+      const { perSecond, snapshots, elections } = await withGroup(build, runRound);
+      speeds.push(perSecond);
+      console.error(
+        `round ${round}, ${name}: ${perSecond.toFixed(0)} commands per second, ${snapshots} snapshots, ${elections} elections`,
+      );
+    }
   }
   const row = [median(own)?.toFixed(0), median(other)?.toFixed(0), medianRatio(own, other)?.toFixed(2)].map(String);
   printTable(['commands per second', 'of the release', 'ratio'], [row]);

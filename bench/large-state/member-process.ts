@@ -11,9 +11,10 @@ export interface Settings {
   readonly peers: Record<string, { readonly host: string; readonly port: number }>;
 }
 
-/** Add entries, or send commands with `padding` bytes of input. */
+/** Add entries, send one command that reads them all, or send commands with `padding` bytes of input. */
 export type Order =
   | { readonly kind: 'load'; readonly entries: number }
+  | { readonly kind: 'scan' }
   | { readonly kind: 'visit'; readonly entries: number; readonly forMs: number; readonly padding: number };
 
 export interface Report {
@@ -40,6 +41,7 @@ const machine = stateMachine({
     load({ users }, from: number) {
       for (let n = from; n < from + ENTRIES_PER_COMMAND; n++) users.set(`user-${n}`, { name: `Name ${n}`, visits: 0 });
     },
+    scan: ({ users }) => users.values().reduce((sum, { visits }) => sum + visits, 0),
     visit({ users }, { n }: { n: number; padding: string }) {
       const user = users.get(`user-${n}`);
       return user && ++user.visits;
@@ -69,6 +71,8 @@ async function carryOut(order: Order): Promise<Report> {
   }, 1);
   if (order.kind === 'load') {
     for (let from = 0; from < order.entries; from += ENTRIES_PER_COMMAND) await group.load(from, PATIENT);
+  } else if (order.kind === 'scan') {
+    await group.scan(undefined, PATIENT);
   } else {
     const [untilMs, padding] = [performance.now() + order.forMs, 'x'.repeat(order.padding)];
     const call = async (): Promise<void> => {
