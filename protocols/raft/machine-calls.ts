@@ -157,6 +157,8 @@ export interface InSteps<State> {
   /** Like `ofImage`, but the state is ready only once `continueRestoring` has returned true. */
   startRestoring(image: Plain): State;
   continueRestoring(state: State): boolean;
+  /** Calls `apply`, which applies one entry. If its command is long, nothing changes and the result is undefined. */
+  unlessLong<Result>(state: State, apply: () => Result): Result | undefined;
   /** Names a slow command in a warning. Returns undefined for the machine's own entries. */
   nameOf(command: Plain): string | undefined;
 }

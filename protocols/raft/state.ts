@@ -140,6 +140,10 @@ export interface RaftState {
 
   /** When the election timeout expires. */
   electionDueMs: number;
+  /** A slow command blocks all members, but not for equally long. Until this time, their silence means nothing. */
+  graceUntilMs?: number;
+  /** Leader: the last long command of whose commit the followers were told before it ran. */
+  announcedIndex?: number;
   /** The monotonic time of the last message from a leader. Initially -Infinity. */
   leaderHeardMs: number;
   /** The highest heartbeat round received from the leader of `term`, or -1. */

@@ -15,6 +15,11 @@ export function postponeElection({ context, state }: RaftTurn): void {
   state.electionDueMs = context.nowMs() + drawnMs + (state.hasTopPriority ? 0 : max - min);
 }
 
+/** Whether the other members may still be blocked by a slow command that this one has finished. */
+export function isInGracePeriod({ context, state }: RaftTurn): boolean {
+  return state.graceUntilMs !== undefined && context.nowMs() < state.graceUntilMs;
+}
+
 /**
  * The minimum timer delay. Timers have microsecond resolution, so a smaller delay would make the timer fire in a busy
  * loop.

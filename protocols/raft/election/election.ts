@@ -3,13 +3,14 @@ import { isVoter, voteResult } from '../configuration/configuration.js';
 import { reportWatermarks } from '../identity/watermarks.js';
 import { lastIndex, lastTerm } from '../log/log.js';
 import { memberAddress, type RaftTurn } from '../state.js';
-import { armElectionTimer, postponeElection, REQUEST_VOTES_TIMER } from './election-timer.js';
+import { armElectionTimer, isInGracePeriod, postponeElection, REQUEST_VOTES_TIMER } from './election-timer.js';
 import { becomeCandidate, becomeLeader, becomePreCandidate } from './roles.js';
 
 /** Starts an election if the election timeout has expired. Otherwise re-arms the timer for the remaining time. */
 export function onElectionDue(turn: RaftTurn): void {
   const { context, state } = turn;
   if (context.sender !== context.self || state.role === 'leader') return;
+  if (isInGracePeriod(turn)) postponeElection(turn);
   const isDue = context.nowMs() >= state.electionDueMs;
   // Never inject an early election if lease reads are enabled, because they assume that every member waits for its
   // election timeout.

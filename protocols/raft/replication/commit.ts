@@ -21,6 +21,7 @@ import {
   type Refusal,
   type SessionOperation,
 } from '../sessions/sessions.js';
+import { heartbeatToAll } from './sending.js';
 import type { RaftState, RaftTurn, Replica } from '../state.js';
 
 /**
@@ -76,14 +77,13 @@ export function commitUpTo(turn: RaftTurn, index: number): void {
 const STEP_MS = 50;
 const STEP_ENTRIES = 1000;
 const STEP_PAUSE_MS = 1;
-/** The default election timeout. */
 const SLOW_COMMAND_MS = 1000;
 
 /**
  * Returns a function to call after each entry, which says whether the step is over. Only a `stateMachine` has steps,
  * because its commands can take any time. A member that replayed its log in one turn would not respond meanwhile.
  */
-function startStep({ context, machine }: RaftTurn): ((entry: LogEntry) => boolean) | undefined {
+function startStep({ context, state, machine }: RaftTurn): ((entry: LogEntry) => boolean) | undefined {
   const steps = stepsOf(machine);
   if (steps === undefined) return undefined;
   const startMs = context.nowMs();
@@ -91,9 +91,10 @@ function startStep({ context, machine }: RaftTurn): ((entry: LogEntry) => boolea
   return ({ command }) => {
     const nowMs = context.nowMs();
     const tookMs = Math.round(nowMs - previousMs);
+    if (tookMs > state.parameters.heartbeatMs) state.graceUntilMs = nowMs + tookMs;
     const name = tookMs < SLOW_COMMAND_MS ? undefined : steps.nameOf(command);
     if (name !== undefined) {
-      const warning = `the command ${name} blocked this member for ${tookMs} ms, which can cause an election; make it visit fewer objects`;
+      const warning = `the command ${name} blocked this member for ${tookMs} ms, in which it served no requests; make it visit fewer objects`;
       warn(context, `slow-${name}`, warning);
     }
     previousMs = nowMs;
@@ -111,7 +112,8 @@ export function applyCommitted(turn: RaftTurn, { inOneTurn = false } = {}): void
   for (let isOver = false; !isOver && state.applied < state.commit;) {
     const index = state.applied + 1;
     const entry = entryAt(state.log, index);
-    const outcome = applyEntry(turn, entry, index, notices);
+    const outcome = (inOneTurn ? applyEntry : applyUnlessLong)(turn, entry, index, notices);
+    if (outcome === undefined) break;
     isOver = endsStep?.(entry) === true;
     state.applied = index;
     state.originals.delete(index);
@@ -137,6 +139,27 @@ export function applyCommitted(turn: RaftTurn, { inOneTurn = false } = {}): void
   // Reply only after notifying subscribers, so that a local client sees a proposal's changes before it gets the result.
   for (const { replyTo, answer } of answers) context.answer(replyTo, answer);
   compactWhenDue(turn);
+}
+
+/**
+ * A leader that ran a long command first would be silent while its followers wait. So it sends them the commit index, and
+ * runs the command in its next step, at the same time as they do. Returns undefined in that case.
+ */
+function applyUnlessLong(
+  turn: RaftTurn,
+  entry: LogEntry,
+  index: number,
+  notices: Plain[],
+): Applied | Refusal | undefined {
+  const { state, machine } = turn;
+  const steps = stepsOf(machine);
+  if (steps === undefined || state.role !== 'leader' || state.peers.length === 0 || state.announcedIndex === index)
+    return applyEntry(turn, entry, index, notices);
+  const outcome = steps.unlessLong(state.replica.machine, () => applyEntry(turn, entry, index, notices));
+  if (outcome !== undefined) return outcome;
+  state.announcedIndex = index;
+  heartbeatToAll(turn);
+  return undefined;
 }
 
 export function answerOf(

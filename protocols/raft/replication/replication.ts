@@ -9,7 +9,7 @@ import { recordRoundSent } from '../reads/lease.js';
 import { answerAppliedReads, confirmRound } from '../reads/reads.js';
 import { remindOfLostData, unknownDiskFlag } from '../identity/identity.js';
 import { reportWatermarksIfDue } from '../identity/watermarks.js';
-import { HEARTBEAT_TIMER } from '../election/election-timer.js';
+import { HEARTBEAT_TIMER, isInGracePeriod } from '../election/election-timer.js';
 import { continueTransfer, yieldToPriority } from '../election/transfer.js';
 import { becomeFollower, follow, isStaleRound, observeTerm } from '../election/roles.js';
 import { afterProgress } from './after-progress.js';
@@ -41,7 +41,9 @@ export function onHeartbeatDue(turn: RaftTurn): void {
  * Whether the leader should step down so that clients try another member (thesis, §6.2). A leader cannot commit without
  * a quorum, and cannot reply while its disk is stalled.
  */
-function mustStepDown({ context, state }: RaftTurn): boolean {
+function mustStepDown(turn: RaftTurn): boolean {
+  if (isInGracePeriod(turn)) return false;
+  const { context, state } = turn;
   const { checkQuorum, checkDisk } = state.parameters;
   const { configuration, inContact, progress } = state;
   const isResponsive = (node: NodeId): boolean => inContact.includes(node) && progress.get(node)?.isKnown !== false;

@@ -151,11 +151,41 @@ describe('a command', () => {
     ['map', (map) => map.set('a', 1)],
     ['map', (map) => map.clear()],
     ['set', (set) => set.delete('a')],
+    ['date', (date) => date.setTime(2)],
   ])("fails if it writes to an earlier command's %s", (name, write) => {
     const replica = replicaWith(firstState());
     let kept;
     apply(replica, (state) => void (kept = state[name]));
     expect(apply(replica, () => void write(kept)).result.thrown?.message).toMatch(/^a command kept an object/);
+  });
+
+  const WRITES = [
+    ['object', (object) => (object.a = 1)],
+    ['array', (array) => array.push(1)],
+    ['map', (map) => map.set('a', 1)],
+    ['map', (map) => map.get('b').n++],
+    ['set', (set) => set.delete('a')],
+    ['date', (date) => date.setUTCFullYear(2000)],
+  ];
+
+  it.each(WRITES)('fails if it writes to a new %s that an earlier command has stored', (name, write) => {
+    for (const first of [() => undefined, serialize]) {
+      const [replica, kept] = [replicaWith({}), firstState()];
+      apply(replica, (state) => void (first(state), (state.kept = kept)));
+      expect(apply(replica, () => void write(kept[name])).result.thrown?.fields.name).toBe('TypeError');
+    }
+  });
+
+  it("can store and return a module's constant again, with its own locks", () => {
+    const constant = () => firstState([Object.seal({ a: 1 }), Object.freeze([1]), Object.assign([], { 2: 1 })]);
+    const [replica, kept] = [replicaWith({}), constant()];
+    for (let n = 0; n < 2; n++) {
+      const { result } = apply(replica, (state) => (state.kept = kept));
+      expect([picture(decode(result)), picture(replica.data.kept)]).toEqual([picture(constant()), picture(constant())]);
+      expect(apply(replica, ({ kept: { object } }) => void (object.a[0].a++, object.a[2].push(1))).result).toEqual({});
+      for (const [name, write] of WRITES)
+        expect(apply(replica, (state) => void write(state.kept[name])).result).toEqual({});
+    }
   });
 
   it.each([

@@ -5,8 +5,8 @@ import { copyPlain, type Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { OBSERVED, type Describe, type ObservedApplied } from '../machine-calls.js';
 import type { AnyDefinition, Signature } from './definition.js';
-import { deepCopy } from './drafts/copying.js';
-import { Transaction } from './drafts/transaction.js';
+import { deepCopy, retire, withCopies } from './drafts/copying.js';
+import { TooManyAccesses, Transaction } from './drafts/transaction.js';
 import { continueReading, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, type Graph } from './graph.js';
 import { ownObservation } from './observing.js';
@@ -118,18 +118,42 @@ const CLONING_ERROR = /^(#<\w+>|\[object \w+\]|Symbol\([\w ]+\)) could not be cl
 
 /** Runs a command so that it changes nothing and sends no notices if it throws. */
 function runAtomically(replica: MachineReplica, runOn: (state: unknown) => Run): Run {
-  const transaction = new Transaction((object) => preserve([replica.saving, replica.hashing.running?.writer], object));
+  const beforeChange = (object: object): void => preserve([replica.saving, replica.hashing.running?.writer], object);
+  const transaction = new Transaction(beforeChange, replica.accessesMax ?? Infinity);
   let run = transaction.run(replica.data, runOn);
-  if (run.result.thrown === undefined) transaction.commit();
+  if (run.result.thrown === undefined && !transaction.wasInterrupted) transaction.commit();
   else transaction.abort();
+  if (transaction.wasInterrupted) throw new TooManyAccesses();
   // V8's serialiser refuses drafts, as in `v8.serialize(state)`. Such a command gets a real copy of the whole state.
   if (CLONING_ERROR.test(run.result.thrown?.message ?? '')) {
+    if (replica.accessesMax !== undefined) throw new TooManyAccesses();
     const copy = deepCopy(replica.data);
     run = runOn(copy);
     // The command may have stored an object of its module.
-    if (run.result.thrown === undefined) replica.data = deepCopy(copy);
+    if (run.result.thrown === undefined)
+      replica.data = withCopies(
+        () => undefined,
+        (toState) => toState(copy),
+        retire,
+      );
   }
   return run.result.thrown === undefined ? run : { ...run, result: { ...run.result, isUndone: true }, notices: [] };
+}
+
+/** A command with this many reads and writes takes some tens of milliseconds. */
+const SHORT_ACCESSES_MAX = 50_000;
+
+/** See `InSteps.unlessLong`. */
+export function unlessLong<Result>(replica: MachineReplica, apply: () => Result): Result | undefined {
+  replica.accessesMax = SHORT_ACCESSES_MAX;
+  try {
+    return apply();
+  } catch (error) {
+    if (error instanceof TooManyAccesses) return undefined;
+    throw error;
+  } finally {
+    replica.accessesMax = undefined;
+  }
 }
 
 export const describeCall: Describe = (command, result) => {

@@ -1,4 +1,4 @@
-import { isPlain, type Plain } from '../../../runtime/schema/data.js';
+import type { Plain } from '../../../runtime/schema/data.js';
 import { builtInTagOf, isInstance } from '../../../runtime/schema/lost-contents.js';
 
 /*
@@ -34,7 +34,8 @@ const BUILT_INS = Object.freeze(['Array', 'Map', 'Set', 'Date', 'Buffer', ...Obj
 /** Returns `Object`, `Bare` for an object without a prototype, or a built-in class. Other objects cannot be stored. */
 export function kindOf(value: object): string | undefined {
   const prototype = Object.getPrototypeOf(value) as object | null;
-  if (!Array.isArray(value) && !isInstance(value)) return prototype === null ? 'Bare' : 'Object';
+  if (!Array.isArray(value) && (prototype === Object.prototype || !isInstance(value)))
+    return prototype === null ? 'Bare' : 'Object';
   // A subclass has another name, and would lose its methods.
   const { name = '' } = (prototype as { readonly constructor?: { readonly name?: string } } | null)?.constructor ?? {};
   const isBuiltIn = name === 'Buffer' ? value instanceof Uint8Array : name === builtInTagOf(value);
@@ -54,36 +55,29 @@ export interface Contents {
 
 export function contentsOf(value: object, kind: string): Contents {
   const lock = lockOf(value);
-  const contents = (head: Head, keys: Contents['keys'], values: Contents['values']): Contents => ({
-    head,
-    keys,
-    values,
-    lock,
-  });
-  const fields = (head: Head, names: readonly PropertyKey[]): Contents =>
-    contents(
-      head,
-      names,
-      names.map((name) => (value as Record<PropertyKey, unknown>)[name]),
-    );
-  if (kind === 'Object' || kind === 'Bare') return fields([kind], fieldNamesOf(value));
+  if (kind === 'Object' || kind === 'Bare') return fieldsOf(value, [kind], ownKeysOf(value), lock);
   if (Array.isArray(value)) {
-    const items = itemsIfDense(value);
-    return items ? contents([kind], undefined, items) : fields(['Sparse', value.length], Object.keys(value));
+    const values = itemsIfDense(value);
+    if (values === undefined) return fieldsOf(value, ['Sparse', value.length], Object.keys(value), lock);
+    return { head: [kind], keys: undefined, values, lock };
   }
-  if (ArrayBuffer.isView(value)) return contents([kind, bytesOf(value).slice()], undefined, []);
-  if (kind === 'Date') return contents([kind, encodePrimitive(value.valueOf())], undefined, []);
-  const collection = value as Map<unknown, unknown>;
-  return contents([kind], kind === 'Map' ? [...collection.keys()] : undefined, [...collection.values()]);
+  if (kind === 'Map' || kind === 'Set') {
+    const collection = value as Map<unknown, unknown>;
+    const keys = kind === 'Map' ? [...collection.keys()] : undefined;
+    return { head: [kind], keys, values: [...collection.values()], lock };
+  }
+  const first = ArrayBuffer.isView(value) ? bytesOf(value).slice() : encodePrimitive(value.valueOf());
+  return { head: [kind, first], keys: undefined, values: [], lock };
 }
 
-/** Above this many fields, a snapshot does not look for hidden ones, because that doubles its longest pause. */
-export const CHECKED_FIELDS_MAX = 100_000;
+function fieldsOf(object: object, head: Head, keys: readonly PropertyKey[], lock: Lock | undefined): Contents {
+  return { head, keys, values: keys.map((key) => (object as Record<PropertyKey, unknown>)[key]), lock };
+}
 
-function fieldNamesOf(value: object): readonly PropertyKey[] {
-  const names = Object.keys(value);
-  if (names.length <= CHECKED_FIELDS_MAX) return Reflect.ownKeys(value);
-  return (names as PropertyKey[]).concat(Object.getOwnPropertySymbols(value));
+/** Like `Reflect.ownKeys`, which takes twice as long. */
+export function ownKeysOf(object: object): readonly (string | symbol)[] {
+  const [names, symbols] = [Object.getOwnPropertyNames(object), Object.getOwnPropertySymbols(object)];
+  return symbols.length === 0 ? names : [...names, ...symbols];
 }
 
 /** Returns a copy of the items, unless the array has holes or other fields. Listing its keys would be far slower. */
@@ -97,18 +91,47 @@ export function bytesOf(view: ArrayBufferView): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
 }
 
+/** A subclass adds its private fields to the given object. They are invisible, and far cheaper than a WeakMap's entries. */
+class Given {
+  constructor(object: object) {
+    return object;
+  }
+}
+
+/** The mark of an object that Orrery has frozen. It holds the lock that the application gave the object. */
+export class Retired extends Given {
+  readonly #lock: Lock | undefined;
+
+  constructor(object: object, lock: Lock | undefined) {
+    super(object);
+    this.#lock = lock;
+  }
+  static has(object: object): boolean {
+    return #lock in object;
+  }
+  static lockOf(object: object): Lock | undefined {
+    return (object as Retired).#lock;
+  }
+}
+
+/** Returns the lock that the application gave the object. */
 export function lockOf(object: object): Lock | undefined {
   if (Object.isExtensible(object)) return undefined;
+  if (Retired.has(object)) return Retired.lockOf(object);
   // V8 calls a sealed array without items frozen, although its length can change.
   const canResize = Array.isArray(object) && Object.getOwnPropertyDescriptor(object, 'length')?.writable === true;
   if (!canResize && Object.isFrozen(object)) return 'Frozen';
   return Object.isSealed(object) ? 'Sealed' : 'Fixed';
 }
 
+/** V8 has many kinds of string, so it would look the method up for each value. */
+const { isWellFormed } = String.prototype;
+
 /** A primitive that is not plain data becomes `[type, text]`. */
 export function encodePrimitive(value: unknown): Plain {
-  if (isPlain(value)) return value;
-  if (typeof value === 'string') return ['string', JSON.stringify(value)];
+  if (typeof value === 'string') return isWellFormed.call(value) ? value : ['string', JSON.stringify(value)];
+  if (value === null || typeof value === 'boolean') return value;
+  if (Number.isFinite(value) && !Object.is(value, -0)) return value as number;
   return [typeof value, Object.is(value, -0) ? '-0' : String(value)];
 }
 

@@ -2,6 +2,9 @@ import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { readSlice, valueOf } from './graph.js';
 import { isComplete, nextSlice, type Slice, type SliceWriter } from './slice-writer.js';
 
+/** A new codec would measure each slice before it encodes it. */
+const CODEC = new RecordCodec();
+
 /** Encoded slices, and the objects that the first `readCount` of them describe. */
 export interface SliceReader {
   readonly slices: Uint8Array[];
@@ -15,9 +18,8 @@ export function startReading(slices: readonly Uint8Array[] = []): SliceReader {
 
 /** Reads at most `most` more slices. Returns true if none is left. */
 export function continueReading(reader: SliceReader, most: number): boolean {
-  const codec = new RecordCodec();
   for (const bytes of reader.slices.slice(reader.readCount, reader.readCount + most)) {
-    readSlice(reader.objects, codec.decodePlain(bytes) as Slice);
+    readSlice(reader.objects, CODEC.decodePlain(bytes) as Slice);
     reader.readCount++;
   }
   return reader.readCount === reader.slices.length;
@@ -30,8 +32,7 @@ export function finishReading(reader: SliceReader): unknown {
 
 /** Encodes at most `most` more slices. */
 export function encodeSlices(writer: SliceWriter, most: number): Uint8Array[] {
-  const codec = new RecordCodec();
   const slices: Uint8Array[] = [];
-  while (slices.length < most && !isComplete(writer)) slices.push(codec.encodePlain(nextSlice(writer)));
+  while (slices.length < most && !isComplete(writer)) slices.push(CODEC.encodePlain(nextSlice(writer)));
   return slices;
 }

@@ -1,6 +1,7 @@
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { StateMachine } from '../machine.js';
 import { IN_STEPS, SnapshotPostponed, type InSteps } from '../machine-calls.js';
+import { unlessLong } from './applying.js';
 import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { continueReading, encodeSlices, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
@@ -57,6 +58,7 @@ export function imageMethodsOf(definition: AnyDefinition): ImageMethods {
       },
       startRestoring: (image) => startRestoring(definition, image),
       continueRestoring: (replica) => continueRestoring(definition, replica, SLICES_PER_RESTORING_STEP),
+      unlessLong,
       nameOf: (command) => (isCall(command) ? command.name : undefined),
     },
   };

@@ -29,6 +29,8 @@ export interface MachineReplica {
   restoring: SliceReader | undefined;
   /** Whether the leader is encoding `data` over several turns. A query that changed it meanwhile would corrupt the copy. */
   isBeingEncoded: boolean;
+  /** Set while a command is interrupted after this many reads and writes. */
+  accessesMax: number | undefined;
 }
 
 export function newReplica(): MachineReplica {
@@ -44,6 +46,7 @@ export function newReplica(): MachineReplica {
     saving: undefined,
     restoring: undefined,
     isBeingEncoded: false,
+    accessesMax: undefined,
   };
 }
 

@@ -36,6 +36,7 @@ const READABLE_DEPTH_MAX = 32;
 /** Copies a value. Throws TypeError, with the path from `root`, if it cannot be stored. */
 export function encode(value: unknown, root: string): Encoded {
   if (value === undefined) return {};
+  if (typeof value !== 'object' && isPlain(value)) return { value };
   return isReadable(value, new Set(), READABLE_DEPTH_MAX)
     ? { value: copyPlain(value as Plain) }
     : { graph: toGraph(value, root) };

@@ -1,6 +1,6 @@
 import { className, type Plain } from '../../../runtime/schema/data.js';
 import { describePath } from '../../../runtime/schema/state-image.js';
-import { contentsOf, encodePrimitive, kindOf, type Contents, type Head } from './contents.js';
+import { contentsOf, encodePrimitive, kindOf, ownKeysOf, type Contents, type Head } from './contents.js';
 
 /**
  * A part of a value that can be encoded and decoded in about a millisecond. Objects are numbered in the order in which
@@ -81,20 +81,24 @@ export function nextSlice(writer: SliceWriter, room = SLICE_VALUES): Slice {
   for (; writer.room > 0; writer.room--) {
     const object = writer.objects[writer.current];
     if (object === undefined) break;
-    if (writer.contents === undefined && isLeaf(object)) writer.current++;
-    else continueObject(writer, slice, object);
+    if (writer.contents === undefined) {
+      const kind = storableKindOf(writer, writer.current, object);
+      if (!isLeaf(object, kind)) writer.contents = read(writer, writer.current, object, kind);
+    }
+    if (writer.contents === undefined) writer.current++;
+    else continueObject(writer, slice, object, writer.contents);
   }
   if (isComplete(writer)) refuseOverlaps(writer);
   return slice;
 }
 
 /** A Date or typed array is written where it is found, because a reader cannot create it empty. */
-function isLeaf(object: object): boolean {
-  return ArrayBuffer.isView(object) || kindOf(object) === 'Date';
+function isLeaf(object: object, kind: string): boolean {
+  return kind === 'Date' || ArrayBuffer.isView(object);
 }
 
-function continueObject(writer: SliceWriter, slice: Slice, object: object): void {
-  const { head, keys, values, lock } = (writer.contents ??= read(writer, writer.current, object));
+function continueObject(writer: SliceWriter, slice: Slice, object: object, contents: Contents): void {
+  const { head, keys, values, lock } = contents;
   const hasFields = keys !== undefined && head[0] !== 'Map';
   const item: [string, ...Plain[]] = [...head];
   for (; writer.position < values.length && writer.room > 0; writer.position++) {
@@ -116,16 +120,17 @@ function continueObject(writer: SliceWriter, slice: Slice, object: object): void
   writer.position = 0;
 }
 
-function read(writer: SliceWriter, number: number, object: object): Contents {
-  const contents = writer.preserved.get(object) ?? contentsOf(object, storableKindOf(writer, number, object));
-  const [kind] = contents.head;
-  const [field] = kind === 'Map' || kind === 'Set' || kind === 'Date' ? Reflect.ownKeys(object) : [];
+function read(writer: SliceWriter, number: number, object: object, kind: string): Contents {
+  const field = kind === 'Map' || kind === 'Set' || kind === 'Date' ? ownKeysOf(object)[0] : undefined;
   if (field !== undefined) refuse(writer, number, `a field of a ${kind}`, [field]);
-  return contents;
+  return writer.preserved.get(object) ?? contentsOf(object, kind);
 }
 
+/** The kind that the object had at the start. */
 function storableKindOf(writer: SliceWriter, number: number, object: object): string {
-  return kindOf(object) ?? refuse(writer, number, className((Object.getPrototypeOf(object) as object) ?? {}), []);
+  const kind = writer.preserved.get(object)?.head[0] ?? kindOf(object);
+  if (kind === undefined) refuse(writer, number, className((Object.getPrototypeOf(object) as object) ?? {}), []);
+  return kind === 'Sparse' ? 'Array' : kind;
 }
 
 function refer(writer: SliceWriter, slice: Slice, key: unknown, value: unknown): Plain {
@@ -141,12 +146,12 @@ function addObject(writer: SliceWriter, slice: Slice, key: unknown, object: obje
   writer.numbers.set(object, number);
   writer.parents.push(writer.current);
   writer.keys.push(key);
-  if (!isLeaf(object)) {
-    const kind = writer.preserved.get(object)?.head[0] ?? storableKindOf(writer, number, object);
-    slice.found.push(kind === 'Sparse' ? 'Array' : kind);
+  const kind = storableKindOf(writer, number, object);
+  if (!isLeaf(object, kind)) {
+    slice.found.push(kind);
     return number;
   }
-  const { head, lock } = read(writer, number, object);
+  const { head, lock } = read(writer, number, object, kind);
   slice.found.push(head);
   if (lock !== undefined) slice.locks.push([lock, [number]]);
   if (ArrayBuffer.isView(object)) {

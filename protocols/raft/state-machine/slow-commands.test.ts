@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { MemberUnderTest } from '../member.fixture.js';
+import { ANNOUNCEMENT } from './cluster-version.js';
 import { stateMachine } from './state-machine.js';
 
 /** A group of one whose log has `count` commands that are not committed yet. Each takes `commandMs`. */
@@ -59,4 +60,67 @@ it('a member warns of a command that blocks it for a second', () => {
   const { member } = groupWithCommands(1, 1200);
   member.sync();
   expect(member.driven.warnings).toEqual([expect.stringContaining('the command work blocked this member for 1200 ms')]);
+});
+
+describe('a scan that outlasts the election timeout', () => {
+  /** Returns a leader whose log ends with a scan, which is not committed yet, and a follower. */
+  function group() {
+    const members = {};
+    const machineOf = (role) =>
+      stateMachine({
+        init: () => ({ count: 0, items: [] }),
+        commands: {
+          load: (state) => void (state.items = Array.from({ length: 60_000 }, () => 1)),
+          scan(state) {
+            state.count++;
+            try {
+              for (const item of state.items) state.sum = item;
+              members[role].driven.nowUs += 900_000;
+            } catch {
+              state.count = NaN;
+            }
+          },
+        },
+      });
+    const leader = (members.leader = new MemberUnderTest(['n1', 'n2'], undefined, {}, false, machineOf('leader')));
+    members.follower = new MemberUnderTest(['n1', 'n2'], undefined, {}, false, machineOf('follower'));
+    leader.from('n2', { type: 'confirm-definition', signature: ANNOUNCEMENT });
+    leader.lead();
+    const accept = () => (leader.sync(), leader.accept('n2', leader.terms.length, leader.state.reads.round));
+    runUntil(leader, () => (accept(), leader.state.replica.machine.agreed !== null));
+    leader.ask(1, { type: 'propose', requestId: 'load', command: { name: 'load' } });
+    accept();
+    leader.ask(2, { type: 'propose', requestId: 'scan', command: { name: 'scan' } });
+    return { ...members, accept };
+  }
+
+  it('starts on the followers before it blocks the leader, takes effect once, and does not depose the leader', () => {
+    const { leader, accept } = group();
+    accept();
+    expect([leader.last('n2', 'append-entries').commit, countOf(leader)]).toEqual([leader.terms.length, 0]);
+    leader.advance(1);
+    leader.advance(100);
+    expect([countOf(leader), leader.state.role]).toEqual([1, 'leader']);
+    leader.advance(1000);
+    expect(leader.state.role).not.toBe('leader');
+  });
+
+  it('delays the election of a follower by as long as it took', () => {
+    const { leader, follower } = group();
+    const { term, log } = leader.state;
+    const { entries } = log;
+    follower.from('n2', {
+      type: 'append-entries',
+      term,
+      prevIndex: 0,
+      prevTerm: 0,
+      entries,
+      commit: entries.length,
+      round: 0,
+    });
+    follower.advance(800);
+    expect([countOf(follower), follower.state.role]).toEqual([1, 'follower']);
+    follower.advance(400);
+    expect(follower.state.role).toBe('candidate');
+  });
 });

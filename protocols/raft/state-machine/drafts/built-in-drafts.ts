@@ -1,4 +1,4 @@
-import { emptyObjectOf } from '../contents.js';
+import { emptyObjectOf, ownKeysOf } from '../contents.js';
 import { copyFields } from './copying.js';
 import type { Draft, ToState, Views } from './draft.js';
 import { KeyedOverlay, type Table } from './keyed-overlay.js';
@@ -16,15 +16,6 @@ const UNCLONEABLE = Symbol('a Map or Set of the state');
 
 /** Maps and Sets store -0 as 0. */
 const normalised = (key: unknown): unknown => (key === 0 ? 0 : key);
-
-/** Unlike `Iterator.prototype.map`, the result goes on after a `break`. */
-function mapped<Item>(keys: Iterator<unknown>, itemOf: (key: unknown) => Item): MapIterator<Item> {
-  const next = (): IteratorResult<Item> => {
-    const result = keys.next();
-    return result.done === true ? result : { value: itemOf(result.value), done: false };
-  };
-  return Iterator.from({ next }) as MapIterator<Item>;
-}
 
 class MapView extends Map<unknown, unknown> {
   static {
@@ -69,16 +60,16 @@ class MapView extends Map<unknown, unknown> {
     return this.#overlay.keys() as MapIterator<unknown>;
   }
   override values(): MapIterator<unknown> {
-    return mapped(this.keys(), (key) => this.get(key));
+    return this.#overlay.entries((_key, value) => value) as MapIterator<unknown>;
   }
   override entries(): MapIterator<[unknown, unknown]> {
-    return mapped(this.keys(), (key) => [key, this.get(key)]);
+    return this.#overlay.entries((key, value) => [key, value]) as MapIterator<[unknown, unknown]>;
   }
   override [Symbol.iterator](): MapIterator<[unknown, unknown]> {
     return this.entries();
   }
   override forEach(visit: Visit<this>, self?: unknown): void {
-    for (const key of this.keys()) visit.call(self, this.get(key), key, this);
+    for (const [key, value] of this.entries()) visit.call(self, value, key, this);
   }
   [INSPECT](): unknown {
     return new Map(this.entries());
@@ -149,7 +140,7 @@ class SetView extends Set<unknown> {
     return this.keys();
   }
   override entries(): SetIterator<[unknown, unknown]> {
-    return mapped(this.keys(), (value) => [value, value]);
+    return this.#overlay.entries((value) => [value, value]) as SetIterator<[unknown, unknown]>;
   }
   override [Symbol.iterator](): SetIterator<unknown> {
     return this.keys();
@@ -192,7 +183,7 @@ export function dateDraft(base: Date): Draft {
 function builtInDraft(base: object, view: object, contents: Pick<Draft, 'isChanged' | 'commit'>): Draft {
   if (!Object.isExtensible(base)) Object.preventExtensions(view);
   const hasOtherChanges = (): boolean =>
-    Object.isExtensible(view) !== Object.isExtensible(base) || Reflect.ownKeys(view).length > 0;
+    Object.isExtensible(view) !== Object.isExtensible(base) || ownKeysOf(view).length > 0;
   return {
     base,
     view,

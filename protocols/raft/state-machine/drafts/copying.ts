@@ -1,5 +1,6 @@
 import { setField } from '../../../../runtime/schema/set-field.js';
-import { bytesOf, CHECKED_FIELDS_MAX, emptyObjectOf, itemsIfDense, kindOf, lockOf, LOCKS } from '../contents.js';
+import { refuseKeptObject } from './draft.js';
+import { bytesOf, emptyObjectOf, itemsIfDense, kindOf, lockOf, LOCKS, ownKeysOf, Retired } from '../contents.js';
 
 type Convert = (value: unknown) => unknown;
 /** Returns the object that stands for a given one, or undefined to have it copied. */
@@ -13,8 +14,13 @@ export function deepCopy(value: unknown, replace: Replace = () => undefined): un
 /**
  * Calls `use` with a function that copies values deeply, and keeps shared objects and cycles across its calls. The copies
  * are complete when this function returns. Objects that cannot be stored are not copied.
+ * @param afterCopy Is called with each object that has been copied.
  */
-export function withCopies<Result>(replace: Replace, use: (copy: Convert) => Result): Result {
+export function withCopies<Result>(
+  replace: Replace,
+  use: (copy: Convert) => Result,
+  afterCopy?: (original: object) => void,
+): Result {
   const copies = new Map<object, object>();
   const copy: Convert = (value) => {
     if (typeof value !== 'object' || value === null) return value;
@@ -29,7 +35,10 @@ export function withCopies<Result>(replace: Replace, use: (copy: Convert) => Res
   };
   const result = use(copy);
   // The loop also visits the objects that it adds to the Map, so any depth works.
-  for (const [source, target] of copies) fill(source, target, copy);
+  for (const [source, target] of copies) {
+    fill(source, target, copy);
+    afterCopy?.(source);
+  }
   return result;
 }
 
@@ -37,9 +46,7 @@ function fill(source: object, target: object, copy: Convert): void {
   const items = Array.isArray(source) ? itemsIfDense(source) : undefined;
   if (items !== undefined || ArrayBuffer.isView(source)) {
     for (const item of items ?? []) (target as unknown[]).push(copy(item));
-    const lock = lockOf(source);
-    if (lock !== undefined) (LOCKS[lock] as Convert)(target);
-    return;
+    return copyLock(source, target);
   }
   if (target instanceof Map) for (const [key, value] of source as typeof target) target.set(copy(key), copy(value));
   else if (target instanceof Set) for (const value of source as typeof target) target.add(copy(value));
@@ -59,16 +66,49 @@ export function copyFields(source: object, target: object, convert: Convert): vo
 }
 
 function addFields(source: object, target: object, convert: Convert): void {
-  const keys = Reflect.ownKeys(source);
-  for (const key of keys) {
+  const isRetired = Retired.has(source);
+  for (const key of ownKeysOf(source)) {
     const field = Reflect.getOwnPropertyDescriptor(source, key) ?? {};
     if ('value' in field) field.value = convert(field.value);
-    if (field.enumerable !== true && keys.length > CHECKED_FIELDS_MAX && !Array.isArray(source))
-      throw new TypeError(`the state's hidden field ${String(key)} cannot be stored; use an ordinary field`);
+    if (isRetired && 'value' in field) Object.assign(field, { writable: true, configurable: field.enumerable });
     if (isOrdinary(field)) setField(target, key as string, field.value);
     else Reflect.defineProperty(target, key, field);
   }
-  if (!Object.isExtensible(source)) Object.preventExtensions(target);
+  if (isRetired) copyLock(source, target);
+  else if (!Object.isExtensible(source)) Object.preventExtensions(target);
+}
+
+function copyLock(source: object, target: object): void {
+  const lock = lockOf(source);
+  if (lock !== undefined) (LOCKS[lock] as Convert)(target);
+}
+
+/** Freezing does not stop the methods that change a Map, a Set or a Date. These prototypes do. */
+const READ_ONLY_PROTOTYPES: Readonly<Record<string, object>> = Object.freeze(
+  Object.fromEntries(
+    ['Map', 'Set', 'Date'].map((kind) => {
+      const prototype = Object.getPrototypeOf(emptyObjectOf(kind)) as object;
+      const writes = Object.getOwnPropertyNames(prototype).filter((name) => /^(set|add|delete|clear|getOr)/.test(name));
+      const refusals = Object.fromEntries(writes.map((name) => [name, { value: refuseKeptObject }]));
+      return [kind, Object.create(prototype, refusals) as object];
+    }),
+  ),
+);
+
+/**
+ * Freezes an object that only stood for an object of the state, because a later write to it would be lost. Its copies
+ * are not frozen, so a module's constant can be stored again. A typed array cannot be frozen.
+ */
+export function retire(object: object): void {
+  if (ArrayBuffer.isView(object) || Retired.has(object)) return;
+  const [lock, prototype] = [lockOf(object), READ_ONLY_PROTOTYPES[kindOf(object) ?? '']];
+  if (lock === 'Frozen') return;
+  try {
+    if (prototype !== undefined) Reflect.setPrototypeOf(object, prototype);
+    Object.freeze(new Retired(object, lock));
+  } catch {
+    // A proxy may refuse, and the command's writes are already in the state.
+  }
 }
 
 /** Whether an assignment would create a field with these attributes. */

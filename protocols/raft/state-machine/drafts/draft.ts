@@ -32,5 +32,11 @@ export interface Overlay<Key> {
   commit(toState: ToState): void;
 }
 
+export function refuseKeptObject(): never {
+  throw new TypeError(
+    'a command kept an object of the state, and it was changed after that command ended; get it from the state again',
+  );
+}
+
 /** Stands for a deleted entry among a draft's writes. */
 export const DELETED = Symbol('deleted');

@@ -7,6 +7,7 @@ export interface Table<Key> {
   set(key: Key, value: unknown): unknown;
   delete(key: Key): unknown;
   keys(): Iterator<Key>;
+  values?(): Iterator<unknown>;
   clear?(): void;
 }
 
@@ -20,6 +21,8 @@ export class KeyedOverlay<Key> implements Overlay<Key> {
   #isCleared = false;
   /** The base's keys, as far as any iterator has read them. The first `skipped` ones are deleted. */
   #listing: { readonly source: Iterator<Key>; readonly keys: Key[]; skipped: number } | undefined;
+  /** Likewise the base's values. In a large Map, looking each one up would take far longer. */
+  #listedValues: { readonly source: Iterator<unknown> | undefined; readonly values: unknown[] } | undefined;
 
   constructor(
     private readonly base: Table<Key>,
@@ -63,11 +66,25 @@ export class KeyedOverlay<Key> implements Overlay<Key> {
   }
 
   keys(): IteratorObject<Key> {
+    return this.#iterate((key) => key);
+  }
+
+  entries<Item>(itemOf: (key: Key, value: unknown) => Item): IteratorObject<Item> {
+    const { source, values } = (this.#listedValues ??= { source: this.base.values?.(), values: [] });
+    return this.#iterate((key, place) => {
+      if (source === undefined || place === undefined || this.#replaced?.has(key)) return itemOf(key, this.get(key));
+      while (values.length <= place) values.push(source.next().value);
+      return itemOf(key, this.views.viewOf(values[place]));
+    });
+  }
+
+  /** `place` is the key's position in the base, if it is there. */
+  #iterate<Item>(itemOf: (key: Key, place?: number) => Item): IteratorObject<Item> {
     const listing = (this.#listing ??= { source: this.base.keys(), keys: [], skipped: 0 });
     // Without `skipped`, a loop that evicts the oldest key would pass all evicted keys again each time.
     let place = listing.skipped;
     let added: Iterator<Key> | undefined;
-    const next = (): IteratorResult<Key> => {
+    const next = (): IteratorResult<Item> => {
       while (added === undefined && !this.#isCleared) {
         if (place === listing.keys.length) {
           const { done, value } = listing.source.next();
@@ -75,10 +92,11 @@ export class KeyedOverlay<Key> implements Overlay<Key> {
           listing.keys.push(this.views.viewOf(value) as Key);
         }
         const key = listing.keys[place++] as Key;
-        if (this.#replaced?.get(key) !== DELETED) return { value: key, done: false };
+        if (this.#replaced?.get(key) !== DELETED) return { value: itemOf(key, place - 1), done: false };
         if (place === listing.skipped + 1) listing.skipped++;
       }
-      return (added ??= this.#added?.keys() ?? [].values()).next();
+      const result = (added ??= this.#added?.keys() ?? [].values()).next();
+      return result.done === true ? result : { value: itemOf(result.value), done: false };
     };
     // A generator would end at a `break`, which a Map's iterator does not.
     return Iterator.from({ next });

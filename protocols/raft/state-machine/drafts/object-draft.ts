@@ -23,6 +23,9 @@ class FieldTable implements Table<PropertyKey> {
   }
 }
 
+/** A proxy returns its draft for this key. A Map from proxies to drafts would double the cost of a scan. */
+const DRAFT = Symbol('draft');
+
 /**
  * The draft of a plain object or an array, which is the handler of its proxy. An overlay holds ordinary reads and writes.
  * Anything else, such as `Object.freeze`, first turns the proxy's target into a shallow copy, and the engine does the rest.
@@ -30,21 +33,35 @@ class FieldTable implements Table<PropertyKey> {
 export class ObjectDraft implements Draft, ProxyHandler<object> {
   readonly view: object;
   readonly #target: object;
-  /** Undefined once the target is a copy. */
-  #overlay: Overlay<PropertyKey> | undefined;
+  #isCopy = false;
+  /** Most drafts are only read, and need no overlay. */
+  #createdOverlay: Overlay<PropertyKey> | undefined;
 
   constructor(
     readonly base: object,
     private readonly views: Views,
   ) {
-    const isArray = Array.isArray(base);
-    this.#target = isArray ? new ArrayTarget() : new ObjectTarget();
-    this.#overlay = isArray ? new ArrayOverlay(base, views) : new KeyedOverlay(new FieldTable(base as never), views);
+    this.#target = Array.isArray(base) ? new ArrayTarget() : new ObjectTarget();
     this.view = new Proxy(this.#target, this);
   }
 
+  /** Returns the object that `view` stands for, if it is the proxy of one of these views. */
+  static baseOf(view: object, views: Views): object | undefined {
+    const draft = (view as { readonly [DRAFT]?: ObjectDraft })[DRAFT];
+    return draft?.view === view && draft.views === views ? draft.base : undefined;
+  }
+
+  /** Undefined once the target is a copy. */
+  get #overlay(): Overlay<PropertyKey> | undefined {
+    if (this.#isCopy) return undefined;
+    const { base, views } = this;
+    return (this.#createdOverlay ??= Array.isArray(base)
+      ? new ArrayOverlay(base, views)
+      : new KeyedOverlay(new FieldTable(base as never), views));
+  }
+
   isChanged(): boolean {
-    return this.#overlay?.isChanged() ?? true;
+    return this.#isCopy || this.#createdOverlay?.isChanged() === true;
   }
 
   commit(toState: ToState): void {
@@ -54,10 +71,14 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
   }
 
   get(target: object, key: PropertyKey, receiver: unknown): unknown {
-    const overlay = this.#overlay;
-    if (overlay === undefined) return Reflect.get(target, key, receiver);
-    if (overlay.has(key)) return overlay.get(key);
-    if (overlay instanceof ArrayOverlay) {
+    if (key === DRAFT) return this;
+    if (this.#isCopy) return Reflect.get(target, key, receiver);
+    const { base } = this;
+    const overlay = this.#createdOverlay;
+    if (overlay === undefined && Object.hasOwn(base, key))
+      return this.views.viewOf((base as Record<PropertyKey, unknown>)[key]);
+    if (overlay?.has(key)) return overlay.get(key);
+    if (Array.isArray(base)) {
       // The built-in methods would pass every item through the proxy.
       if (key === 'splice') return (...args: unknown[]) => this.#splice(args);
       if (key === 'shift') return () => this.#splice([0, 1])[0];
@@ -70,6 +91,7 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
   }
 
   has(target: object, key: PropertyKey): boolean {
+    if (!this.isChanged()) return key in this.base;
     if (this.#overlay === undefined) return key in target;
     const prototype = this.getPrototypeOf();
     return this.#overlay.has(key) || (prototype !== null && key in prototype);
@@ -112,7 +134,7 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
   }
 
   getPrototypeOf(): object | null {
-    return Reflect.getPrototypeOf(this.#overlay === undefined ? this.#target : this.base);
+    return Reflect.getPrototypeOf(this.#isCopy ? this.#target : this.base);
   }
 
   setPrototypeOf(_target: object, prototype: object | null): boolean {
@@ -149,7 +171,7 @@ export class ObjectDraft implements Draft, ProxyHandler<object> {
     Reflect.setPrototypeOf(target, this.getPrototypeOf());
     for (const key of this.ownKeys(target)) Reflect.defineProperty(target, key, this.#fieldOf(overlay, key));
     if (!Object.isExtensible(this.base)) Object.preventExtensions(target);
-    this.#overlay = undefined;
+    this.#isCopy = true;
     return target;
   }
 

@@ -1,11 +1,14 @@
 import { bytesOf, kindOf } from '../contents.js';
 import { dateDraft, mapDraft, setDraft } from './built-in-drafts.js';
-import { deepCopy, withCopies } from './copying.js';
-import type { Draft, Views } from './draft.js';
+import { deepCopy, retire, withCopies } from './copying.js';
+import { refuseKeptObject, type Draft, type Views } from './draft.js';
 import { ObjectDraft } from './object-draft.js';
 
 /** Only `structuredClone` is used, which depends on nothing but its argument. */
 const HOST = globalThis as unknown as { structuredClone(value: unknown, options?: unknown): unknown };
+
+/** Interrupts a command that has used up its reads and writes. */
+export class TooManyAccesses extends Error {}
 
 /**
  * One run of a command. The command works on drafts, which are created as it reaches the objects of the state. So its
@@ -13,13 +16,26 @@ const HOST = globalThis as unknown as { structuredClone(value: unknown, options?
  */
 export class Transaction implements Views {
   readonly #drafts = new Map<object, Draft>();
+  /** The bases of the views that are not proxies. */
   readonly #bases = new Map<object, object>();
+  readonly #dates: object[] = [];
   /** Native code must be able to use a typed array, so the command gets the real one. These are the bytes that it had. */
-  readonly #savedBytes = new Map<ArrayBufferView, Uint8Array>();
+  #savedBytes: Map<ArrayBufferView, Uint8Array> | undefined;
   #isRunning = true;
 
-  /** @param beforeChange Is called before an object of the state may change. */
-  constructor(private readonly beforeChange: (object: object) => void) {}
+  /**
+   * @param beforeChange Is called before an object of the state may change.
+   * @param accessesLeft How many values the command may read and write.
+   */
+  constructor(
+    private readonly beforeChange: (object: object) => void,
+    private accessesLeft: number,
+  ) {}
+
+  /** If so, the command's outcome means nothing, even if it caught the exception. */
+  get wasInterrupted(): boolean {
+    return this.accessesLeft < 0;
+  }
 
   /** Calls `command` with a view of `state`. `structuredClone` refuses proxies, so meanwhile it gets copies of them. */
   run<Result>(state: unknown, command: (view: unknown) => Result): Result {
@@ -38,6 +54,7 @@ export class Transaction implements Views {
   }
 
   viewOf(value: unknown): unknown {
+    if (this.#isRunning) this.#countAccess();
     if (typeof value !== 'object' || value === null) return value;
     if (ArrayBuffer.isView(value)) return this.#saveBytes(value);
     const known = this.#drafts.get(value);
@@ -45,25 +62,23 @@ export class Transaction implements Views {
     const draft = this.#draftOf(value);
     if (draft === undefined) return value;
     this.#drafts.set(value, draft);
-    this.#bases.set(draft.view, value);
+    if (!(draft instanceof ObjectDraft)) this.#bases.set(draft.view, value);
     return draft.view;
   }
 
   baseOf(value: unknown): unknown {
-    return typeof value === 'object' && value !== null ? (this.#bases.get(value) ?? value) : value;
+    return typeof value === 'object' && value !== null ? (this.#baseOfView(value) ?? value) : value;
   }
 
   assertRunning(): void {
-    if (this.#isRunning) return;
-    throw new TypeError(
-      'a command kept an object of the state, and it was changed after that command ended; get it from the state again',
-    );
+    if (!this.#isRunning) refuseKeptObject();
+    this.#countAccess();
   }
 
   /** Makes the command's writes in the state. New objects are copied, so the state shares nothing with the command's module. */
   commit(): void {
     withCopies(
-      (object) => (this.#savedBytes.has(object as ArrayBufferView) ? object : this.#bases.get(object)),
+      (object) => (this.#savedBytes?.has(object as ArrayBufferView) ? object : this.#baseOfView(object)),
       (toState) => {
         for (const draft of this.#drafts.values()) {
           if (!draft.isChanged()) continue;
@@ -71,11 +86,22 @@ export class Transaction implements Views {
           draft.commit(toState);
         }
       },
+      retire,
     );
+    this.#dates.forEach(retire);
   }
 
   abort(): void {
-    for (const [view, bytes] of [...this.#savedBytes].reverse()) bytesOf(view).set(bytes);
+    for (const [view, bytes] of [...(this.#savedBytes ?? [])].reverse()) bytesOf(view).set(bytes);
+    this.#dates.forEach(retire);
+  }
+
+  #countAccess(): void {
+    if (--this.accessesLeft < 0) throw new TooManyAccesses('the command is long, so it starts again in the next turn');
+  }
+
+  #baseOfView(view: object): object | undefined {
+    return ObjectDraft.baseOf(view, this) ?? this.#bases.get(view);
   }
 
   /** Returns undefined for an object that cannot be stored. The next comparison or snapshot halts the member. */
@@ -83,11 +109,14 @@ export class Transaction implements Views {
     const kind = kindOf(base);
     if (kind === 'Map') return mapDraft(base as Map<unknown, unknown>, this);
     if (kind === 'Set') return setDraft(base as Set<unknown>, this);
-    if (kind === 'Date') return dateDraft(base as Date);
-    return kind === undefined ? undefined : new ObjectDraft(base, this);
+    if (kind !== 'Date') return kind === undefined ? undefined : new ObjectDraft(base, this);
+    const draft = dateDraft(base as Date);
+    this.#dates.push(draft.view);
+    return draft;
   }
 
   #saveBytes(view: ArrayBufferView): ArrayBufferView {
+    this.#savedBytes ??= new Map();
     if (this.#savedBytes.has(view)) return view;
     this.beforeChange(view);
     this.#savedBytes.set(view, bytesOf(view).slice());
