@@ -32,7 +32,10 @@ export function takeSnapshot(turn: RaftTurn, { inOneTurn = false } = {}): void {
   const head = { index: applied, term, prefixHash, configurationIndex: index, configuration };
   if (!inOneTurn && isLarge(turn)) return startBackgroundSnapshot(turn, head);
   const snapshot = unlessPostponed(turn, head, () => makeSnapshot(turn.machine, state.replica, head));
-  if (snapshot !== undefined) replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied) - 1));
+  if (snapshot === undefined) return;
+  // The simulator's standard faults use this point, so that a slightly lagging follower already needs the snapshot.
+  const keepEntries = turn.context.faultPoint('raft.keep-no-entries') ? 0 : state.parameters.keepEntries;
+  replaceLog(turn, snapshot, storedAt(state.log, snapshot, firstToKeep(turn, applied, keepEntries) - 1));
 }
 
 function isLarge({ state, machine }: RaftTurn): boolean {

@@ -31,10 +31,10 @@ export function withoutBase({ head, image, parts, partsAt = 0 }: StoredSnapshot)
   return parts === undefined ? { head, image } : { head, image, parts, partsAt };
 }
 
-export function firstToKeep(turn: RaftTurn, index: number): number {
-  const { log, parameters, peers, obsoleteIndex = 0 } = turn.state;
+export function firstToKeep(turn: RaftTurn, index: number, keepEntries = turn.state.parameters.keepEntries): number {
+  const { log, peers, obsoleteIndex = 0 } = turn.state;
   const bytesMax = peers.length === 0 ? BEHIND_BYTES_MAX_ALONE : BEHIND_BYTES_MAX;
-  const keptAfter = Math.max(index - parameters.keepEntries, lowestIndexWithin(log, bytesMax, index), obsoleteIndex);
+  const keptAfter = Math.max(index - keepEntries, lowestIndexWithin(log, bytesMax, index), obsoleteIndex);
   return Math.max(log.firstIndex, Math.min(keptAfter, sendingFrom(turn)) + 1);
 }
 
