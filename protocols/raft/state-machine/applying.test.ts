@@ -11,7 +11,7 @@ import {
 } from '../../../props/raft/random-commands.fixture.js';
 import { anyValue } from '../../../props/values.fixture.js';
 import { sized } from '../../../test-support/long-run.fixture.js';
-import { applyEntry } from './applying.js';
+import { applyEntry, unlessLong } from './applying.js';
 import { Transaction } from './drafts/transaction.js';
 import { fromGraph, readSlice, toGraph, valueOf } from './graph.js';
 import { newReplica } from './replica.js';
@@ -136,6 +136,18 @@ describe('a command', () => {
     const state = Object.seal([]);
     const isFrozen = (data) => apply(replicaWith(data), (array) => Object.isFrozen(array)).result;
     expect(isFrozen(fromGraph(toGraph(state, 'state')))).toEqual(isFrozen(state));
+  });
+
+  it.each([
+    ['a field', (state, value) => (state.object.a = value)],
+    ['an item', (state, value) => state.array.splice(1, 0, value)],
+    ['a member of a Set', (state, value) => state.set.add(value)],
+  ])('is long if it stores very many new values in %s', (_name, store) => {
+    const replica = replicaWith(firstState());
+    const storing = (length) => () =>
+      apply(replica, (state) => void store(state, { inside: new Map([[state, Array.from({ length }, () => 0)]]) }));
+    expect([unlessLong(replica, storing(60_000)), replica.data]).toEqual([undefined, firstState()]);
+    expect(unlessLong(replica, storing(1000))).toEqual({ result: {} });
   });
 
   it('can store a part of a typed array', () => {

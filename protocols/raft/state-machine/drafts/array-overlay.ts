@@ -64,6 +64,7 @@ export class ArrayOverlay implements Overlay<PropertyKey> {
   set(key: PropertyKey, value: unknown): void {
     if (key === 'length') return this.#resize(value as number);
     const index = indexOf(key);
+    this.views.noteWritten(value);
     this.#written.set(index + this.#offset, value);
     this.length = Math.max(this.length, index + 1);
   }
@@ -76,6 +77,7 @@ export class ArrayOverlay implements Overlay<PropertyKey> {
 
   /** Replaces `count` items, which must exist, from the index `from` on. It creates no drafts of the items that move. */
   replace(from: number, count: number, added: readonly unknown[]): void {
+    for (const value of added) this.views.noteWritten(value);
     if (from > 0) {
       this.#flush();
       return this.#runOnCopy((array, toState) => void array.splice(from, count, ...added.map(toState)));

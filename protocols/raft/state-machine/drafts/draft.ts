@@ -19,6 +19,8 @@ export interface Views {
   baseOf(value: unknown): unknown;
   /** Call this before a write. It throws once the command has ended, because the write would be lost. */
   assertRunning(): void;
+  /** Call this with each key and value that a write adds, because copying a new object takes time too. */
+  noteWritten(value: unknown): void;
 }
 
 /** The entries of an object as the command sees them: its writes, laid over the entries of the base. */

@@ -46,6 +46,8 @@ export class KeyedOverlay<Key> implements Overlay<Key> {
 
   set(key: Key, value: unknown): void {
     this.views.assertRunning();
+    this.views.noteWritten(key);
+    this.views.noteWritten(value);
     if (this.#isInBase(key)) (this.#replaced ??= new Map()).set(key, value);
     else (this.#added ??= new Map()).set(key, value);
   }

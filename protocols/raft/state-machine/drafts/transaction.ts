@@ -21,6 +21,8 @@ export class Transaction implements Views {
   readonly #dates: object[] = [];
   /** Native code must be able to use a typed array, so the command gets the real one. These are the bytes that it had. */
   #savedBytes: Map<ArrayBufferView, Uint8Array> | undefined;
+  /** The objects that the command has written, if its accesses are limited. */
+  #written: Set<object> | undefined;
   #isRunning = true;
 
   /**
@@ -45,7 +47,9 @@ export class Transaction implements Views {
     const keepBytes = (object: object): object | undefined => (ArrayBuffer.isView(object) ? object : undefined);
     HOST.structuredClone = (value, options) => structuredClone(deepCopy(value, keepBytes), options);
     try {
-      return command(this.viewOf(state));
+      const result = command(this.viewOf(state));
+      this.#countNewValues();
+      return result;
     } finally {
       HOST.structuredClone = structuredClone;
       this.#isRunning = false;
@@ -75,6 +79,11 @@ export class Transaction implements Views {
     this.#countAccess();
   }
 
+  noteWritten(value: unknown): void {
+    if (typeof value === 'object' && value !== null && this.accessesLeft !== Infinity)
+      (this.#written ??= new Set()).add(value);
+  }
+
   /** Makes the command's writes in the state. New objects are copied, so the state shares nothing with the command's module. */
   commit(): void {
     withCopies(
@@ -100,6 +109,23 @@ export class Transaction implements Views {
     if (--this.accessesLeft < 0) throw new TooManyAccesses('the command is long, so it starts again in the next turn');
   }
 
+  /** Each value that `commit` will copy counts as an access. The loop also visits the objects that it finds. */
+  #countNewValues(): void {
+    for (const object of this.#written ?? []) {
+      if (ArrayBuffer.isView(object) || this.#baseOfView(object) !== undefined) continue;
+      const lists =
+        object instanceof Map
+          ? [object.keys(), object.values()]
+          : [object instanceof Set ? object : fieldValuesOf(object)];
+      for (const list of lists) {
+        for (const value of list) {
+          if (--this.accessesLeft < 0) return;
+          this.noteWritten(value);
+        }
+      }
+    }
+  }
+
   #baseOfView(view: object): object | undefined {
     return ObjectDraft.baseOf(view, this) ?? this.#bases.get(view);
   }
@@ -122,4 +148,10 @@ export class Transaction implements Views {
     this.#savedBytes.set(view, bytesOf(view).slice());
     return view;
   }
+}
+
+/** It calls no getter, because only the leader counts. */
+function fieldValuesOf(object: object): readonly unknown[] {
+  if (Array.isArray(object)) return object;
+  return Object.keys(object).map((key): unknown => Object.getOwnPropertyDescriptor(object, key)?.value);
 }
