@@ -153,7 +153,7 @@ describe('a leader with a stalled disk', () => {
 
   it('also steps down if the pending write records a disk id', () => {
     const member = new MemberUnderTest().lead();
-    member.from('n4', { type: 'introduce', disk: 'of n4' });
+    member.from('n3', { type: 'introduce', disk: 'of n3' });
     for (let i = 0; i < 12; i++) {
       member.advance(20);
       for (const peer of ['n2', 'n3']) member.accept(peer, 1);

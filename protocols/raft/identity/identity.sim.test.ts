@@ -210,12 +210,24 @@ describe('a member with an empty disk', () => {
 
 describe('a member that receives a disk id', () => {
   it('records ids of up to 64 characters for up to 1000 members', () => {
-    const member = new BlankMember(FIVE);
+    const earlier = Object.fromEntries(Array.from({ length: 999 }, (_, n) => [`m${n}`, 'x']));
+    const member = new BlankMember(FIVE, { acquaintances: earlier });
     member.from('n2', { type: 'introduce', disk: 'x'.repeat(65) });
-    for (let n = 1; n <= 1001; n++) member.from(`m${n}`, { type: 'introduce', disk: 'x'.repeat(64) });
+    for (const node of ['n3', 'n4']) member.from(node, { type: 'introduce', disk: 'x'.repeat(64) });
     const { acquaintances } = member.state.identity;
-    expect([acquaintances.size, acquaintances.has('m1000'), acquaintances.has('n2')]).toEqual([1000, true, false]);
-    expect(member.sentTo('m1001', 'introduced')).toEqual([]);
+    expect([acquaintances.size, acquaintances.has('n3'), acquaintances.has('n2')]).toEqual([1000, true, false]);
+    expect(member.sentTo('n4', 'introduced')).toEqual([]);
+  });
+
+  it('confirms a node outside its configuration only while it campaigns', () => {
+    const cells = { 'hard-state': { term: 1, votedFor: '' }, disk: { disk: 'own', isKnown: true } };
+    const member = new BlankMember(FIVE, cells);
+    member.from('n2', { type: 'append-entries', term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 0 });
+    member.from('n6', { type: 'introduce', disk: 'new' });
+    expect(member.sentTo('n6', 'introduced')).toEqual([]);
+    member.from('n2', { type: 'timeout-now', term: 1 });
+    member.from('n6', { type: 'introduce', disk: 'new' });
+    expect(member.sentTo('n6', 'introduced')).toEqual([{ type: 'introduced', disk: 'new' }]);
   });
 
   it('records the first id for each node and replies once that is durable', () => {
@@ -241,6 +253,9 @@ describe('a member that receives a disk id', () => {
     member.from('n2', { type: 'introduce', disk: '17-4' });
     member.from('n3', { type: 'introduce', disk: 'other/2' });
     member.from('n4', { type: 'introduce', disk: 'backup/3' });
+    const configuration = { ...member.state.configuration, learners: ['n6'] };
+    const entries = [{ term: 1, requestId: '', command: null, configuration }];
+    member.from('n4', { type: 'append-entries', term: 1, prevIndex: 0, prevTerm: 0, entries, commit: 0, round: 0 });
     member.from('n6', { type: 'introduce', disk: '18-5' });
     const known = ['n2', 'n3', 'n4', 'n6'].map((node) => member.sentTo(node, 'introduced').map(({ disk }) => disk));
     expect(known).toEqual([[''], [''], ['backup/3'], ['18-5']]);

@@ -132,7 +132,7 @@ export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>
   const { acquaintances } = state.identity;
   if (startedEmptyUnlike(state, node, disk)) return meetOrigin(turn, node);
   if (!acquaintances.has(node)) {
-    if (awaitsWitnesses(state)) return;
+    if (awaitsWitnesses(state) || !mayConfirm(state, node)) return;
     if (isOfOtherOrigin(state, node, disk)) {
       return context.send(memberAddress(state, node), { type: 'introduced', disk: '' });
     }
@@ -143,6 +143,15 @@ export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>
     observeRaft(context, { type: 'raft-disk-noted', member: node, disk });
   }
   context.send(memberAddress(state, node), { type: 'introduced', disk: acquaintances.get(node) ?? disk });
+}
+
+/**
+ * Only a member's disk is confirmed. Any other node may have been started with a longer `members`, and would then found a
+ * second group. A candidate makes an exception, because it may lack the entry that adds a voter whom the election needs.
+ */
+function mayConfirm({ parameters, peers, role, term }: RaftState, node: NodeId): boolean {
+  const isCampaigning = (role === 'pre-candidate' || role === 'candidate') && term > 0 && peers.length > 0;
+  return peers.includes(node) || parameters.members.includes(node) || isCampaigning;
 }
 
 /**
