@@ -1,8 +1,4 @@
-/**
- * SWIM and Lifeguard membership, versioned registers, and the coordinator built on them.
- *
- * @module orrery/gossip
- */
+// SWIM and Lifeguard membership, versioned registers, and the coordinator built on them.
 export { gossipCoordinator } from './coordinator.js';
 export type {
   CoordinationObservation,
@@ -11,7 +7,7 @@ export type {
   RegisterObservation,
   StandingObservation,
 } from '../../runtime/observations/gossip.js';
-export { membershipActor, membershipSpec } from './membership/actor.js';
+export { membershipActor, membershipSpec, type MembershipSettings } from './membership/actor.js';
 export { MEMBERSHIP_ACTOR } from './membership/sending.js';
 export { leaveAnswers, membershipMessages, viewMessages, type LeaveAnswer, type View } from './membership/messages.js';
 export type { Member, MembershipParams, MembershipState } from './membership/state.js';

@@ -1,5 +1,7 @@
 import { actor, type ActorSpec } from '../../../runtime/actor/actor.js';
+import { isNodeId } from '../../../runtime/actor/address.js';
 import { observe } from '../observations.js';
+import { gossipOptions, type GossipOptions } from '../options.js';
 import { announceSelf, onSuspicionDue } from './rumours.js';
 import { startPeriodicTimers, onLeave, onLeaveBroadcast, onRejoin } from './leaving.js';
 import { membershipMessages, type MembershipMessage } from './messages.js';
@@ -53,6 +55,8 @@ function fromSelf<M extends MembershipMessage>(handle: Handler<M>): Handler<M> {
 export const membershipActor = actor(membershipMessages, {
   init: (params: MembershipParams): MembershipState => newMembership(params),
   start(context, state) {
+    if (state.node !== context.node)
+      throw new Error(`the gossip member was made for the node ${state.node}, but this node is ${context.node}`);
     state.incarnation = firstIncarnationOf(context.incarnation);
     // A late ack from before a restart must not match a new probe.
     state.sequence = state.incarnation;
@@ -88,7 +92,13 @@ export const membershipActor = actor(membershipMessages, {
   },
 });
 
-/** Returns the spec of a node's membership actor. */
-export function membershipSpec(params: MembershipParams): ActorSpec {
+/** The argument of `membershipSpec`. Omitted options have their defaults. */
+export type MembershipSettings = Omit<MembershipParams, 'options'> & { readonly options?: Partial<GossipOptions> };
+
+/** Returns the spec of a node's membership actor. Throws if a seed or an option is invalid. */
+export function membershipSpec({ node, seeds, options }: MembershipSettings): ActorSpec {
+  if (!Array.isArray(seeds) || !seeds.every((seed) => typeof seed === 'string' && isNodeId(seed)))
+    throw new TypeError(`membershipSpec: seeds must be an array of node ids, got ${JSON.stringify(seeds)}`);
+  const params: MembershipParams = { node, seeds, options: gossipOptions(options ?? null) };
   return { name: MEMBERSHIP_ACTOR, definition: membershipActor, params };
 }

@@ -4,7 +4,7 @@ import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import type { Coordinator, CoordinatorCluster } from '../../coordinator/index.js';
 import { handOver, raftMember, type RaftParameters } from '../../raft/index.js';
-import { leaseCoordinator, type LeaseCoordinatorOptions } from '../coordinator.js';
+import { leaseCoordinator, leaseOptions } from '../coordinator.js';
 import { LEASE_STORE_ACTOR } from '../messages.js';
 import { replicatedLeaseStore } from './machine.js';
 import { replicatedLeaseServer } from './server.js';
@@ -35,7 +35,7 @@ export const replicatedLeaseCoordinator: Coordinator = Object.freeze({
 
 function storeActors({ stores }: CoordinatorCluster, options: Plain): readonly ActorSpec[] {
   assert(stores.length > 0, 'a replicated lease store needs its nodes; name 3 or 5 in `stores`');
-  const { store } = (options ?? {}) as LeaseCoordinatorOptions;
+  const { store } = leaseOptions(options);
   const { raft = {}, maxStateBytes, ...given } = (store ?? {}) as ReplicatedStoreOptions;
   const limits = (given.limits ?? replicaDefaults.limits) as ReplicaOptions['limits'];
   const size = maxStateBytes === undefined ? {} : { maxStateBytes };

@@ -44,7 +44,15 @@ import {
  */
 export const replicatedLeaseServer: Actor<ReplicaServer, ServerMessage, Plain> = actor(serverMessages, {
   init: (params: Plain) => newReplicaServer({ ...replicaDefaults, ...(params as ReplicaOptions) }),
-  recover: (_durable, params: Plain) => newReplicaServer({ ...replicaDefaults, ...(params as ReplicaOptions) }),
+  recover({ log, snapshot }, params: Plain) {
+    // An empty store would give out the same locks and fencing tokens again.
+    if (log.entries.length > 0 || snapshot !== undefined)
+      throw new Error(
+        'this node holds the data of a single lease store, which a replicated store cannot take over; ' +
+          'run it with leaseCoordinator and one node in `stores`, or start a new store on an empty data directory',
+      );
+    return newReplicaServer({ ...replicaDefaults, ...(params as ReplicaOptions) });
+  },
   start: (context) => context.send(raftAddress(context), { type: 'subscribe' }),
   on: {
     'store-execute': onExecute,

@@ -23,7 +23,7 @@ const SHARED_PACKAGES = {
   'orrery/raft': '../../../protocols/node/raft/index.js',
   'orrery/lease': '../../../protocols/lease/index.js',
   'orrery/lease-replicated': '../../../protocols/lease/replicated/index.js',
-  'orrery/gossip': '../../../protocols/gossip/index.js',
+  'orrery/gossip': '../../../protocols/node/gossip/index.js',
   'orrery/scheduler': '../../../scheduler/index.js',
 };
 
