@@ -117,6 +117,14 @@ it.skipIf(!hasRelease)('a mixed group keeps the old rule until its last member i
   }
   expect([...seen]).toEqual(expect.arrayContaining(['old raft-snapshot-installed', 'new raft-snapshot-installed']));
 
+  // The old member would refuse a node that is not in its `peers`.
+  await expect(running.n1.group.addMember('n4', '127.0.0.1:1', { timeoutMs: 100 })).rejects.toMatchObject({
+    message: expect.stringContaining('a member of release 0.5.0'),
+    mayHaveHappened: false,
+  });
+  expect(Object.keys(running.n1.node.peers)).toEqual(['n2', 'n3']);
+  await running.n1.group.addMember('n3', PATIENT);
+
   await running.n3.node.stop();
   await start('n3', 'new');
   await expect.poll(() => group.hasVersion15('n3')).toBe(true);

@@ -24,5 +24,5 @@ export { NodeSetupError } from './setup-error.js';
 export { startNode } from './start-node.js';
 export type { DropReason, TransportCounters, TransportEvent } from './transport/events.js';
 export { DEFAULT_LIMITS, type TransportLimits } from './transport/limits.js';
-export type { Endpoint } from './transport/outgoing-link.js';
+export type { Endpoint } from './transport/peer-table.js';
 export { findInsecurity, type TlsOptions } from './transport/security.js';

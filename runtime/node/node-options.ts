@@ -6,7 +6,7 @@ import type { DeadLetterEvent } from './dead-letter-notices.js';
 import type { RecordingEnded, RecordingOptions } from './recording/recorder.js';
 import type { TransportEvent } from './transport/events.js';
 import type { TransportLimits } from './transport/limits.js';
-import type { Endpoint } from './transport/outgoing-link.js';
+import type { Endpoint } from './transport/peer-table.js';
 import type { TlsOptions } from './transport/security.js';
 
 /** Options for `startNode`. */
@@ -19,7 +19,10 @@ export interface NodeOptions {
   readonly actors: readonly ActorSpec[];
   /** The host and port to listen on. Use port 0 to get a free port. */
   readonly listen: Endpoint;
-  /** The address of every other node in the cluster, by node id. Connections from any other node are refused. */
+  /**
+   * The addresses of the other nodes, by node id. A Raft group adds those that were passed to `addMember`. Connections
+   * from any other node are refused.
+   */
   readonly peers: Readonly<Record<NodeId, Endpoint>>;
   /**
    * The directory for the write-ahead log, the observation journal and the lock. It is created if needed. Each node

@@ -20,11 +20,11 @@ export interface RunningNode {
   readonly version: number;
   /** Counts of messages and bytes sent, received and dropped since the node started. */
   readonly transport: TransportCounters;
-  /** The current peers. */
+  /** The current peers, including those whose addresses a Raft group has learned from `addMember`. */
   readonly peers: NodeOptions['peers'];
   /**
-   * Replaces the peers of the running node. Throws NodeSetupError, and changes nothing, if an address requires TLS but
-   * TLS is not configured.
+   * Replaces the option `peers` of the running node. The addresses from `addMember` stay. Throws NodeSetupError, and
+   * changes nothing, if an address requires TLS but TLS is not configured.
    */
   setPeers(peers: NodeOptions['peers']): void;
   /** Whether the connection to a peer is established. While there is no connection, messages to the peer are queued. */

@@ -6,6 +6,7 @@ import type { NodeId } from '../actor/address.js';
 import type { DeadLetterReason } from '../actor/dead-letter.js';
 import { deployedNode, type Deployment, type NodeEntrance } from '../actor/deployed-node.js';
 import type { Envelope } from '../actor/envelope.js';
+import type { ObservedRecord } from '../actor/observation.js';
 import type { NodePorts } from '../ports.js';
 import { messageOfThrown, type Message } from '../schema/data.js';
 import { createCalendar } from './calendar.js';
@@ -39,6 +40,7 @@ import { FIRST_VERSION, StoredVersion } from './stored-version.js';
 import { SystemTimers } from './timers.js';
 import type { TransportCounters } from './transport/events.js';
 import type { Identity } from './transport/handshake.js';
+import type { PeerTable, WithPeerTable } from './transport/peer-table.js';
 import type { TlsOptions } from './transport/security.js';
 import { TcpTransport } from './transport/tcp-transport.js';
 import { workPort } from './work.js';
@@ -90,7 +92,7 @@ async function releaseAll(releases: Release[]): Promise<void> {
 
 const STOP_POLL_MS = 5;
 
-class NodeHost implements RunningNode {
+class NodeHost implements RunningNode, WithPeerTable {
   readonly node: NodeId;
   readonly #actorNode: ActorNode;
   /** The actor node itself, or its recorder if recording is on. */
@@ -168,7 +170,7 @@ class NodeHost implements RunningNode {
       }),
       calendar,
       random,
-      observe: (record) => this.#journal.record(record),
+      observe: (record) => this.#observed(record),
       diagnose: (failure) => this.#failed(failure),
       warn: (warning) => this.#report({ type: 'actor-warning', ...warning }),
       deadLetter: (letter) => {
@@ -198,6 +200,11 @@ class NodeHost implements RunningNode {
     this.#causeOfHalt = ` (${messageOfThrown(failure.error)})`;
     queueMicrotask(() => (this.#causeOfHalt = ''));
     this.#report({ type: 'actor-failed', ...failure });
+  }
+
+  #observed(record: ObservedRecord): void {
+    this.#journal.record(record);
+    if (this.peerTable.learn(record, (event) => this.#report(event))) this.#transport.followPeerTable();
   }
 
   #report(event: NodeEvent): void {
@@ -265,6 +272,10 @@ class NodeHost implements RunningNode {
 
   get peers(): NodeOptions['peers'] {
     return this.#transport.peers;
+  }
+
+  get peerTable(): PeerTable {
+    return this.#transport.peerTable;
   }
 
   setPeers(peers: NodeOptions['peers']): void {

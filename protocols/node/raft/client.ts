@@ -9,10 +9,12 @@ import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
+import type { Endpoint } from '../../../runtime/node/transport/peer-table.js';
 import { InFlightLimit } from '../../../runtime/node/requests/in-flight-limit.js';
 import { checkOptions, REQUEST_OPTIONS } from '../../../runtime/node/requests/options.js';
 import { retry, retryRead, withoutEffect, type AttemptOptions } from '../../../runtime/node/requests/retry.js';
 import { writeOnce, type Write } from '../write-once.js';
+import { checkNewPeer, endpointOf, isAddress, isLearnedPeer, listAddress } from './member-address.js';
 import { streamNotices } from './notices.js';
 
 /** The options of a command. */
@@ -50,9 +52,12 @@ export interface GroupMethods<Notice> {
    */
   notices(options?: Pick<RequestOptions, 'signal'>): AsyncIterableIterator<Notice>;
   /**
-   * Adds a running node as a learner, and makes it a voter once it has caught up. The node must be in every member's
-   * `peers`. If the call times out, repeat it.
+   * Adds a running node as a learner, and makes it a voter once it has caught up. The group gives all its members the
+   * `address`, such as `10.0.0.4:7100`, and stores it. For a member that has moved, the call changes its address.
+   * If the call times out, repeat it.
    */
+  addMember(node: string, address: string | Endpoint, options?: RequestOptions): Promise<void>;
+  /** Adds a running node that is already a peer of every member. */
   addMember(node: string, options?: RequestOptions): Promise<void>;
   /** Removes a voter or learner, which may be down. Waits while the other voters would have no quorum. */
   removeMember(node: string, options?: RequestOptions): Promise<void>;
@@ -99,7 +104,10 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
   const group: GroupMethods<unknown> = {
     status: () => member.status(),
     notices: (options) => streamNotices(node, name, options?.signal),
-    addMember: (added, options = {}) => member.add(added, options),
+    addMember: async (added: string, second?: string | Endpoint | RequestOptions, third?: RequestOptions) =>
+      isAddress(second) || third !== undefined
+        ? member.add(added, endpointOf(second), third ?? {})
+        : member.add(added, undefined, second ?? {}),
     removeMember: (removed, options = {}) => member.remove(removed, options),
   };
   return {
@@ -165,13 +173,21 @@ class Member {
   }
 
   /** Takes at least two attempts of `retry`: one adds a learner, and a later one promotes it when it has caught up. */
-  async add(added: string, options: RequestOptions): Promise<void> {
+  async add(added: string, address: Endpoint | undefined, options: RequestOptions): Promise<void> {
     checkOptions('addMember', options, REQUEST_OPTIONS);
-    if (!this.#isKnown(added)) throw invalid(`${added} is not a peer; add its address on every node, with setPeers()`);
-    await retry(`addMember(${added})`, options, async (attempt) => {
+    if (address !== undefined) checkNewPeer(this.node, added, address);
+    else if (!this.#isKnown(added))
+      throw invalid(`${added} is not a peer; pass its address, as in addMember(id, address)`);
+    // Another group may have learned the address, and would drop it when the node leaves that group.
+    const isListed = address !== undefined || isLearnedPeer(this.node, added);
+    await retry(`addMember(${added})`, options, async (attempt, mayHaveHappened) => {
+      if (isListed) await listAddress(this.node, this.actor, added, address, attempt);
+      // The address stays, even if the rest of the call fails.
+      if (isListed && !mayHaveHappened) throw new RequestError('unavailable', `only the address is stored`, true);
       const { voters, learners } = await this.#currentStatus(attempt);
       const isMember = voters.includes(added) || learners.includes(added);
-      if (!isMember) await this.#checkFounders(added, attempt);
+      // The reply also shows that a changed address is right.
+      if (!isMember || (address !== undefined && added !== this.node.node)) await this.#checkFounders(added, attempt);
       await this.#change(isMember ? 'add-voter' : 'add-learner', added, attempt);
       if (!isMember) throw new RequestError('unavailable', `${added} is a learner, and is catching up`, true);
     });
@@ -189,6 +205,8 @@ class Member {
       if (mayHaveHappened && removed === node.node && !this.#isMember()) return;
       const { voters, learners } = await this.#currentStatus(attempt);
       if (![...voters, ...learners].includes(removed)) {
+        // Any change of the configuration makes the group forget a node that has failed to join.
+        if (isLearnedPeer(node, removed)) return this.#change('remove', removed, attempt);
         // It was removed already, unless the name is a typo.
         if (mayHaveHappened || this.#isKnown(removed)) return;
         throw invalid(`${removed} is not a member; the members are ${[...voters, ...learners].join(', ')}`);

@@ -1,3 +1,4 @@
+import { withAddresses } from '../configuration/addresses.js';
 import { EXTENSION, type MemberExtension } from '../raft.js';
 import type { AnyStateMachine, StateMachine } from '../machine.js';
 import { DESCRIBE, INPUT_OF } from '../machine-calls.js';
@@ -45,7 +46,7 @@ export function stateMachine<
   const extension: MemberExtension = {
     // Followers serve notices, so they must not wait for the next heartbeat to learn of a commit.
     defaults: { announceCommit: true },
-    extend: (raft) => extendMember(raft, machine, given),
+    extend: (raft) => withAddresses(extendMember(raft, machine, given), machine),
   };
   const { commands, queries = {} as Q } = definition;
   return Object.assign(machine, {

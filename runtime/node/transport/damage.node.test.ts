@@ -4,7 +4,7 @@ import { freePort } from '../../../test-support/free-port.js';
 import type { Envelope } from '../../actor/envelope.js';
 import { randomStream } from '../../random.js';
 import type { TransportEvent } from './events.js';
-import type { Endpoint } from './outgoing-link.js';
+import type { Endpoint } from './peer-table.js';
 import { TcpTransport } from './tcp-transport.js';
 
 // Checks that the real transport behaves as the simulator's `corrupt` fault assumes. See docs/decisions.

@@ -6,7 +6,7 @@ import type { TransportEvent } from './events.js';
 import { encodeFrame, FRAME, FrameReader, MAGIC } from './frame.js';
 import { validateIntroduction, PROTOCOL_VERSION, type Identity, type Introduction } from './handshake.js';
 import type { TransportLimits } from './limits.js';
-import type { Endpoint } from './outgoing-link.js';
+import type { Endpoint } from './peer-table.js';
 import { TcpTransport } from './tcp-transport.js';
 
 const HOST = '127.0.0.1';

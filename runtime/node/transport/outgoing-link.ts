@@ -2,6 +2,7 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { NodeId } from '../../actor/address.js';
 import type { Envelope } from '../../actor/envelope.js';
+import { required } from '../../assert.js';
 import type { Random } from '../../ports.js';
 import { clearTimeout, nextTick, performance, setTimeout } from '../real-time.js';
 import type { PlainCodec } from './codec.js';
@@ -19,14 +20,9 @@ import {
   type Identity,
 } from './handshake.js';
 import type { TransportLimits } from './limits.js';
+import { isSameEndpoint, type Endpoint } from './peer-table.js';
 import type { TlsOptions } from './security.js';
 import { SendQueue } from './send-queue.js';
-
-/** A host name or IP address, and a port. */
-export interface Endpoint {
-  readonly host: string;
-  readonly port: number;
-}
 
 /** The settings and callbacks that all connections of a transport share. */
 export interface TransportSetting {
@@ -67,16 +63,38 @@ export class OutgoingLink {
   /** The schema version that this node offered in the current connection's hello. */
   #offeredSchema = 0;
   #peerCondition = '';
-  #lastFailure = '';
+  /** The last failure at each address, so that it is reported only once. */
+  readonly #lastFailures = new Map<string, string>();
+  #endpoint: Endpoint;
+  /** Whether the last attempt ended without a connection. The next one then tries the peer's next address. */
+  #hasFailed = false;
 
   constructor(
     private readonly setting: TransportSetting,
     readonly peer: NodeId,
-    readonly endpoint: Endpoint,
+    private endpoints: readonly Endpoint[],
   ) {
     const { limits } = setting;
     this.#queue = new SendQueue(limits.maxQueuedMessages, limits.maxQueuedBytes);
     this.#backoffMs = limits.minBackoffMs;
+    this.#endpoint = this.#endpointAt(0);
+  }
+
+  /** The address of the connection, or the preferred address while there is none. */
+  get endpoint(): Endpoint {
+    return this.#isOpen ? this.#endpoint : this.#endpointAt(0);
+  }
+
+  /** Takes the peer's new addresses. Returns false if they lack the address in use, so that a new link is needed. */
+  adopt(endpoints: readonly Endpoint[]): boolean {
+    const usable = this.#isOpen ? endpoints : endpoints.slice(0, 1);
+    if (!usable.some((endpoint) => isSameEndpoint(endpoint, this.endpoint))) return false;
+    this.endpoints = endpoints;
+    return true;
+  }
+
+  #endpointAt(place: number): Endpoint {
+    return required(this.endpoints[place % this.endpoints.length], 'an address of the peer');
   }
 
   get isConnected(): boolean {
@@ -113,6 +131,9 @@ export class OutgoingLink {
 
   dial(): void {
     if (this.#isClosed) return;
+    const place = this.endpoints.findIndex((endpoint) => isSameEndpoint(endpoint, this.#endpoint));
+    if (this.#hasFailed || place < 0) this.#endpoint = this.#endpointAt(place + 1);
+    this.#hasFailed = true;
     const socket = this.#openSocket();
     this.#dialling = socket;
     const failed = (error: Error): void => {
@@ -161,7 +182,7 @@ export class OutgoingLink {
   }
 
   #openSocket(): Socket {
-    const { host, port } = this.endpoint;
+    const { host, port } = this.#endpoint;
     const { tls } = this.setting;
     if (tls === undefined) return connectTcp({ host, port });
     // The peer is authenticated by its certificate and the handshake, not by its host name.
@@ -215,7 +236,8 @@ export class OutgoingLink {
     this.#isOpen = true;
     this.#isRenewing = false;
     this.#backoffMs = this.setting.limits.minBackoffMs;
-    this.#lastFailure = '';
+    this.#hasFailed = false;
+    this.#lastFailures.clear();
     connection.establish(true);
     this.setting.event({ type: 'peer-connected', peer: this.peer, peerIncarnation, remote: connection.remote });
     const tooOld = this.#queue.dropOlderThan(performance.now() - this.setting.limits.maxQueuedMs);
@@ -308,9 +330,10 @@ export class OutgoingLink {
 
   #reportFailure(event: Extract<TransportEvent, { type: 'peer-unreachable' | 'refused-by-peer' }>): void {
     this.#isRenewing = false;
+    const address = `${this.#endpoint.host}:${this.#endpoint.port}`;
     const problem = `${event.type} ${event.reason}`;
-    if (this.#isClosed || problem === this.#lastFailure) return;
-    this.#lastFailure = problem;
+    if (this.#isClosed || problem === this.#lastFailures.get(address)) return;
+    this.#lastFailures.set(address, problem);
     this.setting.event(event);
   }
 }

@@ -9,7 +9,7 @@ import type { TransportEvent } from './events.js';
 import { encodeFrame, FRAME, HEAD_BYTES, MAGIC } from './frame.js';
 import { PROTOCOL_VERSION } from './handshake.js';
 import type { TransportLimits } from './limits.js';
-import type { Endpoint } from './outgoing-link.js';
+import type { Endpoint } from './peer-table.js';
 import { dialRaw, introduction, refusalIn, type RawPeer } from './raw-peer.fixture.js';
 import { TcpTransport } from './tcp-transport.js';
 

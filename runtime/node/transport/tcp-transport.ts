@@ -11,8 +11,9 @@ import { Counters, type DropReason, type TransportCounters, type TransportEvent 
 import { refusal, type Identity, type Introduction, type Refusal } from './handshake.js';
 import { IncomingConnection, type AcceptorRules } from './incoming-connection.js';
 import { DEFAULT_LIMITS, type TransportLimits } from './limits.js';
-import { OutgoingLink, type Endpoint, type TransportSetting } from './outgoing-link.js';
-import { findInsecurity, type TlsOptions } from './security.js';
+import { OutgoingLink, type TransportSetting } from './outgoing-link.js';
+import { PeerTable, type Endpoint } from './peer-table.js';
+import type { TlsOptions } from './security.js';
 
 export interface TcpTransportOptions {
   readonly identity: Identity;
@@ -49,6 +50,7 @@ const UNKNOWN_PEERS_NAMED = 64;
  * connections that its peers opened. Messages on one connection arrive in order and at most once.
  */
 export class TcpTransport implements Network, AcceptorRules {
+  readonly peerTable: PeerTable;
   readonly #links = new Map<NodeId, OutgoingLink>();
   /** All accepted sockets, including those whose TLS handshake is in progress. */
   readonly #sockets = new Set<Socket>();
@@ -76,6 +78,7 @@ export class TcpTransport implements Network, AcceptorRules {
       random: options.random,
       event: (event) => options.event?.(event),
     };
+    this.peerTable = new PeerTable(options.identity.node, options);
     this.setPeers(peers);
   }
 
@@ -84,25 +87,28 @@ export class TcpTransport implements Network, AcceptorRules {
   }
 
   /**
-   * Replaces the set of peers. Connections to peers with an unchanged address stay open. Throws NodeSetupError, and
+   * Replaces the configured peers. Connections to peers with an unchanged address stay open. Throws NodeSetupError, and
    * changes nothing, if an address requires TLS but TLS is not configured.
    */
   setPeers(peers: Readonly<Record<NodeId, Endpoint>>): void {
-    const { identity, listen, tls, allowPlaintext = false } = this.options;
-    const wanted = new Map(Object.entries(peers));
-    const hosts = [listen, ...wanted.values()].map(({ host }) => host);
-    const insecurity = findInsecurity(hosts, tls, allowPlaintext);
-    if (insecurity !== undefined) throw new NodeSetupError(insecurity);
+    this.peerTable.configure(peers);
+    this.followPeerTable();
+  }
+
+  /** Opens and closes links after a change of `peerTable`. */
+  followPeerTable(): void {
+    if (this.#isClosed) return;
+    const wanted = this.peerTable.endpoints;
     for (const [peer, link] of this.#links) {
-      const endpoint = wanted.get(peer);
-      if (endpoint?.host === link.endpoint.host && endpoint.port === link.endpoint.port) continue;
+      const endpoints = wanted.get(peer);
+      if (endpoints !== undefined && link.adopt(endpoints)) continue;
       link.close(0);
       this.#links.delete(peer);
-      if (endpoint === undefined) this.#admitted.get(peer)?.connection.end(0);
+      if (endpoints === undefined) this.#admitted.get(peer)?.connection.end(0);
     }
-    for (const [peer, endpoint] of wanted) {
-      if (peer === identity.node || this.#links.has(peer)) continue;
-      const link = new OutgoingLink(this.#setting, peer, { ...endpoint });
+    for (const [peer, endpoints] of wanted) {
+      if (this.#links.has(peer)) continue;
+      const link = new OutgoingLink(this.#setting, peer, endpoints);
       this.#links.set(peer, link);
       if (this.#server?.listening === true) link.dial();
     }

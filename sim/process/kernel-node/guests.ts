@@ -163,6 +163,7 @@ export class Guests implements Embedding {
       },
       observe: (record) => {
         ports.observe(record);
+        this.peers.table?.learn(record, (event) => this.#report(event));
         if (this.#listener?.observed !== undefined && this.#isGuest(record.actor))
           this.#post(`observed ${record.observation.type}`, ({ observed }) => observed?.(record));
       },

@@ -20,7 +20,7 @@ import { STOP_GRACE_MS, type RunningNode } from '../../../runtime/node/running-n
 import { NodeSetupError } from '../../../runtime/node/setup-error.js';
 import { FIRST_VERSION } from '../../../runtime/node/stored-version.js';
 import type { DropReason } from '../../../runtime/node/transport/events.js';
-import { findInsecurity } from '../../../runtime/node/transport/security.js';
+import { PeerTable, type WithPeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { workPort } from '../../../runtime/node/work.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import type { Handle } from '../event-loop.js';
@@ -62,7 +62,7 @@ function refuseUnsupported(process: Process, options: StartOptions): void {
   if (options.condition !== undefined) refuse('the option condition of startNode()', NO_CONNECTIONS);
 }
 
-class KernelNode implements RunningNode {
+class KernelNode implements RunningNode, WithPeerTable {
   readonly node: NodeId;
   readonly port: number;
   readonly version: number;
@@ -74,7 +74,7 @@ class KernelNode implements RunningNode {
   /** Keeps the process running, as the listening socket of a real node does. */
   #handle: Handle | undefined;
   readonly #clockWatch: ClockWatch | undefined;
-  #peers: NodeOptions['peers'] = {};
+  readonly peerTable: PeerTable;
   #isOpen = false;
   #haltedBecause: string | undefined;
   #stopping: Promise<void> | undefined;
@@ -89,6 +89,7 @@ class KernelNode implements RunningNode {
     this.version = options.oldestVersion ?? FIRST_VERSION;
     // Every request in flight may listen to the signal.
     setMaxListeners(0, this.signal);
+    this.peerTable = new PeerTable(this.node, options);
     this.setPeers(options.peers);
     this.#actors = process.system.host.actors();
     const clock = { wallUs: () => process.wallUs(), monotonicUs: () => process.uptimeUs() };
@@ -109,6 +110,7 @@ class KernelNode implements RunningNode {
 
   async open(): Promise<void> {
     this.#handle = this.process.loop.openHandle();
+    this.guests.peers.table = this.peerTable;
     this.guests.start(this.process, this.options.actors, this.#listener());
     await this.#afterIo('the node has started');
     if (this.#haltedBecause !== undefined)
@@ -129,17 +131,12 @@ class KernelNode implements RunningNode {
     return this.process.refuse('node.transport', NO_CONNECTIONS, false);
   }
   get peers(): NodeOptions['peers'] {
-    return structuredClone(this.#peers);
+    const preferred = [...this.peerTable.endpoints].map(([peer, [endpoint]]) => [peer, endpoint]);
+    return structuredClone(Object.fromEntries(preferred));
   }
 
   setPeers(peers: NodeOptions['peers']): void {
-    const { listen, tls, allowPlaintext = false } = this.options;
-    const hosts = [listen, ...Object.values(peers)].map(({ host }) => host);
-    const insecurity = findInsecurity(hosts, tls, allowPlaintext);
-    if (insecurity !== undefined) throw new NodeSetupError(insecurity);
-    const others = Object.entries(peers).filter(([peer]) => peer !== this.node);
-    this.#peers = structuredClone(Object.fromEntries(others));
-    this.guests.peers.set(Object.keys(this.#peers));
+    this.peerTable.configure(peers);
   }
 
   isConnectedTo(peer: NodeId): boolean {

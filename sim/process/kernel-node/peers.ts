@@ -1,6 +1,7 @@
 import { addressOf, nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
+import type { PeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { OperatingSystem } from '../process.js';
 
@@ -14,20 +15,16 @@ export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
 
 /** The simulated network has no connections. A peer counts as connected while its messages or keep-alives arrive. */
 export class Peers {
-  #ids: ReadonlySet<NodeId> = new Set();
+  /** Set once the process has called `startNode`. */
+  table: PeerTable | undefined;
   /** In the time of the run. */
   readonly #heardUs = new Map<NodeId, number>();
   readonly #sentSinceKeepAlive = new Set<NodeId>();
 
   constructor(private readonly system: OperatingSystem) {}
 
-  /** Call it in a turn of the process. */
-  set(ids: readonly NodeId[]): void {
-    this.#ids = new Set(ids);
-  }
-
   has(peer: NodeId): boolean {
-    return this.#ids.has(peer);
+    return this.table?.endpoints.has(peer) === true;
   }
 
   isConnectedTo(peer: NodeId): boolean {
@@ -46,7 +43,7 @@ export class Peers {
   keepAlive(isUp: () => boolean): void {
     if (!isUp()) return;
     const { host, loop } = this.system;
-    for (const peer of this.#ids) {
+    for (const peer of this.table?.endpoints.keys() ?? []) {
       if (!this.#sentSinceKeepAlive.delete(peer) && host.nodes.includes(peer))
         host.send(addressOf(peer, PROCESS_ACTOR), KEEP_ALIVE);
     }
