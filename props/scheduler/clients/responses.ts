@@ -3,11 +3,13 @@ import { isPlain } from '../../../runtime/schema/data.js';
 import { isTerminal, LIMITS } from '../../../scheduler/index.js';
 import type { Properties } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
+import { statesAfterCancellation } from './cancelled-runs.js';
 import { ofEachOperation, ofEachResponse, wasRefused, type Evidence, type Operation } from './operation-log.js';
 import { keysLastTheirTime, keysLastWhileOpen } from './reusable-keys.js';
-import { clockErrorMs, stateBefore, type LoggedRun, type Work } from '../run-log.js';
+import { clockErrorMs, stateBefore, type LoggedRun } from '../run-log.js';
 import { TRACEPARENT } from '../workloads/client-workload.js';
-import { isUndoId, whyNotKept, submittedRunId, type RunRecord } from '../../../scheduler/model/index.js';
+import { tasksOf } from '../workloads/workload.js';
+import { whyNotKept, submittedRunId, type RunRecord } from '../../../scheduler/model/index.js';
 import { firstViolation } from '../../watching.js';
 
 /** A result with more characters than this may be too large to be stored together with the task's definition. */
@@ -61,36 +63,21 @@ const tracesReachTheWork = ofEachResponse('submit', (operation, { runs }) => {
   );
 });
 
-/** The states that a run may end in after a cancellation. A failed compensation makes it fail. */
-function statesAfterCancellation(runId: string, { runs, setup }: Evidence): readonly string[] {
-  const parts = runs.all().filter(({ executionId }) => executionId.startsWith(`${runId}+`));
-  const undos = parts.filter(({ executionId }) => isUndoId(executionId));
-  if (undos.some(({ states }) => states.at(-1)?.state !== 'SUCCEEDED')) return ['FAILED'];
-  // A compensation also counts as failed if its step outlasts the grace period, and the worker lives to report that.
-  const graceMs = optionsOf(setup).abortGraceMs ?? 0;
-  const isStubborn = ({ abortedMs = Infinity, endedMs }: Work): boolean => endedMs - abortedMs > graceMs / 2;
-  return undos.length > 0 && parts.some(({ works }) => works.some(isStubborn))
-    ? ['CANCELLED', 'FAILED']
-    : ['CANCELLED'];
-}
-
 /**
- * A run ends as CANCELLED if a cancellation succeeded, unless a compensation then fails. It does not end as CANCELLED
- * if every cancellation definitely failed.
+ * A run ends as CANCELLED if a cancellation succeeded, except for the sagas in `statesAfterCancellation`. It does not end
+ * as CANCELLED if every cancellation definitely failed.
  */
-const cancellationsAreReported = ofEachOperation((operation, evidence) => {
-  const { runs, operations } = evidence;
+const cancellationsAreReported = ofEachOperation((operation, { runs, operations, setup }) => {
   const { request, answers, askedMs } = operation;
   if (request.type !== 'cancel') return undefined;
   const [answer] = answers;
   const run = runs.get(request.executionId);
   const last = run?.states.at(-1);
-  if (
-    answer?.type === 'cancelled' &&
-    last &&
-    !statesAfterCancellation(request.executionId, evidence).includes(last.state)
-  )
-    return `succeeded, but the run is ${last.state}`;
+  if (answer?.type === 'cancelled' && last !== undefined) {
+    const parts = runs.all().filter(({ executionId }) => executionId.startsWith(`${request.executionId}+`));
+    const states = statesAfterCancellation(parts, tasksOf(setup), optionsOf(setup).abortGraceMs);
+    if (!states.includes(last.state)) return `succeeded, but the run is ${last.state}`;
+  }
   const isOver = answer?.type === 'not-cancelled' && answer.isOpen !== true && stateBefore(run, askedMs) !== undefined;
   if (isOver && !isTerminal(last!.state)) return `reported that the run had ended, but it is ${last!.state}`;
   // Only `scheduler-failed` can prove that a request did not cancel the run. `not-cancelled` is no proof. The API actor
