@@ -10,6 +10,7 @@ import { unlockOrderKey } from './order-keys.js';
 import { moveOn, placeOf, tokenOf, type StoredPlaced } from './places.js';
 import { claimType, decode, type RunRecord } from '../model/run/records.js';
 import { storedMessageType } from '../model/durable/protocol.js';
+import { whyNotKept } from '../model/values/value-types.js';
 import { childEndOf, messagesOnEnd, sendChildEnd } from './inbox.js';
 
 /*
@@ -27,7 +28,7 @@ const holdType = t.object({
   /** The attempt gets `finishingMs` before it is aborted. */
   mayFinish: t.optional(t.bool),
   /** For a workflow step: the event to write once the cancelled attempt has stopped. */
-  step: t.optional(t.object({ end: stepEndType, endedMs: t.int })),
+  step: t.optional(t.object({ end: stepEndType, lateEnd: t.optional(stepEndType), endedMs: t.int })),
   /** For the child of a durable run: the message to send once the cancelled attempt has stopped. */
   child: t.optional(t.object({ parentId: t.string, message: storedMessageType })),
 });
@@ -79,13 +80,31 @@ export function holdIn(entry: KeyValue): StoredHold | undefined {
   return hold && { ...hold, key, revision };
 }
 
+/** Adds the success of a saga's step that has finished although it was cancelled, so that its `undo` gets the result. */
+export function withLateSuccess(hold: StoredHold, succeeded: RunRecord): StoredHold {
+  if (hold.mayFinish !== true || hold.step === undefined) return hold;
+  const lateEnd = endOf(succeeded);
+  // An `undo` would look for a large result in the step's own run, which is cancelled.
+  return whyNotKept(lateEnd.result) === undefined ? { ...hold, step: { ...hold.step, lateEnd } } : hold;
+}
+
+/** Notes that a saga's cancelled attempt has timed out before it had its time to finish. */
+export function withCutOff(hold: StoredHold): StoredHold {
+  const { mayFinish, step, child } = hold;
+  if (mayFinish !== true) return hold;
+  if (step !== undefined) return { ...hold, step: { ...step, end: { ...step.end, isCutOff: true } } };
+  if (child?.message.body.kind !== 'child-ended') return hold;
+  const message = { ...child.message, body: { ...child.message.body, value: 'CUT_OFF' } };
+  return { ...hold, child: { ...child, message } };
+}
+
 /** Deletes a cancelled attempt's placeholder. Set `isStillRunning` if the handler outlasted the grace period. */
 export function releaseHold(
   { key, revision, execution, step, child }: StoredHold,
   isStillRunning: boolean,
 ): Transaction {
   const end = step && (isStillRunning ? { ...step.end, isStillRunning } : step.end);
-  const events = step && end ? [stepEndedEvent(lastPartOf(key), end, step.endedMs)] : [];
+  const events = step && end ? [stepEndedEvent(lastPartOf(key), { ...step, end })] : [];
   const messages = child ? sendChildEnd(child.parentId, lastPartOf(key), child.message) : [];
   const marker: Operation[] = forbidsOverlap(execution.task)
     ? [{ kind: 'delete', key: stoppingKey(lastPartOf(key)) }]

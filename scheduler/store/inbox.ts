@@ -1,7 +1,7 @@
 import type { Compare, KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
-import { mayHaveHappened } from '../model/run/attempt-effect.js';
+import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
 import { reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
@@ -67,8 +67,10 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const { executionId, parent, state, history, result, resultTypes, finishedMs, undo } = after;
   if (parent === undefined || state === 'PENDING' || state === 'RUNNING') return undefined;
   const last = history.at(-1);
-  const error = state === 'SUCCEEDED' ? '' : state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
-  const value = undo?.state === 'UNDO_FAILED' ? { value: undo.state } : expandedValue(storedValue(result, resultTypes));
+  const failure = state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
+  const error = state !== 'SUCCEEDED' ? failure : after.isKeptLonger === true ? 'COMPENSATED' : '';
+  const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : null;
+  const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
   const hasUndo = state === 'SUCCEEDED' && last?.mayHaveHappened === true;
   const outcome = { state, error, ...value, ...((isInDoubt || hasUndo) && { mayHaveHappened: true }) };

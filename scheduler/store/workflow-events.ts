@@ -3,7 +3,7 @@ import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
-import { mayHaveHappened } from '../model/run/attempt-effect.js';
+import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
 import { reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
@@ -25,6 +25,8 @@ export const workflowEventType = t.variants({
   /** Written in the transaction that ends a step. `keptBytes` stay in the store for its `undo`. */
   'step-ended': {
     end: stepEndType,
+    /** The success of a step that was cancelled in flight. It replaces `end` if the whole workflow is stopping. */
+    lateEnd: t.optional(stepEndType),
     endedMs: t.int,
     keptBytes: t.optional(t.int),
     strippedFields: t.optional(t.array(strippedFieldsType)),
@@ -53,8 +55,8 @@ export function eventsOnEnd(after: RunRecord): readonly Operation[] {
   return open.length === 0 ? [] : [putEvent(executionId, { kind: 'run-ended', open })];
 }
 
-export function stepEndedEvent(runId: string, end: StepEnd, endedMs: number): Operation {
-  return putEvent(runId, { kind: 'step-ended', end, endedMs });
+export function stepEndedEvent(runId: string, step: Pick<StepEnded, 'end' | 'lateEnd' | 'endedMs'>): Operation {
+  return putEvent(runId, { kind: 'step-ended', ...step });
 }
 
 /** The workflow's record must keep its room for results. */
@@ -105,7 +107,8 @@ function putEvent(runId: string, value: WorkflowEvent): Operation {
   return put(workflowEventKey(runId), value);
 }
 
-export function endOf({ state, result, resultTypes, history, snooze }: RunRecord): StepEnd {
+export function endOf(run: RunRecord): StepEnd {
+  const { state, result, resultTypes, history, snooze, isInSaga } = run;
   const stillRunning = history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true };
   if (state === 'SUCCEEDED')
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...stillRunning };
@@ -113,7 +116,11 @@ export function endOf({ state, result, resultTypes, history, snooze }: RunRecord
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
   // An amendment counts as a snooze, but has not called the handler.
   const isUncertain = (snooze !== undefined && snooze.isUnstarted !== true) || history.some(mayHaveHappened);
-  return { state, result: null, reason: shortened(reason), ...(isUncertain ? { isUncertain } : {}), ...stillRunning };
+  const doubts = {
+    ...(isUncertain && { isUncertain }),
+    ...(isInSaga === true && wasCutOff(run) && { isCutOff: true }),
+  };
+  return { state, result: null, reason: shortened(reason), ...doubts, ...stillRunning };
 }
 
 /** Replaces a step result that is too long to pass to later steps. The step's own record keeps the full result. */

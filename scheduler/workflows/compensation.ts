@@ -1,15 +1,22 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { stepsIn } from '../model/workflow/sub-workflows.js';
+import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
-import { undone } from '../model/run/run.js';
+import { EFFECT_REMAINS, succeeded, undone } from '../model/run/run.js';
 import { undoId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { nameOfElement } from './fan-out/elements.js';
 import { scopesOfElements } from './fan-out/lists.js';
 import { scopeOfRun, scopeOfStep, type Scope } from './scope.js';
 import { runOf, type Turn } from './turn.js';
-import { hasFailed, isOpen, shortened, type Branch, type StepRun } from '../model/workflow/steps.js';
+import {
+  hasFailed,
+  isOpen,
+  shortened,
+  succeededOrSkipped,
+  type Branch,
+  type StepRun,
+} from '../model/workflow/steps.js';
 import { branchesOf, definitionsBelow, isAnyToUndo, mapBranches } from '../model/workflow/tree.js';
 
 /*
@@ -23,13 +30,61 @@ function isDone({ state, isUncertain }: StepRun): boolean {
   return state === 'SUCCEEDED' || isUncertain === true;
 }
 
-export function advanceCompensation(turn: Turn, run: RunRecord): RunRecord {
+export function advanceCompensation(turn: Turn, given: RunRecord): RunRecord {
   // Open steps are being cancelled, but may still succeed and need compensation.
-  if (run.steps?.some(isOpen) === true) return run;
+  if (given.steps?.some(isOpen) === true) return given;
+  const run = afterLateCancellation(given, turn.nowMs);
+  if (run.undo === undefined) return run;
   const { steps, isOver } = compensateNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
   return isOver
     ? undone({ ...run, steps }, turn.nowMs, describeFailedCompensation(steps) ?? findStillRunning(steps))
     : { ...run, steps };
+}
+
+/**
+ * A cancellation can come too late to stop a step that has no `undo`, such as a shipment. If no work is left, the run
+ * succeeds, and so does not refund the order that it has shipped. Otherwise its reason names that step.
+ */
+function afterLateCancellation(run: RunRecord, nowMs: number): RunRecord {
+  const { undo, ...rest } = run;
+  const [definitions, before] = [stepsIn(run.task), run.steps ?? []];
+  if (undo?.outcome !== 'cancelled' || undo.detail.endsWith(EFFECT_REMAINS)) return run;
+  const kept = findIrreversible(definitions, before);
+  if (kept === undefined) return run;
+  // The cancellation has made the `onFailure` steps unreachable before their condition was known.
+  const steps = before.map((step): StepRun => {
+    const isUnneeded = definitions.some(({ id, when }) => id === step.id && when === 'failed');
+    return isUnneeded && step.state === 'UNREACHED' ? { ...step, state: 'SKIPPED', reason: '' } : step;
+  });
+  // Neither a run that has started to compensate, nor one that only resumes a compensation, can turn back.
+  const isComplete = steps.every((step) => succeededOrSkipped(step) && step.undo === undefined);
+  if (kept.isLast && isComplete && steps.some(({ startedMs }) => startedMs >= run.createdMs))
+    return succeeded({ ...rest, steps }, nowMs, null);
+  return { ...run, undo: { ...undo, detail: `${undo.detail}; step ${kept.id} ${EFFECT_REMAINS}` } };
+}
+
+/** The latest step without an `undo` that has succeeded after one that is to be compensated. */
+function findIrreversible(
+  definitions: readonly Step[],
+  steps: readonly StepRun[],
+  followsUndo = false,
+): { readonly id: string; readonly isLast: boolean } | undefined {
+  const stepOf = ({ id }: Step): StepRun | undefined => steps.find((step) => step.id === id);
+  const toCompensate = definitions.filter((one) => isAnyToUndo([one], steps, isDone));
+  const dependents = new Set(toCompensate.flatMap(({ id }) => laterThan(id, definitions)));
+  for (const definition of latestFirst(definitions)) {
+    const [step, follows] = [stepOf(definition), followsUndo || dependents.has(definition)];
+    if (step === undefined || definition.undo !== undefined) continue;
+    const inner = (step.elements ?? [step]).flatMap(({ steps: below }) =>
+      below === undefined ? [] : (findIrreversible(definitionsBelow(definition, below), below, follows) ?? []),
+    );
+    const isOwn = follows && step.state === 'SUCCEEDED' && !hasUndo(definition);
+    const found = isOwn ? { id: step.id, isLast: true } : inner[0];
+    if (found === undefined) continue;
+    const isFollowed = laterThan(step.id, definitions).some((one) => stepOf(one)?.state === 'SUCCEEDED');
+    return { id: found.id, isLast: found.isLast && !isFollowed };
+  }
+  return undefined;
 }
 
 function isEnded(undo: StepRun['undo']): boolean {
@@ -68,12 +123,14 @@ function compensateStep(turn: Turn, scope: Scope, definition: Step, step: StepRu
   const { undo, leaseMs } = definition;
   if (undo === undefined)
     return (step.elements === undefined ? compensateSubRun : compensateElements)(turn, scope, definition, step);
-  const { nowMs, started } = turn;
+  const { nowMs, started, timeouts } = turn;
   const executionId = undoId(scope.id);
   // A step generated from a plan has its own id, but its `undo` refers to the result by the template's name (`use`).
   const outcomes = new Map([...scope.outcomes, [step.planned?.use ?? step.id, step]]);
   // If the step's outcome is unknown, its handler may still be running on a lost worker. Wait for that lease to expire.
-  const notBeforeMs = step.isUncertain === true ? nowMs + leaseMs : nowMs;
+  // The request of an attempt that was cut off can take longer still.
+  const waitMs = Math.max(step.isUncertain === true ? leaseMs : 0, step.isCutOff === true ? timeouts.finishingMs : 0);
+  const notBeforeMs = nowMs + waitMs;
   // Based on the step's own run id, so that the key stays the same when the workflow is retried under a new id.
   const idempotencyKey = undoId(step.executionId);
   const record = runOf({ ...scope, id: executionId, outcomes }, undo, nowMs, step.executionId);

@@ -23,6 +23,8 @@ import { typedResult } from '../model/values/value-types.js';
 
 export interface EndedStep {
   readonly end: StepEnd;
+  /** See `workflowEventType`. */
+  readonly lateEnd?: StepEnd;
   readonly endedMs: number;
   /** The size of a result that stays in the store until the workflow ends. */
   readonly keptBytes?: number;
@@ -149,7 +151,7 @@ export function withinCapacity(
 
 /** Applies the results of finished steps and compensations, and returns the updated steps. */
 function withEnds(
-  { executionId, steps = [] }: RunRecord,
+  { executionId, steps = [], undo: ofRun }: RunRecord,
   ends: ReadonlyMap<string, EndedStep>,
   room: Room,
 ): readonly StepRun[] {
@@ -159,7 +161,7 @@ function withEnds(
     const ended = state === 'RUNNING' ? ends.get(id) : undefined;
     if (ended !== undefined) {
       const { endedMs } = ended;
-      const { result, resultTypes, ...end } = ended.end;
+      const { result, resultTypes, ...end } = (ofRun && ended.lateEnd) ?? ended.end;
       const kept = room.keep(typedResult(result, resultTypes));
       return { ...branch, ...end, ...kept, ...('endedMs' in branch ? { endedMs } : {}) };
     }

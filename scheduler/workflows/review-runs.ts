@@ -35,6 +35,7 @@ import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
+import { finishingMs } from '../model/executors/work.js';
 import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
@@ -124,7 +125,8 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   const run = withSchemaReports(before.value.execution, allEvents);
   cancelOpenSteps(context, state, run);
   const workers = liveWorkersFor(context, state, runId);
-  const timeouts = new Timeouts(nowMs, Math.floor(context.nowMs() - state.steadySinceMs));
+  const steadyForMs = Math.floor(context.nowMs() - state.steadySinceMs);
+  const timeouts = new Timeouts(nowMs, steadyForMs, finishingMs(state.options.abortGraceMs ?? 0));
   const inTime = isOverdue(run, timeouts) ? succeededInTime(run, endsIn(allEvents), nowMs) : undefined;
   if (room.isShort) state.narrowed.add(runId);
   const startsMax = batchLimit(context, Infinity);

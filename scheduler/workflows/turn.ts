@@ -45,10 +45,14 @@ export class Timeouts {
   /** The earliest expiry of any timeout that `isOver` has restarted, or Infinity if there is none. */
   nextEndMs = Infinity;
 
-  /** @param steadyForMs The time since the clocks last went back or this conductor was elected. */
+  /**
+   * @param steadyForMs The time since the clocks last went back or this conductor was elected.
+   * @param finishingMs How long a compensation waits for the request of an attempt that was cut off.
+   */
   constructor(
     private readonly nowMs: number,
     private readonly steadyForMs = 0,
+    readonly finishingMs = 0,
   ) {}
 
   isOver(notedEndMs: number, lengthMs: number): boolean {

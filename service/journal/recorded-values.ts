@@ -57,8 +57,9 @@ export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: '
     const value = { runId: body.executionId, state: body.state };
     const error = { name: 'TaskFailed', message: body.error, value };
     const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
-    const isUndoFailed = body.value === 'UNDO_FAILED';
-    return { error, ...(isInDoubt && { mayHaveHappened: true }), ...(isUndoFailed && { isUndoFailed }) };
+    const [isUndoFailed, isCutOff] = [body.value === 'UNDO_FAILED', body.value === 'CUT_OFF'];
+    const notes = { ...(isUndoFailed && { isUndoFailed }), ...(isCutOff && { isCutOff }) };
+    return { error, ...(isInDoubt && { mayHaveHappened: true }), ...notes };
   }
   if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
     const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
@@ -68,6 +69,7 @@ export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: '
   return {
     value: body.value,
     ...(hasInnerUndo && { hasInnerUndo }),
+    ...(body.kind === 'child-ended' && body.error === 'COMPENSATED' && { hasCompensated: true }),
     ...(body.types !== undefined && { types: body.types }),
   };
 }

@@ -69,6 +69,10 @@ export type Ended = OfStep &
     readonly owesUndo?: true;
     /** The child has succeeded, and has steps with an `undo`, which it no longer compensates. */
     readonly hasInnerUndo?: true;
+    /** The child has succeeded after it compensated a step. */
+    readonly hasCompensated?: true;
+    /** An attempt of the child was cut off, so its request may still arrive. */
+    readonly isCutOff?: true;
     /** The child's own compensation has failed. */
     readonly isUndoFailed?: true;
     /** The step has succeeded, but the store had no room for its result. */
@@ -92,6 +96,8 @@ export type Stopped = {
    * finished: its losers' steps that have succeeded are compensated.
    */
   readonly owesUndo?: boolean;
+  /** The run fails without compensating, because only its code can say which effects are wanted. */
+  readonly keepsEffects?: true;
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
 };

@@ -56,7 +56,7 @@ type ReplyOf<Kind> = Extract<JournalReply, { readonly kind: Kind }>;
 export class AttemptJournal {
   /** The records for the execution to replay. `append` does not add to them. */
   records: readonly JournalRecord[] = [];
-  /** Whether this attempt has read or appended a compensation, or the failure of a child, which may have had some. */
+  /** Whether this attempt has read or appended a compensation, or the end of a child that may have had some. */
   hasCompensated = false;
   /** The highest sequence of the messages that have been read. */
   seen = 0;
@@ -266,5 +266,6 @@ function attemptEnded(): CallRefused {
 }
 
 function mayCompensate(record: JournalRecord): boolean {
-  return record.type === 'ended' && (record.kind === 'undo' || (record.kind === 'call' && record.error !== undefined));
+  if (record.type !== 'ended') return false;
+  return record.kind === 'undo' || (record.kind === 'call' && (record.error ?? record.hasCompensated) !== undefined);
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { startedScheduler } from '../../testing/clock/test-scheduler.fixture.js';
 import { checkCrashes } from '../../testing/durable/check-crashes.js';
 import { defining, delay, fail, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
 import { PermanentFailure } from '../errors.js';
@@ -20,8 +21,8 @@ function shopOf(...[run, effect]: Parameters<Body>) {
     cancel: () => run.waitFor('cancel'),
     soldOut: (ms: number) => run.step('reserve', () => delay(ms).then(() => Promise.reject(new PermanentFailure('')))),
     lostCharge: () => run.step('charge', () => delay(100).then(() => fail('lost')), { ...ONCE, undo }),
-    async fulfil() {
-      await charge();
+    async fulfil(chargeMs = 0) {
+      await charge(chargeMs);
       await run.sleep('pack', { ms: 1_000 });
       await step('ship');
     },
@@ -39,10 +40,8 @@ async function ledgerOf(order: Order, options: Parameters<typeof trialOf>[1] = {
 const CANCEL = { signals: [at('cancel', 500)] };
 
 describe.each<[string, Order]>([
-  ['in a helper that has lost', (shop) => Promise.race([shop.fulfil(), shop.cancel()])],
-  ['in a chain that has lost', (shop) => Promise.race([shop.charge().then(() => shop.sleep(999)), shop.cancel()])],
+  ['in a helper that loses before it ends', (shop) => Promise.race([shop.fulfil(900), shop.cancel()])],
   ['in a nested race', (shop) => Promise.race([Promise.all([shop.charge(), shop.sleep(999)]), shop.cancel()])],
-  ['in a helper of a rejected all', (shop) => Promise.all([shop.fulfil(), shop.soldOut(50)]).catch(String)],
   ['that ends before its all rejects', (shop) => Promise.all([shop.charge(), shop.soldOut(50)]).catch(String)],
   ['that ends after its all rejects', (shop) => Promise.all([shop.charge(90), shop.soldOut(50)]).catch(String)],
   ['that ends after its deadline', (shop) => Promise.race([shop.charge(90), shop.sleep(50)])],
@@ -58,10 +57,82 @@ describe.each<[string, Order]>([
   });
 });
 
-test('a later step with an empty undo fails nothing', async () => {
-  const order: Order = ({ fulfil, cancel, step }) =>
-    Promise.race([fulfil(), cancel()]).then(() => step('mail', 0, { undo: () => {} }));
-  expect(await ledgerOf(order, CANCEL)).toBe('SUCCEEDED charge mail refund');
+test.each([
+  ['harmless', 'SUCCEEDED'],
+  [() => {}, 'FAILED'],
+])('a later step with the undo %s ends the run as %s', async (undo, state) => {
+  const order: Order = ({ charge, sleep, step }) =>
+    Promise.race([charge(90), sleep(50)]).then(() => step('mail', 500, { undo }));
+  expect(await ledgerOf(order)).toBe(`${state} charge mail refund`);
+});
+
+test('two charges that each lose to a deadline are both compensated', async () => {
+  const order: Order = async ({ charge, sleep }) => {
+    for (const _card of [1, 2]) await Promise.race([charge(90), sleep(50)]).then(() => sleep(100));
+  };
+  expect(await ledgerOf(order)).toBe('SUCCEEDED charge charge refund refund');
+});
+
+describe('a loser that has gone on after a step with an undo', () => {
+  const bill = async ({ charge, sleep }: Shop, chargeMs = 0): Promise<void> => {
+    for (;;) await charge(chargeMs).then(() => sleep(300));
+  };
+  const billConcurrently = async ({ charge, sleep }: Shop): Promise<void> => {
+    for (;;) await Promise.all([charge(), sleep(300)]);
+  };
+  const cancelled: Order = (shop) => Promise.race([shop.fulfil(), shop.cancel()]);
+
+  test.each<[string, string, Order]>([
+    ['a billing loop', 'charge charge', (shop) => Promise.race([bill(shop), shop.cancel()])],
+    ['a loop in its next charge', 'charge charge refund', (shop) => Promise.race([bill(shop, 150), shop.cancel()])],
+    ['a loop of concurrent calls', 'charge charge', (shop) => Promise.race([billConcurrently(shop), shop.cancel()])],
+    ['an order', 'charge', cancelled],
+    ['an order before a mail', 'charge mail', (shop) => cancelled(shop).then(() => shop.step('mail'))],
+    [
+      'a chain that ends after it has lost',
+      'charge',
+      ({ charge, sleep, cancel }) => Promise.race([charge().then(() => sleep(999)), cancel()]).then(() => sleep(999)),
+    ],
+    ['a helper of a rejected all', 'charge', (shop) => Promise.all([shop.fulfil(), shop.soldOut(50)]).catch(String)],
+    [
+      'a loop that was started before its race',
+      'charge charge',
+      (shop) => {
+        const billed = bill(shop);
+        return shop.sleep(10).then(() => Promise.race([billed, shop.cancel()]));
+      },
+    ],
+  ])('fails the run, and is not compensated: %s', async (_what, ledger, order) => {
+    expect(await ledgerOf(order, CANCEL)).toBe(`FAILED ${ledger}`);
+  });
+
+  test('is compensated if the function throws', async () => {
+    expect(await ledgerOf((shop) => cancelled(shop).then(() => fail('no')), CANCEL)).toBe('FAILED charge refund');
+  });
+
+  test('is kept by a loop that races only its sleep', async () => {
+    const order: Order = async ({ charge, sleep, cancel }) => {
+      do await charge();
+      while (!(await Promise.race([sleep(300), cancel()])));
+    };
+    expect(await ledgerOf(order, CANCEL)).toBe('SUCCEEDED charge charge');
+  });
+
+  test('is not compensated after a crash either', async () => {
+    const body: Body = (run, effect) => cancelled(shopOf(run, effect));
+    const { writes } = await trialOf(body, CANCEL);
+    expect(await ledgerOf(cancelled, { ...CANCEL, crashes: [`after write ${writes.length}`] })).toBe('FAILED charge');
+  });
+
+  test('fails a parent that catches the failure of its child', async () => {
+    const { scheduler } = await startedScheduler();
+    const child = scheduler.durable('bill', (_input: null, run) => {
+      const shop = shopOf(run, () => undefined);
+      return Promise.race([bill(shop), shop.sleep(500)]);
+    });
+    const parent = scheduler.durable('parent', (_input: null, run) => run.call('bill', child, null).catch(String));
+    await expect((await parent.submit(null)).result()).rejects.toThrow('retry the child');
+  });
 });
 
 describe('a step without an undo in a rejected Promise.all', () => {
@@ -90,7 +161,7 @@ test('the compensation of a step that a shutdown has interrupted waits for its l
 test('a loser is compensated wherever the worker crashes', async () => {
   const define = defining((run, effect) => {
     const { charge, cancel } = shopOf(run, effect);
-    return Promise.race([charge().then(() => run.waitFor('packed')), cancel()]);
+    return Promise.race([Promise.all([charge(), run.waitFor('packed')]), cancel()]);
   });
   await checkCrashes({
     define,
@@ -102,19 +173,9 @@ test('a loser is compensated wherever the worker crashes', async () => {
 test('a failure names the abandoned step, and the step that may rely on it', async () => {
   const { outcome } = await trialOf((run, effect) => {
     const { charge, step, sleep } = shopOf(run, effect);
-    const order = async () => (await charge(), await step('ship'), sleep(999));
-    return Promise.race([order(), sleep(500)]);
+    return Promise.race([charge(900), sleep(500)]).then(() => step('ship'));
   });
   expect(outcome.reason).toMatch(/step "charge".*step "ship"/);
-});
-
-test('a loser whose steps cannot be told from others fails the run', async () => {
-  const order: Order = async ({ fulfil, sleep, cancel }) => {
-    const fulfilled = fulfil();
-    await sleep(10);
-    await Promise.race([fulfilled, cancel()]);
-  };
-  expect(await ledgerOf(order, CANCEL)).toBe('FAILED charge refund');
 });
 
 describe('ordinary code keeps its charge', () => {
@@ -134,11 +195,11 @@ describe('ordinary code keeps its charge', () => {
     ['an earlier reminder loses', approve],
     ['an earlier reminder loses in a helper', (shop) => Promise.all([approve(shop), shop.sleep(900)])],
     [
-      'a reminder with an empty undo loses',
+      'a harmless reminder loses',
       async ({ charge, step, run }) => {
         await charge();
         await Promise.race([
-          step('mail', 0, { undo: () => {} }).then(() => run.waitFor('never')),
+          step('mail', 0, { undo: 'harmless' }).then(() => run.waitFor('never')),
           run.waitFor('approve'),
         ]);
       },

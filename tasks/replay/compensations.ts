@@ -44,6 +44,8 @@ export class Compensations {
 
   /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
+  /** The latest `cutOffMs` of the steps and children that have ended. */
+  cutOffMs: number = -Infinity;
 
   get holdsOmittedResults(): boolean {
     return this.#omitted.size > 0;
@@ -51,6 +53,10 @@ export class Compensations {
 
   get isEmpty(): boolean {
     return this.#owed.length === 0 && this.#current === undefined;
+  }
+
+  get owesAny(): boolean {
+    return this.#owed.length > 0;
   }
 
   /** The compensation that has started, and has not ended. */
@@ -121,6 +127,7 @@ export class Compensations {
   stepEnded(operation: Operation, ended: Ended, isAfterEnd = false): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
+    this.cutOffMs = Math.max(this.cutOffMs, operation.cutOffMs ?? -Infinity);
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (!operation.hasUndo || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);

@@ -49,14 +49,14 @@ export interface AttemptOptions {
 export interface UndoOptions<Result> {
   /**
    * Reverses the effect if the run fails or is cancelled. Compensations run one at a time, newest first. A step whose
-   * failure the function catches, or that has lost a race, is compensated even if the run succeeds. An empty function
-   * declares the step harmless.
+   * failure the function catches, or that has lost a race, is compensated even if the run succeeds. `'harmless'`
+   * declares that the step needs no compensation and relies on no other step, such as an alert.
    *
    * `result` is undefined if the step has failed, because it may still have had its effect. Only a step that threw
    * `PermanentFailure` in every attempt is not compensated. A compensation must be idempotent, and must succeed when
    * the step had no effect.
    */
-  readonly undo?: (result: Result | undefined, context: RunningStepContext) => unknown;
+  readonly undo?: ((result: Result | undefined, context: RunningStepContext) => unknown) | 'harmless';
   /** Overrides the `retry` and `timeoutMs` that the compensation inherits from its step. */
   readonly undoOptions?: AttemptOptions;
 }

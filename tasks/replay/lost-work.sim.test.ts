@@ -236,6 +236,55 @@ describe('a signal that is never read', () => {
   });
 });
 
+describe('a signal that a wait has taken', () => {
+  const untilDeadline = (run: DurableContext, all: Promise<unknown>) =>
+    Promise.race([all, run.sleep('deadline', { ms: 99 })]);
+  const listening =
+    (end: (run: DurableContext) => unknown): Body =>
+    async (run) => {
+      void run.waitFor('a').then(String);
+      await slow(run, 'charge');
+      return end(run);
+    };
+
+  test.each<[string, string, Body]>([
+    ['FAILED', 'in an all that loses', (run) => untilDeadline(run, Promise.all([run.waitFor('a'), run.waitFor('b')]))],
+    [
+      'FAILED',
+      'in an all that rejects',
+      (run) =>
+        Promise.all([run.waitFor('a'), run.step('b', () => delay(50).then(() => fail('no')), ONCE)]).catch(String),
+    ],
+    ['SUCCEEDED', 'in an all that wins', (run) => untilDeadline(run, Promise.all([run.waitFor('a'), slow(run, 'b')]))],
+    [
+      'SUCCEEDED',
+      'with a callback in an all that loses',
+      (run) => untilDeadline(run, Promise.all([run.waitFor('a').then(String), run.waitFor('b')])),
+    ],
+    ['SUCCEEDED', 'for a listener before a return', listening(() => null)],
+  ])('ends the run as %s: %s', async (state, _name, body) => {
+    expect((await trialOf(body, { signals: [at('a', 0)] })).outcome.state).toBe(state);
+  });
+
+  test.each<[string, string, (run: DurableContext) => Promise<unknown>]>([
+    ['failed', 'a listener', async (run) => void run.waitFor('a').then(String)],
+    ['continued', 'an await', async (run) => await run.waitFor('a')],
+    ['continued', 'a callback that is awaited', (run) => run.waitFor('a').then(String)],
+    ['continued', 'a race', (run) => Promise.race([run.waitFor('a'), run.waitFor('b')])],
+    ['continued', 'a callback with a step', async (run) => void run.waitFor('a').then(() => run.step('b', String))],
+  ])('makes continueAsNew end as %s after %s', async (type, _name, read) => {
+    const journal = new TestJournal();
+    const body = (run: DurableContext) =>
+      read(run)
+        .then(() => run.sleep('month', { ms: 99 }))
+        .then(() => run.continueAsNew(null));
+    await journal.execute(body);
+    journal.records.push({ type: 'ended', kind: 'signal', step: 'a', atMs: 1_000, value: 1 });
+    await journal.execute(body);
+    expect((await journal.execute(body, { nowMs: () => 9_000, inboxReadMs: 9_000 })).type).toBe(type);
+  });
+});
+
 describe('a function that ends before its work', () => {
   const each = (work: (name: string) => Promise<unknown>) => ['a', 'b'].forEach((name) => void work(name));
 

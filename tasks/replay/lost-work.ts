@@ -1,4 +1,4 @@
-import { isSubmittedSignal } from '../../scheduler/durable/index.js';
+import { isSubmittedSignal, unreadSignalReason } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
@@ -17,8 +17,8 @@ export class LostWork {
   readonly #failed: Operation[] = [];
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();
-  /** The waits that no code was awaiting when they took a signal. */
-  readonly #unread: Operation[] = [];
+  /** The waits that have taken a signal in this run, without the function making a call in response. */
+  readonly #unanswered: Operation[] = [];
   /** The names of the signals whose latest wait has timed out. */
   readonly #timedOut = new Set<string>();
   /** The latest turn that has delivered a signal. */
@@ -28,7 +28,7 @@ export class LostWork {
 
   /**
    * Called after the turn that has delivered an outcome.
-   * @param hasReacted Whether the function made a call in that turn.
+   * @param hasReacted Whether the function made a call in that turn, or continued as new.
    */
   delivered(operation: Operation, hasReacted: boolean): void {
     const { signalName, outcome, readers } = operation;
@@ -41,14 +41,21 @@ export class LostWork {
     // Only a delivered signal can be swallowed. An abandoned wait has one only in a journal from an older release.
     if (readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
-    if (!readers.isRead) this.#unread.push(operation);
+    if (!hasReacted && !operation.isKept) this.#unanswered.push(operation);
   }
 
-  /** Whether a wait of this run has taken a signal from `submitWithSignal` that the function has not read. */
-  get hasLostRequiredSignal(): boolean {
-    const swallowed = [...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : []));
-    const lost = [...swallowed, ...this.#unread.filter(({ readers }) => !readers.isRead)];
-    return lost.some(({ isKept, outcome }) => !isKept && isSubmittedSignal(outcome.messageId ?? ''));
+  /** Returns why a function that has ended must fail, if a wait has taken a signal that the function has not acted on. */
+  whySignalIsLost(hasContinued: boolean): string | undefined {
+    const swallowed = new Set([...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : [])));
+    for (const wait of this.#unanswered) {
+      const { readers, outcome, signalName = '' } = wait;
+      if ((swallowed.has(wait) || !readers.isRead) && isSubmittedSignal(outcome.messageId ?? ''))
+        return unreadSignalReason(signalName, 'swallowed');
+      if (readers.isStranded) return unreadSignalReason(signalName, 'stranded');
+      // A listener has set a variable, which ends with this execution.
+      if (hasContinued && readers.isListener) return unreadSignalReason(signalName, 'continued');
+    }
+    return undefined;
   }
 
   /**

@@ -30,6 +30,7 @@ export interface Work {
 export interface Undo {
   readonly call: (result: unknown, context: RunningStepContext) => unknown;
   readonly policy: AttemptPolicy;
+  readonly isHarmless: boolean;
 }
 
 /** The arguments of one call of `step`, `sleep`, `waitFor` or `call`, or of a compensation. */
@@ -39,9 +40,6 @@ export type Request = { readonly undo?: Undo | undefined } & (
   | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
   | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'wasDurable' | 'isInSaga'>)
 );
-
-/** The source of a function whose body is empty or a constant, such as `() => {}`, without spaces and comments. */
-const EMPTY_FUNCTION = /^[\w$]*(\([\w$,]*\))?(=>)?(\{\}|undefined|void0|null|0)$/;
 
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
 export class Operation {
@@ -65,6 +63,8 @@ export class Operation {
   cutOffMs: number | undefined;
   /** Whether the function has got the outcome. */
   isDelivered = false;
+  /** Whether it had already lost a race by then. */
+  hadLost = false;
   started: Started | undefined;
   ended: Ended | undefined;
   /** In a retry from a failed step: the earlier runs' record of this call. */
@@ -134,10 +134,9 @@ export class Operation {
     return (this.request.undo ?? this.started?.hasUndo ?? this.ended?.owesUndo) !== undefined;
   }
 
-  /** An empty `undo` declares that the effect needs no compensation, and relies on no other. */
+  /** `undo: 'harmless'` declares that the effect needs no compensation, and relies on no other. */
   get isHarmless(): boolean {
-    const { undo } = this.request;
-    return undo !== undefined && EMPTY_FUNCTION.test(String(undo.call).replaceAll(/\/\*.*?\*\/|\/\/[^\n]*|\s/gs, ''));
+    return this.request.undo?.isHarmless === true;
   }
 
   /**
@@ -191,7 +190,8 @@ export class Operation {
     if (record.type !== 'started' && record.mayHaveHappened) {
       const wasInterrupted =
         this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
-      if (wasInterrupted || record.error?.name === 'TimeoutError') this.cutOffMs = record.atMs;
+      const isCutOff = record.error?.name === 'TimeoutError' || 'isCutOff' in record;
+      if (wasInterrupted || isCutOff) this.cutOffMs = record.atMs;
     }
     this.isInFlight = record.type === 'started' && this.kind === 'step';
     if (record.type === 'started') {
@@ -210,6 +210,7 @@ export class Operation {
   /** Passes the recorded outcome to the function. */
   deliver(ended: Ended): void {
     this.isDelivered = true;
+    this.hadLost = this.readers.isAbandoned;
     if (ended.error === undefined) return this.#resolve(restoreValue(ended));
     // The function may await this promise later, or never. An unhandled rejection would end the process.
     void uncounted(() => this.promise.catch(() => undefined));

@@ -66,15 +66,15 @@ export function notAwaitedReason(unfinished: readonly Operation[]): string {
 }
 
 export function abandonedEffectReason(abandoned: Operation, later: Operation): string {
-  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(later)} came later and may rely on it; await the first again to keep its effect, or give the second an empty undo if it is harmless`;
+  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(later)} came later and may rely on it; await the first again to keep its effect, or give the second undo: 'harmless'`;
 }
 
 export function droppedWorkReason(unfinished: readonly Operation[]): string {
   return `the function ended before ${listOf(unfinished, labelOf)} of a rejected Promise.all had finished; use Promise.allSettled() if you catch the error`;
 }
 
-export function unknownLoserReason(suspect: Operation): string {
-  return `${labelOf(suspect)} seems to belong to an async function that has lost a race; await that function again to keep its effects, or call it directly in Promise.race() to compensate only them`;
+export function halfDoneReason(effect: Operation): string {
+  return `the function ended, but ${labelOf(effect)} belongs to code that has lost a race or a Promise.all halfway, and was not compensated; throw an error to compensate the run, or race only the waits to keep its steps`;
 }
 
 export function staleSignalReason(wait: Operation, failure: Operation): string {

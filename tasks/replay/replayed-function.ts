@@ -159,15 +159,23 @@ export class ReplayedFunction implements ContextHost {
    * Returns why the run must fail although the function has not thrown, if it must. For example, it has returned
    * without awaiting a step.
    */
-  mistake(open: ReadonlyMap<string, Operation>): string | undefined {
+  mistake(open: ReadonlyMap<string, Operation>): Pick<Stopped, 'reason' | 'keepsEffects'> | undefined {
     if (this.end?.type === 'threw') return undefined;
-    if (this.#staleSignals.reason !== undefined) return this.#staleSignals.reason;
-    if (this.end === undefined) return this.#lostWork.whileRunning(open);
-    return this.#lostWork.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ?? this.effects.whyUnsafe(open);
+    const lost = this.#lostWork;
+    const reason =
+      this.#staleSignals.reason ??
+      (this.end ? lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) : lost.whileRunning(open));
+    if (reason !== undefined) return { reason };
+    if (this.end === undefined) return undefined;
+    const undecided = this.effects.whyUndecided(open);
+    if (undecided !== undefined) return { reason: undecided, keepsEffects: true };
+    const unsafe = this.effects.whyUnsafe(open);
+    return unsafe === undefined ? undefined : { reason: unsafe };
   }
 
-  get hasLostRequiredSignal(): boolean {
-    return this.#lostWork.hasLostRequiredSignal;
+  /** See `LostWork.whySignalIsLost`. */
+  get whySignalIsLost(): string | undefined {
+    return this.#lostWork.whySignalIsLost(this.end?.type === 'continued');
   }
 
   /** See `LostWork.missedSignals`. */
@@ -246,7 +254,7 @@ export class ReplayedFunction implements ContextHost {
     this.#races.asyncEntrants.turnStarted(operation);
     const delivered = (): void => {
       this.#loser = undefined;
-      this.#lostWork.delivered(operation, this.#hasCalledInTurn);
+      this.#lostWork.delivered(operation, this.#hasCalledInTurn || this.end?.type === 'continued');
       this.#staleSignals.delivered(operation);
       this.effects.delivered(operation);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);

@@ -147,9 +147,11 @@ function stepRequest(
 function undoOf(place: string, options: UndoOptions<never>, inherited: AttemptPolicy): Undo | undefined {
   const { undo, undoOptions = {} } = options;
   if (undo === undefined) return undefined;
-  requireFunction(place, 'undo', undo);
+  const isHarmless = undo === 'harmless';
+  if (!isHarmless) requireFunction(place, 'undo', undo);
   requireOptions(`${place}: undoOptions`, undoOptions, ATTEMPT_OPTIONS);
-  return { call: undo as Undo['call'], policy: policyOver(`${place}: undoOptions`, inherited, undoOptions) };
+  const call = isHarmless ? () => undefined : (undo as Undo['call']);
+  return { call, policy: policyOver(`${place}: undoOptions`, inherited, undoOptions), isHarmless };
 }
 
 function sleepRequest(place: string, duration: { readonly ms?: number; readonly until?: Date }): Request {

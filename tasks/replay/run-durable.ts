@@ -1,5 +1,5 @@
 import { nextTurn } from '../../runtime/node/real-time.js';
-import { LIMITS } from '../../scheduler/model/index.js';
+import { finishingMs, LIMITS } from '../../scheduler/model/index.js';
 import { DEFAULT_POLICY, policyOver } from './arguments.js';
 import { Changes } from './changes.js';
 import { Compensations } from './compensations.js';
@@ -26,7 +26,7 @@ import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { Runnable } from './runnable.js';
 import { StepWindow } from './step-window.js';
-import { finalOutcome, lastReadOf, stopOf, stoppedRecordOf, type RunStatus } from './stopping.js';
+import { finalOutcome, lastReadOf, stopOf, stoppedRecordOf, whichToCompensate, type RunStatus } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -318,8 +318,8 @@ class Execution {
   }
 
   #nextCompensation(recorded?: string): Operation | undefined {
-    const hasFailed = this.#stopped !== undefined && this.#stopped.cause !== 'finished';
-    const compensation = this.#compensations.next(hasFailed ? 'all' : 'unwanted', recorded);
+    const isDemanded = (recorded ?? this.#waits.cancelReason) !== undefined;
+    const compensation = this.#compensations.next(whichToCompensate(this.#stopped, isDemanded), recorded);
     if (compensation !== undefined) this.#runnable.addCompensation(compensation);
     return compensation;
   }
@@ -509,6 +509,10 @@ class Execution {
   #compensateOrEnd(): void {
     if (this.#nextCompensation() !== undefined) return;
     const outcome = finalOutcome(this.#function, this.#stopped, this.#status, this.#port.runId);
+    // The run's owner may compensate it next, and must not overtake a request that is still on its way.
+    const quietMs = this.#compensations.cutOffMs + finishingMs(this.attachment.options.abortGraceMs);
+    if (this.#port.isInSaga === true && 'reason' in outcome && quietMs > this.#port.nowMs())
+      return this.#suspend(quietMs, 'waiting for the request of a step that was cut off');
     const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, this.#open, this.#port.runId);
     if (lastRead === undefined) return this.#end(outcome);
     this.#lastRead = lastRead;

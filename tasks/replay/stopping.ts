@@ -1,5 +1,5 @@
 import { assert } from '../../runtime/assert.js';
-import { isChildRunId, lateSignalReason, SWALLOWED_SIGNAL_REASON } from '../../scheduler/durable/index.js';
+import { isChildRunId, unreadSignalReason } from '../../scheduler/durable/index.js';
 import { whyNotKept } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import type { Stopped } from '../../service/journal/records.js';
@@ -14,7 +14,7 @@ import type { ReplayedFunction } from './replayed-function.js';
  * The decision to stop a run. `isMistake` marks an error in the function's code, such as a step that it never awaited,
  * which the worker also logs.
  */
-type Stop = Pick<Stopped, 'cause' | 'reason'> & { readonly isMistake?: true };
+type Stop = Pick<Stopped, 'cause' | 'reason' | 'keepsEffects'> & { readonly isMistake?: true };
 
 /** The error message of the steps that a stop aborts. */
 export const STOP_MESSAGES = {
@@ -58,19 +58,21 @@ export function stopOf(
   if (compensations.hasFailed || (compensations.hasUncompensatedChild && end?.type !== 'threw'))
     return { cause: 'failed', reason: UNWANTED_EFFECT };
   const mistake = durable.mistake(status.open);
-  if (mistake !== undefined) return { cause: 'failed', reason: mistake, isMistake: true };
+  if (mistake !== undefined) return { cause: 'failed', ...mistake, isMistake: true };
   if (end === undefined)
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };
   // If a child's result cannot be stored, its parent gets a failure, and may then do the work in another way. So the
   // child must fail and compensate.
-  const mustDeliver = end.type === 'returned' && !compensations.isEmpty && isChildRunId(runId);
-  const unstorable = mustDeliver ? whyUnstorable(end.value) : undefined;
+  const mustDeliver = end.type !== 'threw' && !compensations.isEmpty && isChildRunId(runId);
+  const unstorable = mustDeliver && end.type === 'returned' ? whyUnstorable(end.value) : undefined;
   if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
   if (mustDeliver && status.lateSignal !== undefined)
     return {
       cause: 'failed',
       reason: `the signal ${JSON.stringify(status.lateSignal)} came after the function had stopped waiting`,
     };
+  if (mustDeliver && durable.whySignalIsLost !== undefined)
+    return { cause: 'failed', reason: 'a waitFor took a signal that the function did not read; await each waitFor' };
   if (end.type !== 'threw') return finish(durable, status);
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
@@ -91,7 +93,7 @@ function finish(durable: ReplayedFunction, { open }: RunStatus): Stop | undefine
 
 /** Builds the `stopped` record, with the facts that a retry needs. */
 export function stoppedRecordOf(
-  { cause, reason }: Stop,
+  { cause, reason, keepsEffects }: Stop,
   nowMs: number,
   durable: ReplayedFunction,
   deliveries: Deliveries,
@@ -101,6 +103,7 @@ export function stoppedRecordOf(
   const { awaitedLater, rejectedIn } = durable;
   const forRetry = {
     handled,
+    ...(keepsEffects && { keepsEffects }),
     ...(cause === 'cancelled' && { owesUndo: !compensations.isEmpty }),
     ...(cause === 'finished' && durable.effects.succeeded.length > 0 && { owesUndo: true }),
     ...(awaitedLater.length > 0 && { awaitedLater }),
@@ -108,6 +111,12 @@ export function stoppedRecordOf(
     ...(deliveries.retried && { order: [...deliveries.delivered] }),
   };
   return { type: 'stopped', atMs: Math.ceil(nowMs), cause, reason, ...forRetry };
+}
+
+/** @param isDemanded The run has been cancelled, or its journal has a compensation next. That overrides `keepsEffects`. */
+export function whichToCompensate(stopped: Stopped | undefined, isDemanded: boolean): 'all' | 'unwanted' {
+  if (stopped === undefined || stopped.cause === 'finished') return 'unwanted';
+  return stopped.keepsEffects && !isDemanded ? 'unwanted' : 'all';
 }
 
 function whyUnstorable(value: unknown): string | undefined {
@@ -139,6 +148,9 @@ export function finalOutcome(
   const kept = cause === 'cancelled' ? durable.effects.lastIrreversible : undefined;
   const isSplit = kept?.previousEffect?.compensation !== undefined;
   if (isSplit) return { type: 'cancelled', reason: `${reason}; ${irreversibleNote(kept)}`, ...(undo && { undo }) };
+  // A parent assumes that a failed child has compensated its steps, unless the child says otherwise.
+  if (stopped?.keepsEffects && compensations.owesAny && !hasFailed && isChildRunId(runId))
+    return { type: 'failed', reason, undo: { state: 'UNDO_FAILED', reason: 'a retry compensates all its steps' } };
   if (cause !== 'finished') return { type: cause, reason, ...(undo && { undo }) };
   if (hasFailed || hasUncompensatedChild || isResumed)
     return { type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) };
@@ -147,7 +159,8 @@ export function finalOutcome(
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
   // A parent assumes that a failed child has compensated its steps, and it is too late for that here.
   if (lateSignal !== undefined && (compensations.isEmpty || !isChildRunId(runId)))
-    return { type: 'failed', reason: lateSignalReason(lateSignal) };
+    return { type: 'failed', reason: unreadSignalReason(lateSignal, 'late') };
   // A signal that was taken but never read fails the run like one that is still in the inbox: without compensations.
-  return durable.hasLostRequiredSignal ? { type: 'failed', reason: SWALLOWED_SIGNAL_REASON } : end;
+  const lost = durable.whySignalIsLost;
+  return lost === undefined ? end : { type: 'failed', reason: lost };
 }

@@ -50,6 +50,33 @@ test.each(['returns', 'continues'])('a run that compensates a step and %s keeps 
   expect((await submit()).map(({ isDuplicate }) => isDuplicate)).toEqual([true, false]);
 });
 
+test('a run whose child compensates a step and succeeds keeps its key for longer', async () => {
+  const { scheduler } = await startedScheduler({ history: { dedupeKeyDays: 1 } });
+  const pay = scheduler.durable('pay', (isLost: boolean, run) =>
+    run.step('charge', () => isLost && fail('lost'), { ...ONCE, undo: () => {} }).catch(() => false),
+  );
+  const order = scheduler.durable('order', (isLost: boolean, run) => run.call('pay', pay, isLost));
+  const submit = () => Promise.all([true, false].map((isLost) => order.submit(isLost, { key: `${isLost}` })));
+  await submit();
+  await scheduler.advance('3d');
+  expect((await submit()).map(({ isDuplicate }) => isDuplicate)).toEqual([true, false]);
+});
+
+test.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 1_000 }])(
+  'a late duplicate of a signal is not told to start its run again, with %j',
+  async (options) => {
+    const { scheduler } = await startedScheduler({ history: {} });
+    const order = scheduler.durable('order', (_input: null, run) => run.waitFor('paid'), options);
+    await order.submit(null, { key: 'k' });
+    const answers = [];
+    for (const wait of ['1h', '3d', '1s']) {
+      answers.push(await order.signal('k', 'paid', 1, { key: 'e1' }).catch(String));
+      await scheduler.advance(wait);
+    }
+    expect(answers.at(-1)).toContain('ended');
+  },
+);
+
 test('a duplicate whose retry has left the history does not say that there is no run', async () => {
   const [{ scheduler }, ship] = [await startedScheduler({ history: {} }), vi.fn().mockRejectedValueOnce(new Error())];
   const order = scheduler.durable('order', (_input: null, run) => run.step('ship', ship, ONCE));

@@ -41,7 +41,8 @@ import { needsDispatcher } from '../needs-dispatcher.js';
 export const NO_RUN_TO_SIGNAL = Object.freeze({
   type: 'not-signalled',
   code: 'unknown-run',
-  reason: 'there is no such run; start it first, or submit it together with the signal',
+  reason:
+    'there is no such run: it has not started, or has ended and given up its key; send a signal that may come first with submitWithSignal',
 } as const);
 
 export function signalRun(context: ApiContext, state: ApiState, { executionId, signal }: RequestOf<'signal'>): void {

@@ -9,12 +9,15 @@ import { taskDefinitionType } from '../task.js';
 
 const messageBodies = {
   signal: { name: t.string, value: t.plain, types: t.optional(t.plain) },
-  /** `executionId` identifies the child. `error` is '' if it succeeded. */
+  /** `executionId` identifies the child. If it succeeded, `error` is '', or 'COMPENSATED' if it reversed a step. */
   'child-ended': {
     executionId: t.string,
     step: t.string,
     state: t.oneOf('SUCCEEDED', 'FAILED', 'CANCELLED'),
-    /** The result of a child that has succeeded. Otherwise 'UNDO_FAILED' if its compensation has failed, or null. */
+    /**
+     * The result of a child that has succeeded. Otherwise 'UNDO_FAILED' if its compensation has failed, 'CUT_OFF' if its
+     * request may still arrive, or null. A worker of 0.5.0 would reject new fields.
+     */
     value: t.plain,
     types: t.optional(t.plain),
     error: t.string,

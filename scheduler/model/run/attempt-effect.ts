@@ -9,12 +9,21 @@ import { withLastAttempt, type Attempt, type RunRecord } from './records.js';
 /** The `detail` message of a prefetched attempt that its worker returned without starting it. */
 export const GIVEN_BACK = 'prefetched, and given back before it began';
 
+const CUT_OFF: readonly Attempt['outcome'][] = Object.freeze(['timed-out', 'lost', 'handed-over']);
+
 const LEGACY_UNCERTAIN =
   /^(no answer: |ended by |the function has run, but its result cannot be kept: |answered 50[24]\b|exit code (129|130|131|134|137|139|143)(?!\d))/;
 
 /** False if the attempt never started, never sent its request, or threw `PermanentFailure`. */
 export function mayHaveHappened(attempt: Attempt): boolean {
   return attempt.mayHaveHappened ?? readLegacyDetail(attempt);
+}
+
+/** Whether an attempt ended without a response from its handler, so that its request may still be on its way. */
+export function wasCutOff({ task, history }: RunRecord): boolean {
+  // A durable run waits for the requests of its own steps.
+  if (task.durable === true) return false;
+  return history.some((attempt) => CUT_OFF.includes(attempt.outcome) && mayHaveHappened(attempt));
 }
 
 export function wasGivenBack(attempt: Attempt): boolean {

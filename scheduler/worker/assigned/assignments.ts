@@ -4,13 +4,14 @@ import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { requeued } from '../../model/durable/durable-run.js';
+import { wasCutOff } from '../../model/run/attempt-effect.js';
 import { finishingMs } from '../../model/executors/work.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import { givenBack, leaseNotRenewed, withTimeLeft } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { attemptClaimed, observe } from '../../observations.js';
 import { startVersion } from '../../rollouts/choice.js';
-import { holdIn, type StoredHold } from '../../store/cancellation-hold.js';
+import { holdIn, withCutOff, withLateSuccess, type StoredHold } from '../../store/cancellation-hold.js';
 import { lastPartOf, openKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, tokenOf, type StoredPlaced } from '../../store/places.js';
@@ -216,7 +217,11 @@ function cancelled(
     return machine.abortLater(context, state, attempt, finishingMs(state.options.abortGraceMs));
   }
   if (known !== undefined) unassigned(context, state, known);
-  release(context, state, hold, attempt?.after?.history.at(-1)?.isStillRunning === true);
+  // The handler may have ended just before the cancellation, and the store has then refused its report.
+  const after = attempt?.after ?? undefined;
+  const settled =
+    after?.state === 'SUCCEEDED' ? withLateSuccess(hold, after) : after && wasCutOff(after) ? withCutOff(hold) : hold;
+  release(context, state, settled, after?.history.at(-1)?.isStillRunning === true);
 }
 
 /**

@@ -2,11 +2,12 @@ import type { OperationResult } from '../../../protocols/coordinator/index.js';
 import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
-import { isTerminal } from '../../model/run/run.js';
+import { isTerminal, succeeded } from '../../model/run/run.js';
 import type { RunRecord, Stored } from '../../model/run/records.js';
+import type { AttemptResult } from '../../model/executors/work.js';
 import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
-import { releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
+import { releaseHold, withCutOff, withLateSuccess, type StoredHold } from '../../store/cancellation-hold.js';
 import {
   hasCancellation,
   hasMessage,
@@ -48,7 +49,12 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
       return 'report';
     }
     setPhase(state, attempt, 'reporting');
-    release(context, state, attempt.hold, result.isStillRunning === true);
+    release(
+      context,
+      state,
+      settledHold(attempt, attempt.hold, result, context.nowMs()),
+      result.isStillRunning === true,
+    );
     return 'released';
   },
   sendReport(context, state, attempt, ended, continuation) {
@@ -90,6 +96,15 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
   },
   findRun,
 });
+
+/** Adds to a cancelled attempt's placeholder how its handler has ended. */
+function settledHold(attempt: AssignedAttempt, hold: StoredHold, result: AttemptResult, nowMs: number): StoredHold {
+  const { execution, abortedMs, abortDueMs = 0, startedMs, timeoutMs } = attempt;
+  if (result.ok && abortedMs === undefined)
+    return withLateSuccess(hold, succeeded(execution, 0, result.value, result.types));
+  const hasTimedOut = (!result.ok && result.outcome !== undefined) || nowMs - startedMs >= timeoutMs;
+  return hasTimedOut && nowMs < abortDueMs ? withCutOff(hold) : hold;
+}
 
 function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undefined {
   const [, done, placed] = results.map(foundIn);

@@ -85,6 +85,8 @@ describe.each([
   { end: 'passes the deadline of its workflow', fields: saga(60_000, 300) },
   { end: 'is cancelled with its workflow', fields: saga(60_000, 60_000), isCancelled: true },
 ])('a step that $end', ({ fields, isCancelled }) => {
+  // After a timeout, the compensation also waits for the step's request.
+  const waitMs = isCancelled ? 1_000 : GRACE_MS + 1_000;
   function start(): Stubborn {
     const member = new Stubborn();
     member.send('trip', fields);
@@ -98,7 +100,7 @@ describe.each([
   it('is compensated after it has stopped', () => {
     const member = start();
     member.endOldestWork();
-    member.passMs(1_000, 20);
+    member.passMs(waitMs, 20);
     expect(member.running).toEqual(['mail=trip+book+undo']);
     member.endOldestWork();
     member.passMs(100, 5);
@@ -109,6 +111,7 @@ describe.each([
     const member = start();
     // A cancelled step first gets the same time to finish.
     member.passMs(isCancelled ? 2 * GRACE_MS : GRACE_MS, 20);
+    member.passMs(waitMs, 20);
     member.endOldestWork();
     member.endOldestWork();
     member.passMs(100, 5);
@@ -117,7 +120,7 @@ describe.each([
     expect(history[0]?.detail).toContain('step book had not stopped');
     const retry = { type: 'retry-run', submissionId: 'again', executionId: 'mail=trip' };
     const { executionId } = member.ask('n1/scheduler', retry) as unknown as RunRecord;
-    member.passMs(1_000, 20);
+    member.passMs(waitMs, 20);
     expect(member.running).toEqual([`${executionId}+book+undo`]);
     member.endOldestWork();
     member.passMs(100, 5);

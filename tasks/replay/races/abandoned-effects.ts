@@ -1,6 +1,6 @@
 import { isWork } from '../../../service/journal/records.js';
 import type { Operation } from '../operation.js';
-import { abandonedEffectReason, unknownLoserReason } from '../reasons.js';
+import { abandonedEffectReason, halfDoneReason } from '../reasons.js';
 import type { Races } from './races.js';
 import type { Readers } from './readers.js';
 
@@ -8,9 +8,8 @@ import type { Readers } from './readers.js';
  * Decides whether a function that has ended may succeed although its losers have had effects.
  *
  * An effect is *abandoned* if its step or child has an `undo`, and is still open or belongs to a loser. The run
- * compensates it before it succeeds. But work that was called later may rely on that effect: the function may have shipped
- * the order because a callback had seen the charge. If such work stays in effect, the run fails instead. A harmless step
- * counts as neither.
+ * compensates it before it succeeds, but only if nothing has followed it. Otherwise the run fails: see `whyUndecided` and
+ * `whyUnsafe`. A harmless step is no effect.
  */
 export class AbandonedEffects {
   /** The steps and children with an `undo` that have succeeded. */
@@ -19,6 +18,8 @@ export class AbandonedEffects {
   readonly #sagas: Operation[] = [];
   /** Of the steps and children without an `undo` that have ended and may have had an effect, the one called last. */
   lastIrreversible: Operation | undefined;
+  /** The sleeps and `waitFor` calls that have ended since the first step with an `undo`. */
+  readonly #waits: Operation[] = [];
   /** The calls with an `undo` that have led to a race. They belong to the code around that race. */
   readonly #beforeRace = new Set<Operation>();
   /** The calls whose outcomes have settled a loser that was not known to await them. */
@@ -35,6 +36,7 @@ export class AbandonedEffects {
 
   /** Called after the turn that has delivered an outcome. */
   delivered(operation: Operation): void {
+    if (!isWork(operation) && this.#reversible.length > 0) this.#waits.push(operation);
     const { settledLoser, enteredTurn, turnNumber } = this.races;
     if (settledLoser !== undefined && operation.readers.isAwaited) this.#lastCalls.set(settledLoser, operation);
     else if (enteredTurn === turnNumber) for (const one of this.#effectsUpTo(operation)) this.#beforeRace.add(one);
@@ -50,23 +52,35 @@ export class AbandonedEffects {
     return this.#sagas.length > 0 || this.#reversible.some((one) => one.compensation === undefined && !one.isHarmless);
   }
 
-  /** Returns why it is not safe to compensate only the abandoned effects, if it is not. */
+  /**
+   * Returns why the run may neither keep nor compensate an effect, if a loser had gone on after one. Its journal is the
+   * same for an order that must be refunded, and for a billing loop whose rounds must stay paid.
+   */
+  whyUndecided(open: ReadonlyMap<string, Operation>): string | undefined {
+    const used = this.succeeded.filter(({ hadLost, isHarmless }) => !hadLost && !isHarmless);
+    const effect = (used[0] && calledBefore(used, this.#lastLostCall(open))) ?? this.#suspects(open).find(isSuspect);
+    return effect && halfDoneReason(effect);
+  }
+
+  #lastLostCall(open: ReadonlyMap<string, Operation>): Operation | undefined {
+    const calls = [open.values().toArray(), this.#reversible, this.#waits, this.lastIrreversible ?? []].flat();
+    return calls.filter(({ readers }) => readers.isLost).reduce<Operation | undefined>(later, undefined);
+  }
+
+  /** Returns why the run must fail and compensate everything, if later work may rely on an abandoned effect. */
   whyUnsafe(open: ReadonlyMap<string, Operation>): string | undefined {
     const unfinished = [...open.values()].filter((one) => isWork(one) && one.mayHaveEffect);
-    const compensated = [...this.succeeded, ...unfinished].filter(({ hasUndo }) => hasUndo);
-    const abandoned = new Set(compensated.filter(({ isHarmless }) => !isHarmless));
-    const mayRely = (one: Operation): boolean => !abandoned.has(one) && !one.isHarmless;
-    const kept = abandoned.size === 0 ? [] : [...this.#reversible, ...unfinished].filter(mayRely);
+    const abandoned = new Set([...this.succeeded, ...unfinished].filter((one) => one.hasUndo && !one.isHarmless));
+    if (abandoned.size === 0) return undefined;
+    const kept = [...this.#reversible, ...unfinished].filter((one) => !abandoned.has(one) && !one.isHarmless);
     const last = kept.reduce(later, this.lastIrreversible);
-    const needed = abandoned.values().find(({ calledInTurn }) => calledInTurn < (last?.calledInTurn ?? 0));
-    if (needed !== undefined && last !== undefined) return abandonedEffectReason(needed, last);
-    const suspect = this.#suspects(open).find((one) => mayBeAbandoned(one) && mayRely(one));
-    return suspect && unknownLoserReason(suspect);
+    const needed = calledBefore([...abandoned], last);
+    return needed && last && abandonedEffectReason(needed, last);
   }
 
   /**
    * The calls with an `undo` that seem to belong to an async function that has lost, if its calls are not known. They have
-   * led to its last call, but to no race. That is only a guess, so it may fail a run but must not compensate silently.
+   * led to its last call, but to no race. That is only a guess, so it may fail a run but must not compensate.
    */
   #suspects(open: ReadonlyMap<string, Operation>): Operation[] {
     const waiting = [...open.values()].filter(({ readers }) => readers.isAwaited);
@@ -83,6 +97,14 @@ export class AbandonedEffects {
 /** Whether it has succeeded. A success that 0.5.0 has recorded lacks `owesUndo`, and is kept as that release promised. */
 function mayBeAbandoned({ ended }: Operation): boolean {
   return ended?.owesUndo === true && ended.error === undefined;
+}
+
+function isSuspect(effect: Operation): boolean {
+  return mayBeAbandoned(effect) && !effect.isHarmless && !effect.readers.isLost;
+}
+
+function calledBefore(effects: readonly Operation[], call: Operation | undefined): Operation | undefined {
+  return effects.find(({ calledInTurn }) => calledInTurn < (call?.calledInTurn ?? 0));
 }
 
 function later(first: Operation | undefined, second: Operation): Operation {

@@ -115,11 +115,13 @@ export class Races {
     sources.forEach((source, index) => {
       if (source === undefined) return;
       this.#entrants.set(source, this.turnNumber);
+      race.missingCount++;
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);
         if (!rejects) this.#workingLosers.delete(source);
+        if (!rejects || !decides) race.missingCount--;
         if (!decides || isDecided) return;
         isDecided = true;
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);

@@ -24,6 +24,8 @@ export class Readers {
   isRead = false;
   /** If the promise is the result of a race: the name of that method of `Promise`. */
   method: string | undefined;
+  /** If the promise is the result of a race: how many of its sources have not given it a value. */
+  missingCount = 0;
   listener: AwaitListener | undefined;
   /** The promises that are derived from this one, or have adopted an `await` of it. */
   readonly #derived: Readers[] = [];
@@ -67,6 +69,17 @@ export class Readers {
   get isLost(): boolean {
     if (this.#awaitCount > 0 || this.#derived.length === 0) return false;
     return this.#derived.every((one) => (one.#isDecided && one.#winner !== this) || one.isLost);
+  }
+
+  /** Whether the promise leads only to calls of `Promise.all` or `allSettled` that lack a value, so no code has its own. */
+  get isStranded(): boolean {
+    if (this.#awaitCount > 0 || this.#derived.length === 0) return false;
+    return this.#derived.every((one) => one.method?.startsWith('all') && (one.missingCount > 0 || one.isStranded));
+  }
+
+  /** Whether the promise leads to no `await` and no race. At most a callback gets its value. */
+  get isListener(): boolean {
+    return this.#awaitCount === 0 && this.method === undefined && this.#derived.every((one) => one.isListener);
   }
 
   /** The undecided calls of `Promise.race` and `Promise.any` that the promise leads to. */
