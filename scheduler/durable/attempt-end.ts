@@ -39,14 +39,17 @@ const UNREAD_REMEDY =
   'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step';
 const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, give duplicates the same key, send later signals with signal(), or set dedupeWhileOpen`;
 
-const WHY_UNREAD = Object.freeze({
+type WhyUnread = 'late' | 'swallowed' | 'stranded' | 'continued';
+const WHY_UNREAD: Readonly<Record<WhyUnread, string>> = Object.freeze({
   late: 'which came after it had stopped waiting',
   swallowed: 'which came from submitWithSignal and went to a waitFor that nothing awaited',
   stranded: 'which went to a Promise.all that never resolved',
   continued: 'which only a listener took before continueAsNew (poll with timeoutMs: 0 instead)',
 });
 
-export function unreadSignalReason(name: string, why: keyof typeof WHY_UNREAD): string {
+export type UnreadSignal = { readonly name: string; readonly why: WhyUnread };
+
+export function unreadSignalReason({ name, why }: UnreadSignal): string {
   return `${UNREAD_SIGNAL}, ${JSON.stringify(name)}, ${WHY_UNREAD[why]}; ${UNREAD_REMEDY}`;
 }
 

@@ -15,4 +15,4 @@ export { untilRetryMs } from '../model/retry/backoff.js';
 export { journalReplies, type JournalReplies } from '../model/worker-messages.js';
 export { CANCEL_MESSAGE, isPlainSignal, isSubmittedSignal, keyHashIn, messageIn, notRequired } from '../store/inbox.js';
 export { FORBIDDEN_NOTIFICATION, validateChild } from './append.js';
-export { hasUnreadSignal, unreadSignalReason } from './attempt-end.js';
+export { hasUnreadSignal, unreadSignalReason, type UnreadSignal } from './attempt-end.js';

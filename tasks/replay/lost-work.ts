@@ -1,4 +1,4 @@
-import { isSubmittedSignal, unreadSignalReason } from '../../scheduler/durable/index.js';
+import { isSubmittedSignal, type UnreadSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
@@ -44,16 +44,16 @@ export class LostWork {
     if (!hasReacted && !operation.isKept) this.#unanswered.push(operation);
   }
 
-  /** Returns why a function that has ended must fail, if a wait has taken a signal that the function has not acted on. */
-  whySignalIsLost(hasContinued: boolean): string | undefined {
+  /** Finds a signal that a wait has taken, but that the function has ended without acting on. */
+  lostSignal(hasContinued: boolean): UnreadSignal | undefined {
     const swallowed = new Set([...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : [])));
     for (const wait of this.#unanswered) {
-      const { readers, outcome, signalName = '' } = wait;
+      const { readers, outcome, signalName: name = '' } = wait;
       if ((swallowed.has(wait) || !readers.isRead) && isSubmittedSignal(outcome.messageId ?? ''))
-        return unreadSignalReason(signalName, 'swallowed');
-      if (readers.isStranded) return unreadSignalReason(signalName, 'stranded');
+        return { name, why: 'swallowed' };
+      if (readers.isStranded) return { name, why: 'stranded' };
       // A listener has set a variable, which ends with this execution.
-      if (hasContinued && readers.isListener) return unreadSignalReason(signalName, 'continued');
+      if (hasContinued && readers.isListener) return { name, why: 'continued' };
     }
     return undefined;
   }

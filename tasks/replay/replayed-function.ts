@@ -1,5 +1,5 @@
 import { nextTick, queueMicrotask } from '../../runtime/node/real-time.js';
-import { DURABLE_LIMITS } from '../../scheduler/durable/index.js';
+import { DURABLE_LIMITS, type UnreadSignal } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
 import { isError } from '../../service/process/error-secrets.js';
 import { runUserCode } from '../../service/process/user-code.js';
@@ -22,6 +22,7 @@ import {
 } from '../../service/journal/records.js';
 import type { ContextHost } from './run-context.js';
 import { StoredDraws } from './stored-draws.js';
+import type { Waits } from './waits.js';
 
 /** Receives the function's calls and its end. `Execution` in `run-durable.ts` provides it. */
 interface FunctionListener {
@@ -173,9 +174,11 @@ export class ReplayedFunction implements ContextHost {
     return unsafe === undefined ? undefined : { reason: unsafe };
   }
 
-  /** See `LostWork.whySignalIsLost`. */
-  get whySignalIsLost(): string | undefined {
-    return this.#lostWork.whySignalIsLost(this.end?.type === 'continued');
+  /** Finds a signal that a function which has ended should have seen. It may still be in the inbox of `waits`. */
+  unreadSignal(open: ReadonlyMap<string, Operation>, waits: Waits): UnreadSignal | undefined {
+    if (this.end === undefined) return undefined;
+    const name = waits.unreadOf(this.missedSignals(open));
+    return name === undefined ? this.#lostWork.lostSignal(this.end.type === 'continued') : { name, why: 'late' };
   }
 
   /** See `LostWork.missedSignals`. */

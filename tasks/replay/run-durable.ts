@@ -429,8 +429,8 @@ class Execution {
   }
 
   get #status(): RunStatus {
-    const lateSignal = this.#function.end && this.#waits.unreadOf(this.#function.missedSignals(this.#open));
-    return { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations, lateSignal };
+    const unread = this.#function.unreadSignal(this.#open, this.#waits);
+    return { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations, unread };
   }
 
   #stopIfNeeded(): void {

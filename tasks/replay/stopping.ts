@@ -1,5 +1,5 @@
 import { assert } from '../../runtime/assert.js';
-import { isChildRunId, unreadSignalReason } from '../../scheduler/durable/index.js';
+import { isChildRunId, unreadSignalReason, type UnreadSignal } from '../../scheduler/durable/index.js';
 import { whyNotKept } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import type { Stopped } from '../../service/journal/records.js';
@@ -30,8 +30,8 @@ export interface RunStatus {
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
-  /** The name of a signal that came after the function had stopped waiting for it, if the function has returned. */
-  readonly lateSignal: string | undefined;
+  /** A signal that the function should have seen before it ended. */
+  readonly unread: UnreadSignal | undefined;
 }
 
 /**
@@ -66,13 +66,8 @@ export function stopOf(
   const mustDeliver = end.type !== 'threw' && !compensations.isEmpty && isChildRunId(runId);
   const unstorable = mustDeliver && end.type === 'returned' ? whyUnstorable(end.value) : undefined;
   if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
-  if (mustDeliver && status.lateSignal !== undefined)
-    return {
-      cause: 'failed',
-      reason: `the signal ${JSON.stringify(status.lateSignal)} came after the function had stopped waiting`,
-    };
-  if (mustDeliver && durable.whySignalIsLost !== undefined)
-    return { cause: 'failed', reason: 'a waitFor took a signal that the function did not read; await each waitFor' };
+  if (mustDeliver && status.unread !== undefined)
+    return { cause: 'failed', reason: `the function did not read the signal ${JSON.stringify(status.unread.name)}` };
   if (end.type !== 'threw') return finish(durable, status);
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
@@ -139,7 +134,7 @@ export function lastReadOf(
 export function finalOutcome(
   durable: ReplayedFunction,
   stopped: Stopped | undefined,
-  { compensations, lateSignal }: RunStatus,
+  { compensations, unread }: RunStatus,
   runId: string,
 ): Outcome {
   const { cause = 'finished', reason = '' } = stopped ?? {};
@@ -158,9 +153,6 @@ export function finalOutcome(
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
   // A parent assumes that a failed child has compensated its steps, and it is too late for that here.
-  if (lateSignal !== undefined && (compensations.isEmpty || !isChildRunId(runId)))
-    return { type: 'failed', reason: unreadSignalReason(lateSignal, 'late') };
-  // A signal that was taken but never read fails the run like one that is still in the inbox: without compensations.
-  const lost = durable.whySignalIsLost;
-  return lost === undefined ? end : { type: 'failed', reason: lost };
+  const mayFail = compensations.isEmpty || !isChildRunId(runId);
+  return unread !== undefined && mayFail ? { type: 'failed', reason: unreadSignalReason(unread) } : end;
 }
