@@ -167,10 +167,12 @@ export class SimulatedProcess implements Process {
   lendGlobals(narrate: (record: Observation) => void): () => void {
     this.narrateForActor = narrate;
     this.tracer.start('actor', undefined);
-    this.globals.enter();
+    // Looking for new globals takes a tenth of a service's run, and only sloppy code can assign an undeclared variable.
+    const maybeSloppy = this.modules.commonJs.hasModules;
+    this.globals[maybeSloppy ? 'enter' : 'swap']();
     return () => {
       this.narrateForActor = undefined;
-      this.globals.leave();
+      this.globals[maybeSloppy ? 'leave' : 'swap']();
       this.shared.takeChanges();
     };
   }

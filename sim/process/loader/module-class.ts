@@ -50,6 +50,8 @@ export class CommonJs {
   readonly Module: ModuleClass;
   mainFile = '';
   main: CommonJsModule | undefined;
+  /** Whether the process has any CommonJS module. Only such a module can be in sloppy mode. */
+  hasModules = false;
   private readonly methods: Pick<CommonJsModule, 'require' | 'load' | '_compile'>;
 
   constructor(private readonly source: ModuleSource) {
@@ -90,6 +92,7 @@ export class CommonJs {
   }
 
   newModule(file: string, parent: Parent = null): CommonJsModule {
+    this.hasModules = true;
     const module = new this.Module(file, parent);
     module.filename = file;
     if (file === this.mainFile) this.main ??= Object.assign(module, { id: '.' });
