@@ -10,6 +10,7 @@ import { drawDurationMs, pickOne, shuffled } from './draws.js';
 import type { FaultParams } from './fault-entry.js';
 import type { FaultPalette } from './palette.js';
 import type { FaultTarget, PlannedFault } from './plan.js';
+import { formedMsOf, hasFaultsDuringStart } from './raft-groups.js';
 
 /** The multiples of this number have a pattern, so that even a short range of seeds has plans of both sorts. */
 const PATTERN_EVERY = 3;
@@ -36,6 +37,8 @@ interface Episode extends Moment {
   readonly palette: FaultPalette;
   /** Makes the names of the faults unique in the plan. */
   readonly number: number;
+  /** No fault starts before this time. */
+  readonly formedMs: number;
   /** When the next episode starts, or else when the fault phase ends. */
   readonly endMs: number;
   /** The longest latency of a healthy link. */
@@ -72,10 +75,11 @@ const PATTERNS: readonly Pattern[] = Object.freeze([
 export function withRestartPattern(
   others: readonly PlannedFault[],
   scenario: Scenario,
-  { nodes, workload }: Setup,
+  setup: Setup,
   palette: FaultPalette,
   seed: number,
 ): readonly PlannedFault[] {
+  const { nodes, workload } = setup;
   const random = randomStream(`${seed}/swarm/pattern`);
   const { faultMs } = palette.context;
   const servers = palette.maxDown > 0 ? [...palette.servers] : [];
@@ -86,13 +90,16 @@ export function withRestartPattern(
   // This pattern fills the fault phase and leaves only bare majorities, so more faults would just stop the cluster.
   const isAlone = pattern === restartSharedServer;
   const count = isAlone ? 1 : random.between(1, EPISODES_MAX);
-  const moments = drawMoments(random, workload, faultMs, count);
+  // Under the shared server's partition, a group that has not formed would never vote.
+  const formedMs = isAlone || !hasFaultsDuringStart(seed) ? formedMsOf(scenario, setup) : 0;
+  const moments = drawMoments(random, workload, [formedMs, faultMs], count);
   const episodes = moments.map((moment, n) =>
     pattern({
       ...moment,
       random,
       palette,
       number: n + 1,
+      formedMs,
       endMs: moments[n + 1]?.startMs ?? faultMs,
       latencyMs: Math.ceil(longestLatencyUs(scenario) / 1000),
       tickMs: Math.ceil(scenario.minLatencyMs ?? 1),
@@ -110,12 +117,17 @@ export function withRestartPattern(
  * moments are those of requests. The first request is preferred, because some protocols decide only once. The other
  * moments are for actors that start work by themselves.
  */
-function drawMoments(random: Random, workload: readonly WorkItem[], faultMs: number, count: number): readonly Moment[] {
-  const requests = workload.filter(({ atMs }) => atMs < faultMs).sort((a, b) => a.atMs - b.atMs);
+function drawMoments(
+  random: Random,
+  workload: readonly WorkItem[],
+  [fromMs, faultMs]: readonly [number, number],
+  count: number,
+): readonly Moment[] {
+  const requests = workload.filter(({ atMs }) => atMs >= fromMs && atMs < faultMs).sort((a, b) => a.atMs - b.atMs);
   const moments = Array.from({ length: count }, (): Moment => {
     const choice = random.between(0, 4);
     if (choice === 0 || requests.length === 0)
-      return { startMs: random.between(0, 2) === 0 ? 0 : random.between(0, faultMs) };
+      return { startMs: random.between(0, 2) === 0 ? fromMs : random.between(fromMs, faultMs) };
     const { atMs, to } = choice === 1 ? requests[0]! : pickOne(random, requests);
     const next = requests.find((other) => other.atMs >= atMs && nodeOf(other.to) !== nodeOf(to));
     return { startMs: Math.floor(atMs), receiver: nodeOf(to), rival: next && nodeOf(next.to) };
@@ -229,7 +241,7 @@ function switchMajority(
  * slow, so it restarts between two messages of one exchange. It must remember what it has promised to the other half.
  */
 function restartSharedServer(episode: Episode): readonly PlannedFault[] {
-  const { random, startMs, endMs, latencyMs, tickMs, receiver, rival, servers } = episode;
+  const { random, formedMs, startMs, endMs, latencyMs, tickMs, receiver, rival, servers } = episode;
   // The receiver and its rival get the two ends of the line, and the shared server is in the middle.
   const placeOf = (id: NodeId): number => Number(id === rival) - Number(id === receiver);
   const line = random.between(0, 3) === 0 ? servers : servers.toSorted((a, b) => placeOf(a) - placeOf(b));
@@ -240,15 +252,15 @@ function restartSharedServer(episode: Episode): readonly PlannedFault[] {
   const maxMs = latencyMs * pickOne(random, [6, 12]);
   // A node needs longer to start on a slow disk.
   const upMs = BOOT_MS + maxMs + (hasSlowDisk ? 30 * latencyMs : 0);
-  const lengthMs = Math.min(endMs, LOOP_CRASHES * (tickMs + Math.ceil(upMs / 2)));
-  const ms = Math.max(0, Math.min(startMs - random.between(0, lengthMs), endMs - lengthMs));
+  const lengthMs = Math.min(endMs - formedMs, LOOP_CRASHES * (tickMs + Math.ceil(upMs / 2)));
+  const ms = Math.max(formedMs, Math.min(startMs - random.between(0, lengthMs), endMs - lengthMs));
   const name = 'shared-server';
   const slowDisk = timed(`${name}-disk`, 'slow-disk', shared, ms, lengthMs, { extraMs: latencyMs });
   return [
     timed(name, 'crash-loop', shared, ms, lengthMs, { ...POWER, crashes: LOOP_CRASHES, downMs: tickMs, upMs }),
     // These outlast the crash loop, so that the shared server also gets to act on what it has recovered.
-    timed(`${name}-bridge`, 'partition', halves, 0, endMs, {}),
-    timed(`${name}-latency`, 'latency-uniform', shared, 0, endMs, { maxMs }),
+    timed(`${name}-bridge`, 'partition', halves, formedMs, endMs - formedMs, {}),
+    timed(`${name}-latency`, 'latency-uniform', shared, formedMs, endMs - formedMs, { maxMs }),
     ...(hasSlowDisk ? [slowDisk, loseUnsynced(name, ms, ms + lengthMs)] : []),
   ];
 }

@@ -2,12 +2,13 @@ import type { Random } from '../../runtime/ports.js';
 import { randomStream } from '../../runtime/random.js';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
-import { movesAfter } from './aiming/moves.js';
+import { familyOf, movesAfter } from './aiming/moves.js';
 import { prefersAimedFaults, processPlanOf } from './aiming/process-plan.js';
 import { pickOne } from './draws.js';
 import { drawAgain, drawFault, paletteOf, planWithinBudget, type FaultPalette } from './palette.js';
 import type { FaultEntry } from './fault-entry.js';
 import type { FaultPlan, PlannedFault } from './plan.js';
+import { earlySnapshotsOf, isProcessCluster, REPLICATED } from './raft-groups.js';
 import { faultEntry, faultFamilies } from './registry.js';
 import { withRestartPattern } from './restart-patterns.js';
 
@@ -65,8 +66,6 @@ const REACTION_PERCENTS = Object.freeze([10, 33, 75]);
  */
 const COMMON_TIMES = 3;
 const EVERY_OTHER = 500;
-/** The smallest number of servers that survives the loss of one of them by a majority. */
-const REPLICATED = 3;
 
 interface Candidate {
   readonly planned: PlannedFault;
@@ -102,9 +101,15 @@ export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultP
   const hasProcesses = ofProcesses.processes !== undefined;
   const isAimed = hasProcesses && prefersAimedFaults(scenario, setup, seed);
   // Aimed faults already crash a process just after its response. Only replicated processes need the patterns too.
-  const allowsPattern = !palette.areNamed && !isAimed && (!hasProcesses || palette.servers.size >= REPLICATED);
-  const others = isAimed ? withoutTimed(all, palette) : all;
-  const kept = allowsPattern ? [...withRestartPattern(others, scenario, setup, palette, seed)] : others;
+  const isCluster = hasProcesses && isProcessCluster(scenario, setup);
+  const needsPatterns = isCluster || (!isAimed && (!hasProcesses || palette.servers.size >= REPLICATED));
+  const others = isAimed ? withoutTimed(all, palette, isCluster) : all;
+  const kept = palette.areNamed
+    ? others
+    : [
+        ...(needsPatterns ? withRestartPattern(others, scenario, setup, palette, seed) : others),
+        ...earlySnapshotsOf(scenario, setup, seed),
+      ];
   const options = scenario.faults === 'none' ? {} : scenario.faults;
   const scripted = scriptedFaults(scenario, setup, seed);
   const lasting = options.leavesBroken === true ? drawLasting(palette, seed) : [];
@@ -112,10 +117,18 @@ export function drawPlan(scenario: Scenario, setup: Setup, seed: number): FaultP
   return { ...planWithinBudget([...scripted, ...lasting, ...kept], palette), ...ofProcesses };
 }
 
-/** Drops the faults at fixed times, except for kinds that the scenario asks for and that cannot be aimed. */
-function withoutTimed(faults: readonly PlannedFault[], { entries, areNamed }: FaultPalette): PlannedFault[] {
+/**
+ * Drops the faults at fixed times, except for kinds that the scenario asks for and that cannot be aimed. A cluster keeps
+ * its partitions too, because its servers talk to each other all the time.
+ */
+function withoutTimed(
+  faults: readonly PlannedFault[],
+  { entries, areNamed }: FaultPalette,
+  isCluster: boolean,
+): PlannedFault[] {
   const aimable = movesAfter('socket:request', entries).map(({ entry }) => entry.name);
   return faults.filter(({ at, fault, params }) => {
+    if (isCluster && familyOf(faultEntry(fault)) === 'partitions') return true;
     const isRequested = areNamed || !faultEntry(fault).inSwarm || 'program' in params;
     return !('ms' in at) || (isRequested && !aimable.includes(fault));
   });

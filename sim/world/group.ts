@@ -70,7 +70,7 @@ export class Group implements NodeWorld {
   readonly maxEventsPerWindow = MAX_EVENTS_PER_WINDOW;
   readonly beforeTurn: ((node: NodeId, step: number) => void) | undefined;
 
-  private readonly lookAheadUs: number;
+  readonly lookAheadUs: number;
   /** By node index. Undefined for nodes in other groups. */
   private readonly hosts: (NodeHost | undefined)[];
   private readonly agenda: Agenda;

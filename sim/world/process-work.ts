@@ -75,7 +75,9 @@ export class ProcessWork {
     if (!prepared.isCut) phases.endUs += traffic.waitedUs - waitedUs;
   }
 
-  observe({ node, observation, atUs }: ObservedRecord): void {
+  observe(record: ObservedRecord): void {
+    const { node, observation, atUs } = record;
+    this.aimer?.observe(record);
     this.pollers.noteChange(atUs);
     if (observation.type !== 'process-exited') return;
     const wasClient = this.runningClients.delete(node);
@@ -97,14 +99,16 @@ export class ProcessWork {
       if (isAboutWaiting(activity)) continue;
       this.pollers.noteActivity(activity);
       this.hits.add(activity, ledger.active);
+      if (aimer === undefined) continue;
+      const before = aimer.faults.length;
       // The aimer counts every activity that the schedule counts, so that its faults start at the same ones in a replay.
-      const fault = aimer?.aimAt(
+      aimer.aimAt(
         activity,
         this.runningClients.size > 0,
         phases.allowsLateFaults ? Infinity : (faultUs - startUs) / 1000,
       );
-      if (fault !== undefined)
-        ledger.schedule.addTriggered(fault, prepared.plan.faults.length + aimer!.faults.length - 1, startUs, nodeIndex);
+      for (const [index, fault] of aimer.faults.slice(before).entries())
+        ledger.schedule.addTriggered(fault, prepared.plan.faults.length + before + index, startUs, nodeIndex);
     }
     if (reports.some(({ pending }) => pending !== undefined))
       this.extendRun(

@@ -14,6 +14,8 @@ export const ACTIVITY_VERBS = Object.freeze({
   'timer:set': 'set a timer of',
   'timer:fire': 'ran a timer of',
   'timer:wake': 'ran its own code after a timeout of',
+  'actor:start': 'started',
+  'actor:write': 'was about to call',
 });
 
 export type ActivityType = keyof typeof ACTIVITY_VERBS;
@@ -37,6 +39,8 @@ export interface Activity {
   readonly statement?: string | undefined;
   /** Set when a client reads. The connection then counts as idle until its next activity. */
   readonly isLast?: boolean;
+  /** For `timer:set` and `timer:fire`: the timer's delay. */
+  readonly delayUs?: number;
   /** For `timer:wake`: when the timer was set. */
   readonly setUs?: number;
 }

@@ -1,3 +1,4 @@
+import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { Random } from '../../../runtime/ports.js';
 import { randomStream } from '../../../runtime/random.js';
 import type { NodePlan } from '../../setup.js';
@@ -8,6 +9,7 @@ import type { FaultPalette } from '../palette.js';
 import type { FaultTarget, PlannedFault } from '../plan.js';
 import type { ActivityType, PlacedActivity } from './activity.js';
 import { familyOf, isInstant, movesAfter, type Move } from './moves.js';
+import { ServiceAimer } from './service-aimer.js';
 import { StatementAimer } from './statement-aimer.js';
 
 /** Each seed picks the share of the activity types at which it aims. */
@@ -58,6 +60,7 @@ export class Aimer {
   readonly faults: PlannedFault[] = [];
   private readonly random: Random;
   private readonly statements: StatementAimer | undefined;
+  private readonly service: ServiceAimer | undefined;
   private readonly typePercent: number;
   private readonly limit: number;
   /** Jumps in both directions would cancel each other out. */
@@ -79,6 +82,7 @@ export class Aimer {
     this.random = randomStream(`${seed}/aim`);
     this.typePercent = pickOne(this.random, TYPE_PERCENTS);
     this.statements = palette.entries.includes(slowStatement) ? new StatementAimer(palette.context, seed) : undefined;
+    this.service = palette.areNamed ? undefined : new ServiceAimer(palette, planned, seed);
     const hasFailover = palette.entries.some(({ name }) => name === 'failover');
     const kind = hasFailover && this.random.between(0, 2) === 0 ? 'failover' : pickOne(this.random, ONLY_KINDS);
     const { nodes } = palette.context;
@@ -89,19 +93,26 @@ export class Aimer {
     this.leftMs = palette.entries.some(({ name }) => FAILURE_KINDS.includes(name)) ? Infinity : palette.context.faultMs;
   }
 
+  observe(record: ObservedRecord): void {
+    this.service?.observe(record);
+  }
+
   /**
-   * Counts an activity, and returns the fault to start now, if any.
+   * Counts an activity, and appends the faults that start now to `faults`.
    * @param phaseLeftMs The rest of the fault phase, or Infinity if it follows the work.
    */
-  aimAt(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): PlannedFault | undefined {
-    const { planned, faults } = this;
-    const fault = this.aimMove(activity, isClientRunning, phaseLeftMs);
+  aimAt(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): void {
+    const { planned, faults, service } = this;
+    const pattern = service?.aimAt(activity, isClientRunning, phaseLeftMs) ?? [];
+    if (pattern.length > 0 && planned.length + faults.length + pattern.length <= this.palette.maxFaults)
+      for (const part of pattern) faults.push({ ...part, name: freeName(part.name, [...planned, ...faults]) });
+    const isLeftOut = service?.excludesOtherFaults(activity.atUs) === true;
+    const fault = this.aimMove(activity, isClientRunning, isLeftOut ? 0 : phaseLeftMs);
     const hasRoom = fault === undefined && planned.length + faults.length < this.palette.maxFaults;
     const delay = this.statements?.aimAt(activity, hasRoom ? Math.min(this.leftMs, phaseLeftMs) : 0);
-    if (delay === undefined) return fault;
+    if (delay === undefined) return;
     this.leftMs -= delay.forMs;
     faults.push({ name: freeName(slowStatement.name, [...planned, ...faults]), fault: slowStatement.name, ...delay });
-    return faults.at(-1);
   }
 
   private aimMove(activity: PlacedActivity, isClientRunning: boolean, phaseLeftMs: number): PlannedFault | undefined {

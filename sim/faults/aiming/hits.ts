@@ -52,8 +52,10 @@ export class Hits {
   begin(fault: DueFault): void {
     const { entry, planned, dueUs } = fault;
     if (isForMessage(entry.name) && fault.activity !== undefined) return this.check(fault, fault.activity);
+    const trigger = isAimed(planned) && 'on' in planned.at ? planned.at.on : undefined;
+    if (trigger === 'actor:write') this.faults.add(planned.name);
     if (!INTERRUPTING.includes(entry.name)) return;
-    if (isAimed(planned) && 'on' in planned.at && planned.at.on === 'timer:set') this.faults.add(planned.name);
+    if (trigger === 'timer:set') this.faults.add(planned.name);
     for (const activity of this.latest.values()) {
       const isInProgress = activity.peer === undefined ? dueUs - activity.atUs <= WRITE_US : activity.isLast !== true;
       if (isInProgress) this.check(fault, activity);

@@ -42,6 +42,8 @@ const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weight
   'timer:set': { caller: { reset: 4 }, self: TIMER },
   'timer:fire': { self: TIMER },
   'timer:wake': {},
+  'actor:start': {},
+  'actor:write': { caller: CALLER, self: NODE },
 });
 
 /** These disk faults do nothing unless the node also crashes. */

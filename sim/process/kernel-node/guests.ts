@@ -15,6 +15,7 @@ import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { Device, OperatingSystem, Process } from '../process.js';
 import { EarlyMail } from './early-mail.js';
 import { Inbox, type Origin } from './inbox.js';
+import { Outbox } from './outbox.js';
 import { isKeepAlive, Peers } from './peers.js';
 import { hasSettledPromise, watchPromises } from './settled-promises.js';
 
@@ -59,6 +60,7 @@ export class Guests implements Embedding {
   readonly inbox: Inbox;
   readonly peers: Peers;
   readonly #early: EarlyMail;
+  readonly #outbox: Outbox;
   #ports: NodePorts | undefined;
   /** The guests' process, while they run. */
   #running: Process | undefined;
@@ -84,6 +86,10 @@ export class Guests implements Embedding {
     this.inbox = new Inbox(system);
     this.peers = new Peers(system);
     this.#early = new EarlyMail(system.host, (envelope) => this.#drop(envelope));
+    this.#outbox = new Outbox(system, (envelope) => {
+      if (nodeOf(envelope.to) === system.host.node) system.host.deliver(envelope);
+      else required(this.#ports, "the node's ports").network.send(envelope);
+    });
     this.packages = packagesFor(system, this);
   }
 
@@ -105,12 +111,14 @@ export class Guests implements Embedding {
       actors,
       specs.map((spec) => host.watchActor?.(spec) ?? spec),
     );
+    this.system.report({ type: 'actor:start', subject: 'its actors' });
     this.peers.keepAlive(() => this.#running !== undefined);
     for (const envelope of this.#early.takeAll()) if (!this.intercept(envelope)) host.deliver(envelope);
   }
 
   /** Calls the guests' `stopping` handlers after this turn, and then `stopped` in the process. */
   stop(stopped: () => void): void {
+    this.#outbox.flush();
     this.system.host.callActors(0, (actors) => {
       this.#isStopping = true;
       if (this.#running !== undefined) stopGuests(actors);
@@ -121,12 +129,7 @@ export class Guests implements Embedding {
 
   /** Sends a message of the process to an actor on this node or on a peer. */
   send(envelope: Envelope): void {
-    const { host } = this.system;
-    const sent = { ...envelope, causeStep: host.step() };
-    this.system.whenUnblocked(() => {
-      if (nodeOf(sent.to) === host.node) host.deliver(sent);
-      else required(this.#ports, "the node's ports").network.send(sent);
-    });
+    this.#outbox.send({ ...envelope, causeStep: this.system.host.step() });
   }
 
   /** Records what a guest's handler prints. */
@@ -287,7 +290,8 @@ export class Guests implements Embedding {
   }
 
   #isGuest(actorPath: string): boolean {
-    return this.#roots.size > 0 && this.#roots.has(actorPath.split('/', 1)[0] ?? '');
+    const slash = actorPath.indexOf('/');
+    return this.#roots.has(slash < 0 ? actorPath : actorPath.slice(0, slash));
   }
 
   /** Whether a message is for an actor that the scenario has put on this node. */

@@ -90,7 +90,7 @@ export class TimerHistory implements Device {
     if (step !== this.latest.step) this.latest = { step, kinds: new Set() };
     this.latest.kinds.add(scaleMs(timer));
     // A client gets only network faults.
-    if (!this.system.host.isClient) this.system.report({ type, subject: subjectOf(timer) });
+    if (!this.system.host.isClient) this.system.report({ type, subject: subjectOf(timer), delayUs: timer.delayUs });
   }
 }
 

@@ -134,6 +134,8 @@ export interface MachineHost {
   readonly nodes: readonly NodeId[];
   readonly nodePlans: readonly NodePlan[];
   readonly processPlan: ProcessPlan;
+  /** The length of a window. Faults start at its multiples. */
+  readonly lookAheadUs: number;
   readonly isTraced: boolean;
   /** Whether the narration is only wanted for `RunSettings.keepAccesses`, and so needs no lines or output. */
   readonly narratesOnlyAccesses: boolean;

@@ -24,6 +24,7 @@ export interface NodeWorld {
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
   readonly processPlan: ProcessPlan;
+  readonly lookAheadUs: number;
   readonly recordings: RunSpec['recordings'];
   readonly databaseAt: (node: NodeId) => DatabaseKind | undefined;
   /** What the processes have done since the last report. */
@@ -63,6 +64,7 @@ type MachineFact =
   | 'nodes'
   | 'nodePlans'
   | 'processPlan'
+  | 'lookAheadUs'
   | 'isTraced'
   | 'narratesOnlyAccesses'
   | 'narratesAccesses'
@@ -79,6 +81,7 @@ export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<Mac
     nodes: world.names.nodes,
     nodePlans: world.nodes,
     processPlan: world.processPlan,
+    lookAheadUs: world.lookAheadUs,
     isTraced: world.trace !== undefined,
     narratesOnlyAccesses: !world.isNarrated,
     narratesAccesses: () =>
