@@ -47,7 +47,7 @@ export function named(kind: Touch['kind'], mode: Touch['mode'], names: Values): 
 }
 
 /** The text of the key of an advisory lock, if it is a constant or the hash of one. */
-export function lockKey(args: readonly Sql.Node[], scope: Scope): string | undefined {
+function lockKey(args: readonly Sql.Node[], scope: Scope): string | undefined {
   const parts = args.map((arg) => {
     if ('FuncCall' in arg) {
       const name = lastOf(namesOf(arg.FuncCall.funcname));

@@ -51,7 +51,14 @@ test.each([
   ['changes an actor that also changes by itself', true, "node.ask('api/clock', { type: 'add' })", ['api/clock']],
   ['only reads an actor', false, "node.ask('api/counter', { type: 'get' })", []],
   ['leaves a busy actor alone', true, '0', []],
-  ['writes a file', false, "fs.writeFileSync(`/tmp/order-${crypto.randomUUID()}.json`, '1')", ['api:/tmp/*.json']],
+  [
+    'writes a file',
+    false,
+    'fs.writeFileSync(`/tmp/order-${crypto.randomUUID()}.json`, String(Math.random()))',
+    ['api:/tmp/*.json'],
+  ],
+  ['writes a file only once', false, "fs.existsSync('/tmp/a') || fs.writeFileSync('/tmp/a', '1')", ['api:/tmp/a']],
+  ['always leaves the same file', false, "fs.writeFileSync('/tmp/a', 'seen at ' + Date.now())", []],
   ['removes its temporary file', false, "fs.writeFileSync('/tmp/upload', '1'), fs.rmSync('/tmp/upload')", []],
 ])('an operation that %s', async (_name, ticks, code, entries) => {
   const service = `const TICKS = ${ticks}; const fs = load('fs'); ${ACTORS}

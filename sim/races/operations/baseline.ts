@@ -10,6 +10,7 @@ import { isWrite } from '../access/conflicts.js';
 import { firstOf, itemAt, lastOf, type NonEmpty } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { IdleWork } from './idle-work.js';
+import { LocalWrites } from './local-writes.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
 import { Comparison } from './outcome/comparison.js';
@@ -42,6 +43,7 @@ export class Baseline {
   readonly idle: IdleWork;
   /** Each write that Orrery cannot compare, with the operations of the first trial that made it. */
   readonly uncompared = new Map<string, string>();
+  readonly localWrites = new LocalWrites();
   /** The checks that have left out some rounds of a loop. */
   readonly longLoops = new Set<string>();
   /** The operations that have succeeded in some trial. */
@@ -51,8 +53,6 @@ export class Baseline {
   /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
   private readonly sessionState: SessionState;
-  /** The actors and files that idle servers change. */
-  private readonly idleWrites = new Set<string>();
   private readonly aloneByOperation = new Map<string, Repetition>();
   /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
@@ -188,6 +188,7 @@ export class Baseline {
     this.comparison.noise.notice(run.rows);
     for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
     this.noteUncompared(run);
+    this.localWrites.note(run);
     if (isSerial(trial) && trial.timing === undefined) {
       this.sessionState.learn(run);
       this.idle.noteOwnWrites(run);
@@ -197,15 +198,10 @@ export class Baseline {
     return run;
   }
 
-  private noteUncompared({ trial, uncompared, localWrites = [], sessionValues, sessions = [] }: TrialRun): void {
-    const { idleWrites } = this;
-    if (trial.operations.length === 0) {
-      for (const { name } of localWrites) idleWrites.add(name);
-      return;
-    }
-    const local = localWrites.filter(({ name, isPrompted }) => isPrompted || !idleWrites.has(name));
+  private noteUncompared({ trial, uncompared, sessionValues, sessions = [] }: TrialRun): void {
+    if (trial.operations.length === 0) return;
     const cut = sessions.filter(({ isCut }) => isCut).map(({ database }) => `${database} (over 256 MiB)`);
-    for (const entry of [...uncompared, ...local.map(({ name }) => name), ...(sessionValues?.uncompared ?? []), ...cut])
+    for (const entry of [...uncompared, ...(sessionValues?.uncompared ?? []), ...cut])
       if (!this.uncompared.has(entry)) this.uncompared.set(entry, [...new Set(trial.operations)].join(' + '));
   }
 

@@ -47,8 +47,10 @@ export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
 }
 
 /** The gaps for writes that were left out of the comparison. */
-export function uncomparedGaps({ uncompared, idle, accepted }: Baseline): readonly Gap[] {
-  const unsupported = [...uncompared].filter(([entry]) => !accepted.applyToName(entry));
+export function uncomparedGaps({ uncompared, localWrites, idle, accepted }: Baseline): readonly Gap[] {
+  const unsupported = [...new Map([...uncompared, ...localWrites.uncompared])].filter(
+    ([entry]) => !accepted.applyToName(entry),
+  );
   const gap = ([entry, name]: readonly [string, string], why: string): Gap => ({
     name,
     text: `${name} wrote to ${entry}, ${why}`,

@@ -95,7 +95,7 @@ export async function withOvertaking(
   return suspect;
 }
 
-/** Warns of each server error in an allowed outcome, unless a serial order has it too. Such an error stands for a refusal. */
+/** Warns of each server error in an allowed outcome, unless a serial order has it too. The data is right, so the service has refused with the wrong status. */
 export function serverErrorWarnings({ kind }: Check, run: TrialRun, serial: readonly TrialRun[]): readonly string[] {
   if (kind !== 'pair') return [];
   const known = serial.flatMap(({ results }) => results);

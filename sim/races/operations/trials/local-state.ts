@@ -1,5 +1,5 @@
-// Notices what a trial changes on the servers themselves: the state of their actors, and their files. Orrery can neither compare
-// nor restore these, so it only names them.
+// Notices what a trial changes on the servers themselves: the state of their actors, and their files. Orrery cannot restore
+// these. `../local-writes.ts` decides which of them fail the test.
 import { hash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { actorPathOf, localEdgeOf, nodeOf } from '../../../../runtime/actor/address.js';
@@ -8,10 +8,11 @@ import { firstOf, groupBy } from '../../../../runtime/collections/lists.js';
 import { withoutIds } from '../../../faults/aiming/activity.js';
 import { PROCESS_ACTOR } from '../../../process-nodes.js';
 import { FileSystem, type ChangeListener } from '../../../process/fs/file-system.js';
-import { Directory, type Inode } from '../../../process/fs/inodes.js';
+import { Directory, File, type Inode } from '../../../process/fs/inodes.js';
 import { SimulatedMachine } from '../../../process/machine.js';
 import { shortPath } from '../../../process/modules/source-places.js';
 import type { NodePlan } from '../../../scenario.js';
+import { MOMENTS_AND_UUIDS } from '../../changes/change-log.js';
 import type { SteeredRun } from './steered-run.js';
 
 export interface LocalWrite {
@@ -19,8 +20,12 @@ export interface LocalWrite {
   readonly name: string;
   /** Whether the trial may have caused it even if idle servers make this write too. */
   readonly isPrompted: boolean;
+  /** For a file that still exists: a digest of its contents, without times and UUIDs. */
+  readonly digest?: string | undefined;
 }
 
+/** The seconds or milliseconds of the years in which runs take place. */
+const EPOCH_TIME = /\b1[6-9]\d{8}(\d{3})?\b/g;
 const IN_FULL = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity };
 
 /** Follows one server through one trial. */
@@ -61,7 +66,11 @@ export class LocalState {
     const files = [...this.changed].filter(([{ links, birthtimeMs }]) => links > 0 || birthtimeMs < this.startMs);
     return [
       ...roots.map((root) => ({ name: `${server}/${root}`, isPrompted: hasAskedActors })),
-      ...files.map(([{ path }, isPrompted]) => ({ name: `${server}:${withoutIds(shortPath(path))}`, isPrompted })),
+      ...files.map(([inode, isPrompted]) => ({
+        name: `${server}:${withoutIds(shortPath(inode.path))}`,
+        isPrompted,
+        digest: digestOf(inode),
+      })),
     ];
   }
 
@@ -82,6 +91,12 @@ export class LocalState {
       });
     return new Map(digests);
   }
+}
+
+function digestOf(inode: Inode): string | undefined {
+  if (!(inode instanceof File) || inode.links === 0) return undefined;
+  const text = inode.data.view().toString('latin1');
+  return hash('sha256', text.replace(MOMENTS_AND_UUIDS, '').replace(EPOCH_TIME, ''));
 }
 
 /** Whether a process has sent this message to an actor, through a local client or `RunningNode.ask`. */

@@ -69,6 +69,8 @@ export class SessionReader {
 
   /** Probes the sessions of these statements. */
   private probe(accesses: readonly Access[]): void {
+    // A restarted server may reuse the name of a connection that has closed.
+    for (const { connection } of accesses) this.reports.delete(connection);
     const waiting = (): readonly Access[] => accesses.filter(({ connection }) => !this.reports.has(connection));
     for (let attempt = 0; attempt < ATTEMPTS.count && waiting().length > 0; attempt++) {
       for (const [node, own] of groupBy(waiting(), ({ database }) => database))
