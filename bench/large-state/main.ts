@@ -123,6 +123,8 @@ async function scanState(group: Group): Promise<Report[]> {
 
 interface Round {
   readonly perSecond: number;
+  /** The CPU time of all members for one command. */
+  readonly cpuUs: number;
   /** The snapshots of the member that took the fewest. */
   readonly snapshots: number;
   readonly elections: number;
@@ -133,13 +135,14 @@ async function runRound(group: Group): Promise<Round> {
   const [first] = await group.order({ kind: 'load', entries }, 1);
   const startMs = performance.now();
   let reports: Report[] = [];
-  let count = 0;
+  let [count, cpuUs] = [0, 0];
   while (count < flags.commands) {
     reports = await group.order({ kind: 'visit', entries, forMs: STEP_MS, padding: 0 });
-    for (const { commands } of reports) count += commands;
+    for (const report of reports) [count, cpuUs] = [count + report.commands, cpuUs + report.cpuUs];
   }
   return {
     perSecond: (1000 * count) / (performance.now() - startMs),
+    cpuUs: cpuUs / count,
     snapshots: Math.min(...reports.map(({ snapshots }) => snapshots)),
     elections: Math.max(...reports.map(({ term }) => term)) - (first?.term ?? 0),
   };
@@ -163,10 +166,10 @@ if (flags.sections.includes('speed')) {
       ['this build', THIS_BUILD, own],
       ['the release', release, other],
     ] as const) {
-      const { perSecond, snapshots, elections } = await withGroup(build, runRound);
+      const { perSecond, cpuUs, snapshots, elections } = await withGroup(build, runRound);
       speeds.push(perSecond);
       console.error(
-        `round ${round}, ${name}: ${perSecond.toFixed(0)} commands per second, ${snapshots} snapshots, ${elections} elections`,
+        `round ${round}, ${name}: ${perSecond.toFixed(0)} commands per second, ${cpuUs.toFixed(0)} µs of CPU each, ${snapshots} snapshots, ${elections} elections`,
       );
     }
   }

@@ -24,6 +24,8 @@ export interface Report {
   readonly snapshots: number;
   /** The longest time for which the event loop was blocked during the order. */
   readonly pauseMs: number;
+  /** The CPU time that the member used during the order. */
+  readonly cpuUs: number;
 }
 
 const CALLERS = 33;
@@ -65,6 +67,7 @@ const group = raftClient(node, machine);
 
 async function carryOut(order: Order): Promise<Report> {
   let [commands, pauseMs, tickMs] = [0, 0, performance.now()];
+  const cpuBefore = process.cpuUsage();
   const probe = setInterval(() => {
     pauseMs = Math.max(pauseMs, performance.now() - tickMs);
     tickMs = performance.now();
@@ -83,7 +86,8 @@ async function carryOut(order: Order): Promise<Report> {
   }
   clearInterval(probe);
   const { term, leader } = group.status();
-  return { commands, term, leader, snapshots, pauseMs };
+  const { user, system } = process.cpuUsage(cpuBefore);
+  return { commands, term, leader, snapshots, pauseMs, cpuUs: user + system };
 }
 
 process.on('message', (order: Order) => void carryOut(order).then((report) => process.send?.(report)));
