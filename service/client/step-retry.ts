@@ -384,7 +384,7 @@ function mayBeHalfUndone(
       ({ outcome, startedMs, isUndone }) => outcome?.error && outcome.owesUndo && startedMs !== undefined && !isUndone,
     );
   if (stop.cause === 'failed' && !hasThrown) return true;
-  if (undo !== undefined) return false;
+  if (undo !== undefined || stop.keepsEffects === true) return false;
   // A stored journal may not say which steps have an `undo`. Any step may then have one, unless the run ended by itself.
   const last = history.at(-1);
   const mayBeForced = last?.outcome !== 'cancelled' || last.detail.startsWith(CANCELLED_BY_REQUEST);

@@ -124,6 +124,24 @@ describe('a loser that has gone on after a step with an undo', () => {
     expect(await ledgerOf(cancelled, { ...CANCEL, crashes: [`after write ${writes.length}`] })).toBe('FAILED charge');
   });
 
+  test('is left to the code that a retry finds', async () => {
+    const [{ scheduler }, ledger] = [await startedScheduler(), [] as string[]];
+    let throws = false;
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await cancelled(shopOf(run, (name) => void ledger.push(name)));
+      if (throws) fail('cancelled');
+    });
+    const run = await order.submit(null);
+    await scheduler.advance(500).then(() => run.signal('cancel'));
+    await expect(run.result()).rejects.toThrow('step "charge"');
+    const retry = await run.retry();
+    await expect(retry.result()).rejects.toThrow('step "charge"');
+    expect(ledger).toEqual(['charge']);
+    throws = true;
+    await expect((await retry.retry()).result()).rejects.toThrow('cancelled');
+    expect(ledger).toEqual(['charge', 'refund']);
+  });
+
   test('fails a parent that catches the failure of its child', async () => {
     const { scheduler } = await startedScheduler();
     const child = scheduler.durable('bill', (_input: null, run) => {
