@@ -63,7 +63,10 @@ export async function submitTask(
 
 /** The options of `Run.retry`. */
 export interface RetryRunOptions {
-  /** Replaces the input. A different input starts from the top, with new idempotency keys. */
+  /**
+   * Replaces the input. A different input starts from the top, with new idempotency keys. A durable run with signals or
+   * uncompensated effects then needs `fresh` too.
+   */
   readonly input?: unknown;
   /** Starts from the top with new idempotency keys, so the effects of the old run can happen again. */
   readonly fresh?: boolean;

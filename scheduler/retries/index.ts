@@ -1,6 +1,7 @@
 import type { Plain } from '../../runtime/schema/data.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { hasStarted } from '../model/run/attempt-effect.js';
+import { isTerminal } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
 import { hashOf } from '../model/user-key.js';
@@ -12,7 +13,11 @@ import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
 import { firstRunIdOf, isChildRunId } from '../model/durable/durable-run.js';
 import { isSameExceptRemoved } from '../model/workflow/sub-workflows.js';
 
-/* A retry resumes a failed compensation, continues the run, or starts afresh. */
+/*
+ * A retry resumes a failed compensation, continues the run, or starts afresh. Its plan says what becomes of each step.
+ * A step either keeps its result or key, or must have left no effect. Any other step is an obstacle, and refuses the
+ * retry until the operator names it in `repeat`.
+ */
 
 type RetryRequest = RequestOf<'retry-run'>;
 
@@ -34,8 +39,13 @@ export function startsAfresh(run: RunRecord, request: RetryRequest): boolean {
   return request.fresh === true || !hasSameInput(run.task, correctedTask(run, request));
 }
 
-/** The reasons to refuse a retry that the run's record alone shows. */
-export function whyNotRetriable(run: RunRecord, fresh = false): string | undefined {
+/** The reasons to refuse a request that do not depend on the run's steps. */
+export function whyInvalid(run: RunRecord, request: RetryRequest): string | undefined {
+  return whyNotRetriable(run, request) ?? validateChanges(run, request) ?? validateOptions(run, request);
+}
+
+function whyNotRetriable(run: RunRecord, { fresh }: RetryRequest): string | undefined {
+  if (!isTerminal(run.state)) return `it is still ${run.state}; wait for it to end, or cancel it`;
   if (run.stepsBefore !== undefined)
     return `it is a workflow step; retry its workflow run, ${rootRunIdOf(run.executionId)}`;
   if (resumesCompensation(run)) return undefined;
@@ -43,8 +53,37 @@ export function whyNotRetriable(run: RunRecord, fresh = false): string | undefin
   if (run.parent !== undefined) return `it is a child of ${run.parent.executionId}; retry that run instead`;
   const firstId = firstRunIdOf(run);
   if (isChildRunId(firstId)) return `it continues the child ${firstId}; retry the parent of that run instead`;
-  return run.state === 'SUCCEEDED' && !fresh
+  return run.state === 'SUCCEEDED' && fresh !== true
     ? 'it has succeeded, so there is nothing to retry; to repeat its effects, pass `fresh`'
+    : undefined;
+}
+
+function validateChanges(run: RunRecord, { task = run.task, input }: RetryRequest): string | undefined {
+  if (task.id !== run.task.id || (run.task.executor.kind === 'workflow') !== (task.executor.kind === 'workflow'))
+    return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;
+  if (input === undefined) return undefined;
+  if (task.executor.kind !== 'function') return 'only a function takes an input; pass a corrected definition instead';
+  const version = task.rollout?.versions.find(
+    ({ executor }) => executor.kind !== 'function' || executor.input !== null,
+  );
+  return version && `version ${version.name} would not get this input; pass a corrected definition instead`;
+}
+
+function validateOptions(run: RunRecord, request: RetryRequest): string | undefined {
+  const { task, fresh, input, repeat, fromFailedStep } = request;
+  const isWorkflow = run.task.executor.kind === 'workflow';
+  if (startsAfresh(run, request))
+    return fromFailedStep === true || repeat !== undefined
+      ? `\`fresh\` or a new input starts from the top, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``
+      : undefined;
+  if (repeat !== undefined && !isWorkflow && run.task.durable !== true)
+    return 'only a durable function or a workflow has steps to repeat; pass `fresh` for a new idempotency key';
+  if (resumesCompensation(run))
+    return fresh === true || input !== undefined || repeat !== undefined || (fromFailedStep === true && !isWorkflow)
+      ? 'a retry only resumes the compensation of this run; retry it without options, and then retry the new run'
+      : undefined;
+  return run.task.durable === true && task !== undefined
+    ? 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`'
     : undefined;
 }
 
@@ -111,14 +150,55 @@ export function listOf(names: readonly string[]): string {
   return named.join(', ') + (names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '');
 }
 
-export const NAME_IN_REPEAT =
-  'check the effects. Then name in `repeat` (--repeat) the steps to run again with new keys, including any earlier step that they have reversed';
+/** In `repeat`, this keeps the random values that preceded undone work. */
+export const SAME_VALUES = 'same:values';
+/** In `repeat`, this keeps the signals that preceded undone work. */
+export const SAME_SIGNALS = 'same:signals';
 
-/**
- * A step in `repeat` may have been a refund, and only the operator can tell. So the operator must confirm the effects
- * that the retry relies on. `kept` names the steps that keep their results or keys.
- */
-export function whyUnconfirmed({ repeat = [], keepOthers }: RetryRequest, kept: readonly string[]): string | undefined {
-  if (repeat.length === 0 || kept.length === 0 || keepOthers === true) return undefined;
-  return `the retry would rely on ${listOf(kept)}, but a repeated step may have reversed such an effect, as a refund does. Add each reversed step to \`repeat\`. If the others still stand, pass \`keepOthers\` (--keep-others)`;
+const LATE = 'came after the failure or after a compensated step';
+const NAME_THEM =
+  'check the effects. Then name in `repeat` (--repeat) the steps to run again with new keys, including any earlier step that they have reversed';
+const SEND_AGAIN = 'Name each such signal in repeat, and send it again to the new run if it still applies';
+const OBSTACLES = {
+  effect: `${LATE}, and may have had an effect that was not undone; ${NAME_THEM}`,
+  signal: `${LATE}, and a signal from that time may be about work that was undone. ${SEND_AGAIN}. It can have the same key`,
+  earlySignal: `came before work that was undone, and that may have reversed what a signal reports, such as a payment. To wait for a signal again, name it in repeat. If the others still apply, add "${SAME_SIGNALS}" to repeat`,
+  omittedSignal: `did not fit in the archive. ${SEND_AGAIN}`,
+  draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. Otherwise name these in repeat, which runs them again with a new value and new keys`,
+  repeatedEffect: `may have had an effect that was not undone, and would be repeated; ${NAME_THEM}`,
+  sharedKey: `would lose an idempotency key, because all steps without an undo get new keys together; ${NAME_THEM}`,
+  durableStep: `would start a durable function again from the top; ${NAME_THEM}`,
+};
+export type Obstacle = keyof typeof OBSTACLES;
+
+/** What a retry does with a step, a child, a wait or an unread signal. */
+export interface PlannedStep {
+  /** The ids of the calls that lead to the step's run, and then the step's id. */
+  readonly path: string[];
+  readonly kind: 'step' | 'sleep' | 'signal' | 'call' | 'undo';
+  readonly action: 'keep' | 'keep-failure' | 'repeat' | 'repeat-with-new-key' | 'wait' | 'continue';
+  readonly obstacle?: Obstacle | undefined;
+  /** It may have had an effect, and keeps its result or key. */
+  readonly isReliedOn?: boolean;
+}
+
+/** The step's name in `repeat` and in refusals. */
+export function nameOf({ path }: Pick<PlannedStep, 'path'>): string {
+  return path.join(' > ');
+}
+
+/** Checks the plan of any kind of run. */
+export function whyRefused(steps: readonly PlannedStep[], request: RetryRequest): string | undefined {
+  const reasons = [...Map.groupBy(steps, ({ obstacle }) => obstacle)].flatMap(([obstacle, some]) =>
+    obstacle === undefined ? [] : `${listOf(some.map(nameOf))} ${OBSTACLES[obstacle]}`,
+  );
+  if (reasons.length > 0) return reasons.join('. ');
+  // A step in `repeat` may have been a refund, and only the operator can tell.
+  const reliedOn = steps.filter(({ isReliedOn }) => isReliedOn === true).map(nameOf);
+  if (namedSteps(request).length === 0 || reliedOn.length === 0 || request.keepOthers === true) return undefined;
+  return `the retry would rely on ${listOf(reliedOn)}, but a repeated step may have reversed such an effect, as a refund does. Add each reversed step to \`repeat\`. If the others still stand, pass \`keepOthers\` (--keep-others)`;
+}
+
+export function namedSteps({ repeat = [] }: RetryRequest): string[] {
+  return repeat.filter((name) => name !== SAME_VALUES && name !== SAME_SIGNALS);
 }

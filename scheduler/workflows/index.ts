@@ -1,3 +1,3 @@
 export { nameOfElement } from './fan-out/elements.js';
-export { isNamed, refusalOf, repeatedSteps, stepsToRetry, withUndoneSteps } from './retry.js';
+export { planWorkflow, stepsToRetry } from './retry.js';
 export { answerIn, isObject, LEFT_OUT, outputIn, WROTE_TOO_MUCH, type Answer } from './step-results.js';

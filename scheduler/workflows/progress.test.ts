@@ -5,7 +5,8 @@ import { taskOf } from '../single-node.fixture.js';
 import { newRun } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { startWorkflowRun, moveRun } from './progress.js';
-import { keysOfRetry, stepsToRetry } from './retry.js';
+import { planWorkflow, stepsToRetry } from './retry.js';
+import { whyRefused } from '../retries/index.js';
 import { deadlineMsOf } from './scope.js';
 import type { Progress } from './turn.js';
 import { notStarted, type StepEnd } from '../model/workflow/steps.js';
@@ -137,14 +138,20 @@ test('a run ends at its deadline even if steps are running', () => {
   expect(ended?.run).toMatchObject({ state: 'FAILED', history: [{ outcome: 'timed-out' }] });
 });
 
+/** The keys that the retry starts with, or its refusal. */
+function keysOfRetry(...given: Parameters<typeof planWorkflow>) {
+  const plan = planWorkflow(...given);
+  if (typeof plan === 'string') return plan;
+  return whyRefused(plan.steps, { executionId: '', submissionId: '' }) ?? { retryOf: plan.start.retryOf };
+}
+
 test('a retry is refused if its definition may have renamed a step that may have had its effect', () => {
   const keysAfter = (end: StepEnd, ids: readonly string[], repeat?: readonly string[]) => {
     const failed = { ...runOf([step('charge')]), steps: [{ ...notStarted('charge'), ...end }] };
     return keysOfRetry(failed, runOf(ids.map((id) => step(id))).task, repeat);
   };
   const uncertain = { ...FAILED, isUncertain: true };
-  for (const end of [uncertain, DONE])
-    expect(keysAfter(end, ['pay'])).toContain('step "charge" may have had an effect');
+  for (const end of [uncertain, DONE]) expect(keysAfter(end, ['pay'])).toContain('"charge" may have had an effect');
   const accepted = [keysAfter(uncertain, ['pay'], ['charge']), keysAfter(FAILED, ['pay']), keysAfter(uncertain, [])];
   expect(accepted.map((keys) => typeof keys)).toEqual(['object', 'object', 'object']);
 });
@@ -155,6 +162,6 @@ test('a retry is refused if its definition gives another input to a step that ma
   const keysAfter = (end: StepEnd, repeat?: readonly string[]) =>
     keysOfRetry({ ...paying(5), steps: [{ ...notStarted('charge'), ...end }] }, paying(null).task, repeat);
   const uncertain = { ...FAILED, isUncertain: true };
-  expect(keysAfter(uncertain)).toContain('step "charge" may have had an effect');
+  expect(keysAfter(uncertain)).toContain('"charge" may have had an effect');
   expect([keysAfter(uncertain, ['charge']), keysAfter(FAILED)]).toEqual([{}, {}]);
 });

@@ -13,7 +13,7 @@ import {
 } from '../model/workflow/steps.js';
 import { definitionsBelow } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
-import { hasSameInput, listOf, NAME_IN_REPEAT } from '../retries/index.js';
+import { hasSameInput, type PlannedStep } from '../retries/index.js';
 import { hasOwnKey } from './turn.js';
 
 /**
@@ -25,11 +25,10 @@ export function stepsToRetry(task: TaskDefinition, before: readonly StepRun[], e
 }
 
 /** Marks the steps that `repeat` names as undone, so that they run again even if they have succeeded. */
-export function withUndoneSteps(run: RunRecord, repeat: readonly string[] | undefined): RunRecord {
-  if (repeat === undefined || run.steps === undefined) return run;
+function withUndoneSteps(before: readonly StepRun[], repeat: readonly string[]): readonly StepRun[] {
   const mark = <Part extends Branch & Pick<StepRun, 'elements'>>(part: Part, path: string): Part => {
     const holdsNamed = repeat.some((name) => name.startsWith(`${path}+`));
-    if (!holdsNamed && !isNamed({ path }, repeat)) return part;
+    if (!holdsNamed && !isNamed(path, repeat)) return part;
     const { steps, elements } = part;
     return {
       ...part,
@@ -38,7 +37,7 @@ export function withUndoneSteps(run: RunRecord, repeat: readonly string[] | unde
       ...(elements && { elements: elements.map((element, index) => mark(element, `${path}+${index + 1}`)) }),
     };
   };
-  return { ...run, steps: run.steps.map((step) => mark(step, step.id)) };
+  return before.map((step) => mark(step, step.id));
 }
 
 function keptSteps(
@@ -112,7 +111,7 @@ function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 's
  */
 
 /** A step or element that started in the old run, and runs again in the retry. */
-export interface RepeatedStep {
+interface RepeatedStep {
   /** The step's run id without the workflow's, such as `shops+2+load`. */
   readonly path: string;
   /** It depends on a step that runs again, or its list has changed. So it may get other data than before. */
@@ -125,46 +124,61 @@ export interface RepeatedStep {
   readonly definition: Step;
 }
 
-/** Returns the retry's `retryOf`, or the reason to refuse the retry. `run` is the result of `withUndoneSteps`. */
-export function keysOfRetry(
-  run: RunRecord,
+export interface WorkflowPlan {
+  /** `functionStep` is set for an unnamed function that runs again. Only its own run says whether it is durable. */
+  readonly steps: readonly (PlannedStep & { readonly functionStep?: Pick<RepeatedStep, 'path' | 'isNewWork'> })[];
+  /** The fields that the new run starts with. */
+  readonly start: Pick<RunRecord, 'steps' | 'retryOf'>;
+}
+
+/** Returns a reason if `repeat` is invalid. */
+export function planWorkflow(
+  { task: earlier, steps: before = [], executionId, retryOf = executionId }: RunRecord,
   task: TaskDefinition,
   repeat: readonly string[] = [],
-): Pick<RunRecord, 'retryOf'> | string {
-  const steps = repeatedSteps(run, task);
-  const unknown = repeat.find((name) => !steps.some((step) => isNamed(step, [name])));
+): WorkflowPlan | string {
+  const marked = withUndoneSteps(before, repeat);
+  const level = { earlier: stepsIn(earlier), definitions: stepsIn(task), next: stepsToRetry(task, marked, earlier) };
+  const repeated = repeatedAmong(marked, { ...level, prefix: '', isAfterCut: false });
+  const unknown = repeat.find((name) => !repeated.some(({ path }) => isNamed(path, [name])));
   if (unknown !== undefined)
     return `repeat: ${unknown} is not a step that has run, or its fan-out no longer lists its elements`;
-  const needsNewKey = (step: RepeatedStep): boolean => step.isAfterCut || step.isNewWork || isNamed(step, repeat);
-  const unsafe = steps.filter(
-    (step) =>
-      step.mayHaveEffect && (step.isAfterCut || step.isNewWork || hasOwnKey(step.definition)) && !isNamed(step, repeat),
-  );
-  if (unsafe.length > 0) return refusalOf(unsafe, 'may have had an effect that was not undone, and would be repeated');
-  const sharing = steps.filter(({ definition }) => !hasOwnKey(definition));
-  const keeping = sharing.filter((step) => !needsNewKey(step));
-  if (keeping.length > 0 && sharing.some(needsNewKey))
-    return refusalOf(keeping, 'would lose an idempotency key, because all steps without an undo get new keys together');
-  return sharing.length > 0 && keeping.length === 0 ? {} : { retryOf: run.retryOf ?? run.executionId };
+  const needsNewKey = ({ isAfterCut, isNewWork, definition, path }: RepeatedStep): boolean =>
+    isAfterCut || isNewWork || hasOwnKey(definition) || isNamed(path, repeat);
+  const changesKeys = repeated.some((step) => !hasOwnKey(step.definition) && needsNewKey(step));
+  const effects = new Set(effectsIn({ steps: before }, repeat));
+  const kept = [...effects.difference(new Set(repeated.map(({ path }) => path)))];
+  const again = repeated.map((step): WorkflowPlan['steps'][number] => {
+    const { path, mayHaveEffect, definition } = step;
+    const planned = { path: [path], kind: 'step' as const, isReliedOn: effects.has(path) };
+    if (isNamed(path, repeat)) return { ...planned, action: 'repeat-with-new-key' };
+    const unnamed = { ...planned, ...(definition.executor.kind === 'function' && { functionStep: step }) };
+    return needsNewKey(step)
+      ? { ...unnamed, action: 'repeat-with-new-key', obstacle: mayHaveEffect ? 'repeatedEffect' : undefined }
+      : { ...unnamed, action: 'repeat', obstacle: changesKeys ? 'sharedKey' : undefined };
+  });
+  return {
+    steps: [
+      ...kept.map((path): PlannedStep => ({ path: [path], kind: 'step', action: 'keep', isReliedOn: true })),
+      ...again,
+    ],
+    start: { ...(!changesKeys && { retryOf }), steps: level.next },
+  };
 }
 
 /** The name of a sub-workflow or a fan-out covers all its parts. */
-export function isNamed({ path }: Pick<RepeatedStep, 'path'>, names: readonly string[]): boolean {
+function isNamed(path: string, names: readonly string[]): boolean {
   return names.some((name) => `${path}+`.startsWith(`${name}+`));
 }
 
-export function refusalOf(steps: readonly RepeatedStep[], problem: string): string {
-  return `${steps.length === 1 ? 'step' : 'steps'} ${listOf(steps.map(({ path }) => path))} ${problem}; ${NAME_IN_REPEAT}`;
-}
-
 /** The paths of the steps and elements that may have had an effect, were not undone, and are not in `repeat`. */
-export function effectsIn(
+function effectsIn(
   branch: Pick<StepRun, 'steps' | 'elements'> & Partial<Branch>,
-  repeat: readonly string[] = [],
+  repeat: readonly string[],
   path = '',
 ): readonly string[] {
   const { steps, elements, state, undo, isUncertain } = branch;
-  if (isNamed({ path }, repeat)) return [];
+  if (isNamed(path, repeat)) return [];
   const below = (part: Branch, name: string | number): readonly string[] =>
     effectsIn(part, repeat, path === '' ? `${name}` : `${path}+${name}`);
   const mayHaveEffect =
@@ -174,11 +188,6 @@ export function effectsIn(
     steps?.flatMap((step) => below(step, step.id)) ??
     (mayHaveEffect ? [path] : [])
   );
-}
-
-export function repeatedSteps({ task: earlier, steps = [] }: RunRecord, task: TaskDefinition): readonly RepeatedStep[] {
-  const level = { earlier: stepsIn(earlier), definitions: stepsIn(task), next: stepsToRetry(task, steps, earlier) };
-  return repeatedAmong(steps, { ...level, prefix: '', isAfterCut: false });
 }
 
 /** The steps of one workflow or sub-workflow: their old and new definitions, and their initial states in the retry. */

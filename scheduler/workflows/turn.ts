@@ -103,7 +103,7 @@ export function hasOwnKey({ undo, when }: Step): boolean {
 /** Creates the run of a step or of one of its fan-out elements. */
 export function runOfStep(scope: Scope, definition: Step, { isUncertain }: StepEnd, nowMs: number): RunRecord {
   const { executionId, retryOf } = scope.run;
-  // See `keysOfRetry`.
+  // See `planWorkflow`.
   const key = retryOf === undefined || hasOwnKey(definition) ? undefined : retryOf + scope.id.slice(executionId.length);
   // The step's own `retryOf` says that an earlier run may have had an effect under this key.
   const earlierKey = key !== undefined && { idempotencyKey: key, ...(isUncertain === true && { retryOf: key }) };

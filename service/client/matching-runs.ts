@@ -11,7 +11,7 @@ import { tunableCount } from '../../runtime/node/requests/tunable.js';
 
 const PAGE_RUNS = tunableCount(200);
 
-type Client = Pick<SchedulerClient, 'ask'>;
+type Client = Pick<SchedulerClient, 'ask' | 'previewRetry'>;
 type Filter = Omit<SearchQuery, 'limit' | 'before' | 'workflows'>;
 
 /** Cancels or retries the runs that match the filters of a list. */
@@ -100,6 +100,6 @@ async function cancel(
 }
 
 async function retry(client: Client, run: RunRecord, options: RetryOptions): Promise<RunOutcome | undefined> {
-  const outcome = await retryUnlessRetried((request) => client.ask(request), run, options);
+  const outcome = await retryUnlessRetried(client, run, options);
   return outcome.skipped === undefined ? outcome : undefined;
 }

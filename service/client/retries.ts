@@ -1,27 +1,24 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import {
-  isTerminal,
-  PLACEHOLDER,
-  stepRunId,
-  withExpandedInput,
-  type RunRecord,
-  type TaskDefinition,
-} from '../../scheduler/model/index.js';
+import { PLACEHOLDER, stepRetryId, stepRunId, withExpandedInput, type RunRecord } from '../../scheduler/model/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import {
   correctedTask,
   freshRetryId,
   freshSubmissionId,
-  resumedCompensationId,
   lacksInput,
+  listOf,
+  resumesCompensation,
   startsAfresh,
-  whyNotRetriable,
+  whyInvalid,
+  whyRefused,
+  type PlannedStep,
 } from '../../scheduler/retries/index.js';
-import { isNamed, isObject, refusalOf, repeatedSteps, withUndoneSteps } from '../../scheduler/workflows/index.js';
+import { isObject, planWorkflow } from '../../scheduler/workflows/index.js';
 import { findRetry, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import {
+  failure,
   orFailure,
   resultOf,
   resultOrThrow,
@@ -31,112 +28,162 @@ import {
   type SchedulerReply,
 } from './replies.js';
 import { previewOf, type RetryPreview } from './retry-preview.js';
-import { prepareJournal, type RetryRequest } from './step-retry.js';
+import { reasonOf, Refusal, RetryJournals, type RetryRequest } from './step-retry.js';
 
 /*
- * Every interface retries a run through this file, so that asking twice has one effect. The API actor creates the new
- * run. It cannot tell whether there is an earlier one, because that run may be in the archive.
+ * Every interface retries a run through this file. `planOf` decides everything before anything is written, and a preview
+ * shows that plan. The API actor creates the new run. It cannot plan by itself, because it does not read the archive.
  */
 
 type SendRetry = (request: RetryRequest) => Promise<SchedulerReply>;
+
+interface Plan {
+  readonly steps: readonly PlannedStep[];
+  /** The request that creates the retry. */
+  readonly request: RetryRequest;
+  /** Stores the journals that a durable run starts with. */
+  readonly prepare?: () => Promise<void>;
+}
 
 /**
  * @param ask Covers archived runs.
  * @param send Passes the request to the API actor.
  */
 export async function retryOnce(ask: AskScheduler, send: SendRetry, request: RetryRequest): Promise<SchedulerReply> {
-  const sendWithJournal: SendRetry = async (sent) => {
-    const first = await send(sent);
-    const needed = resultOf(first, 'journal-needed');
-    if (needed === undefined) return first;
-    const steps = await prepareJournal(ask, sent, needed);
-    return typeof steps === 'string' ? refused(sent, steps) : send({ ...sent, hasJournal: true });
+  const { executionId, submissionId } = request;
+  const retry = async (): Promise<SchedulerReply> => {
+    const run = await runFinder(ask)(executionId);
+    if (run === null || isRememberedKey(run)) {
+      // The API actor or the archive says why the run is missing.
+      const reply = await send(request);
+      return resultOf(reply, 'journal-needed') ? failure('the archive has only just got the run; try again') : reply;
+    }
+    const plan = await planOf(ask, send, run, request);
+    if ('executionId' in plan) return duplicate(plan);
+    await plan.prepare?.();
+    const reply = await send(plan.request);
+    // A concurrent request may have won, and asked for something else.
+    const winner = resultOf(reply, 'accepted')?.isDuplicate === true ? await earlierRetry(ask, run, request) : null;
+    return winner === null ? reply : duplicate(winner);
   };
-  const reply = await orFailure(() => sendIfAllowed(ask, sendWithJournal, request));
+  const reply = await orFailure(() => retry().catch((error: unknown) => refused(request, reasonOf(error))));
   const accepted = resultOf(reply, 'accepted');
-  return accepted === undefined ? reply : { ok: true, result: { ...accepted, submissionId: request.submissionId } };
+  return accepted === undefined ? reply : { ok: true, result: { ...accepted, submissionId } };
 }
 
-/** Takes the path of `retryOnce` up to the journal. Without its journal, the API actor creates no durable retry. */
 export function previewRetry(
   ask: AskScheduler,
   send: SendRetry,
-  executionId: string,
-  repeat?: readonly string[],
+  request: RetryRequest,
 ): Promise<RetryPreview | RequestFailure> {
-  return orFailure(async () => {
-    const run = await runFinder(ask)(executionId);
-    if (run === null) return previewOf('there is no such run, or its history has been deleted');
-    if (run.task.durable !== true || run.task.executor.kind === 'workflow')
-      return previewOf('only a durable run has a preview');
-    if (resumedCompensationId(run) !== undefined)
-      return previewOf('a retry only resumes the compensation of this run, so it has no steps to preview');
-    const request = { type: 'retry-run', executionId, submissionId: 'preview', ...(repeat && { repeat }) } as const;
-    const reply = await sendIfAllowed(ask, send, request);
-    const result = resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
-    if (result.type === 'journal-needed') return previewOf(await prepareJournal(ask, request, result, true));
-    return previewOf(
-      'reason' in result ? result.reason : `it was already retried as ${resultOf(reply, 'accepted')?.executionId}`,
-    );
+  const steps = async (): Promise<readonly PlannedStep[] | string> => {
+    const run = await runFinder(ask)(request.executionId);
+    if (run === null || isRememberedKey(run)) return 'there is no such run, or its history has been deleted';
+    // The operator reads the preview to decide about `keepOthers`.
+    const plan = await planOf(ask, send, run, { ...request, keepOthers: true });
+    return 'executionId' in plan ? `it was already retried as ${plan.executionId}` : plan.steps;
+  };
+  return orFailure(() => steps().catch(reasonOf).then(previewOf));
+}
+
+/** Resolves with the earlier retry instead, if there is one. Throws `Refusal`. */
+async function planOf(
+  ask: AskScheduler,
+  send: SendRetry,
+  run: RunRecord,
+  request: RetryRequest,
+): Promise<Plan | RunRecord> {
+  refuseIf(whyInvalid(run, request));
+  const isAfresh = startsAfresh(run, request);
+  const hasNewInput = isAfresh && request.fresh !== true;
+  if (hasNewInput) refuseIf(whyNoNewInput(run, request));
+  // A concurrent retry has the same key too. So look for it afterwards, and before refusing.
+  const superseded = request.fresh === true ? undefined : await whySuperseded(ask, run);
+  const earlier = await earlierRetry(ask, run, request);
+  if (earlier !== null) return earlier;
+  refuseIf(superseded);
+  if (hasNewInput && run.task.durable === true) {
+    const left = await new RetryJournals(ask, stepRetryId(run), request).leftBy(run);
+    if (left.length > 0)
+      throw new Refusal(
+        `a new input starts from the top, which may repeat or drop ${listOf(left)}; check the effects and pass \`fresh\` as well, or retry without the input`,
+      );
+  }
+  if (isAfresh)
+    return {
+      steps: wholeRun(run, 'repeat-with-new-key'),
+      request: { ...request, submissionId: freshSubmissionId(run) },
+    };
+  const plan =
+    run.task.durable === true
+      ? await planDurable(ask, send, request)
+      : { steps: await stepsOf(ask, run, request), request };
+  refuseIf(whyRefused(plan.steps, request));
+  return plan;
+}
+
+async function planDurable(ask: AskScheduler, send: SendRetry, request: RetryRequest): Promise<Plan> {
+  // Without a journal, this request creates nothing. It checks that the archive has caught up.
+  const reply = await send(request);
+  const answer = resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
+  if (answer.type !== 'journal-needed') throw new Refusal('reason' in answer ? answer.reason : answer.type);
+  const { run, retryId } = answer;
+  const journals = new RetryJournals(ask, retryId, request);
+  const plan = resumesCompensation(run)
+    ? { steps: wholeRun(run, 'continue'), journals: [await journals.resumed(run)] as const }
+    : await journals.plan(run);
+  return { steps: plan.steps, request: { ...request, hasJournal: true }, prepare: () => journals.write(plan.journals) };
+}
+
+/** The plan of a plain run or a workflow. */
+async function stepsOf(ask: AskScheduler, run: RunRecord, request: RetryRequest): Promise<readonly PlannedStep[]> {
+  if (resumesCompensation(run)) return wholeRun(run, 'continue');
+  if (run.task.executor.kind !== 'workflow') return wholeRun(run, 'repeat');
+  const plan = planWorkflow(run, correctedTask(run, request), request.repeat);
+  if (typeof plan === 'string') throw new Refusal(plan);
+  // A durable function that is a step would start with an empty journal, and repeat its own steps. That is safe only
+  // for new work, and only if the function's own compensation has not failed.
+  return mapInBatches(plan.steps, async ({ functionStep, ...step }): Promise<PlannedStep> => {
+    if (functionStep === undefined) return step;
+    const own = await runFinder(ask)(stepRunId(run.executionId, functionStep.path));
+    const isUnsafe = own?.task.durable === true && (!functionStep.isNewWork || own.undo?.state === 'UNDO_FAILED');
+    return isUnsafe ? { ...step, obstacle: 'durableStep' } : step;
   });
 }
 
-async function sendIfAllowed(ask: AskScheduler, send: SendRetry, request: RetryRequest): Promise<SchedulerReply> {
-  const run = await runFinder(ask)(request.executionId);
-  if (run === null || isRememberedKey(run)) return send(request);
-  // The run can end before the API actor reads it, and its retry would then skip the checks below.
-  if (!isTerminal(run.state)) return refused(request, `it is still ${run.state}; wait for it to end, or cancel it`);
-  const reason = whyNotRetriable(run, request.fresh);
-  if (reason !== undefined) return refused(request, reason);
-  if (!startsAfresh(run, request)) return createOrFind(ask, send, request, run);
-  const task = correctedTask(run, request);
-  // A definitions file seldom has the input that an application has submitted, so that is no request for new work.
-  if (request.fresh !== true && request.input === undefined && lacksInput(task))
-    return refused(request, 'the definition has no input, but the run had one; add that input, or pass fresh');
-  // The stored input has its schema's defaults. So the caller's original input can look like a new one.
-  if (request.fresh !== true && mayBeSameInput(run.task, task))
-    return refused(request, 'the input only adds or omits fields, so it may be the same work; omit it, or pass fresh');
-  // The API actor refuses these, even if there is an earlier retry.
-  if (request.fromFailedStep === true || request.repeat !== undefined) return send(request);
-  return createOrFind(ask, send, { ...request, submissionId: freshSubmissionId(run) }, run);
+/** A plan that treats the run, or its compensation, as one step. */
+function wholeRun(run: RunRecord, action: PlannedStep['action']): PlannedStep[] {
+  return [{ path: [run.task.id], kind: resumesCompensation(run) ? 'undo' : 'step', action }];
 }
 
 /** A run has at most one retry, because that retry may have undone or repeated its work. */
-async function createOrFind(
-  ask: AskScheduler,
-  send: SendRetry,
-  request: RetryRequest,
-  run: RunRecord,
-): Promise<SchedulerReply> {
-  const find = runFinder(ask);
-  let earlier = await findRetry(find, run);
-  if (earlier === null) {
-    const superseded = request.fresh === true ? undefined : await whySuperseded(ask, run);
-    const reason = superseded ?? (await findDurableSteps(ask, request, run));
-    const reply = reason === undefined ? await send(request) : refused(request, reason);
-    // A concurrent request may have won, and its run has the same key.
-    if (superseded !== undefined || resultOf(reply, 'accepted')?.isDuplicate === true)
-      earlier = await findRetry(find, run);
-    if (earlier === null) return reply;
-  }
-  return isAnsweredBy(earlier, request, run)
-    ? duplicate(earlier)
-    : refused(request, `it was already retried as ${earlier.executionId}; if that run fails too, retry it instead`);
+async function earlierRetry(ask: AskScheduler, run: RunRecord, request: RetryRequest): Promise<RunRecord | null> {
+  const earlier = await findRetry(runFinder(ask), run);
+  if (earlier === null || isAnsweredBy(earlier, request, run)) return earlier;
+  throw new Refusal(`it was already retried as ${earlier.executionId}; if that run fails too, retry it instead`);
 }
 
 /** Whether the request asks for nothing that the earlier retry does not do. */
 function isAnsweredBy(earlier: RunRecord, request: RetryRequest, run: RunRecord): boolean {
-  const asksForNewKeys = request.fresh === true || startsAfresh(run, request);
+  const asksForNewKeys = startsAfresh(run, request);
   if (asksForNewKeys && earlier.executionId !== freshRetryId(run)) return false;
   // `continueAsNew` replaces the input that the earlier request gave.
   if ((request.task ?? request.input) === undefined && (!asksForNewKeys || earlier.continued !== undefined))
     return true;
-  return hasSameWork(earlier.task, correctedTask(run, request));
+  return plainEqual(withExpandedInput(earlier.task).executor, withExpandedInput(correctedTask(run, request)).executor);
 }
 
-function mayBeSameInput(left: TaskDefinition, right: TaskDefinition): boolean {
-  const [before, now] = [withExpandedInput(left).executor, withExpandedInput(right).executor];
-  return before.kind === 'function' && now.kind === 'function' && haveSameValues(before.input, now.input);
+/** An input that only looks new must not get new keys. */
+function whyNoNewInput(run: RunRecord, request: RetryRequest): string | undefined {
+  const task = correctedTask(run, request);
+  // A definitions file seldom has the input that an application has submitted.
+  if (request.input === undefined && lacksInput(task))
+    return 'the definition has no input, but the run had one; add that input, or pass fresh';
+  // The stored input has its schema's defaults, unlike the caller's original one.
+  const [before, now] = [withExpandedInput(run.task).executor, withExpandedInput(task).executor];
+  return before.kind === 'function' && now.kind === 'function' && haveSameValues(before.input, now.input)
+    ? 'the input only adds or omits fields, so it may be the same work; omit it, or pass fresh'
+    : undefined;
 }
 
 /** Whether the fields that both inputs have are equal. A worker's schema may have added or removed the others. */
@@ -151,25 +198,8 @@ function haveSameValues(left: Plain, right: Plain): boolean {
   );
 }
 
-/**
- * A durable function that is a workflow's step would start with an empty journal, and repeat its own steps. That is
- * safe only for new work, and only if the function's own compensation has not failed.
- */
-async function findDurableSteps(ask: AskScheduler, request: RetryRequest, run: RunRecord): Promise<string | undefined> {
-  if (resumedCompensationId(run) !== undefined || startsAfresh(run, request)) return undefined;
-  const functions = repeatedSteps(withUndoneSteps(run, request.repeat), correctedTask(run, request)).filter(
-    (step) => step.definition.executor.kind === 'function' && !isNamed(step, request.repeat ?? []),
-  );
-  const runs = await mapInBatches(functions, ({ path }) => runFinder(ask)(stepRunId(run.executionId, path)));
-  const durable = functions.filter(({ isNewWork }, index) => {
-    const { task, undo } = runs[index] ?? {};
-    return task?.durable === true && (!isNewWork || undo?.state === 'UNDO_FAILED');
-  });
-  return durable.length === 0 ? undefined : refusalOf(durable, 'would start a durable function again from the top');
-}
-
-function hasSameWork(left: TaskDefinition, right: TaskDefinition): boolean {
-  return plainEqual(withExpandedInput(left).executor, withExpandedInput(right).executor);
+function refuseIf(reason: string | undefined): void {
+  if (reason !== undefined) throw new Refusal(reason);
 }
 
 function duplicate({ executionId, task }: RunRecord): SchedulerReply {

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { stepRetryId, type RunRecord } from '../../scheduler/model/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
 import type { AskScheduler } from './replies.js';
@@ -27,6 +27,6 @@ it.each([
     const run = { submissionId: '', taskId: 'a', executionId: 'a=new', generation: 0 };
     return { ok: true, result: { type: 'accepted', ...run, isDuplicate: false } };
   };
-  const outcomes = await retryMany(ask, ids, {});
+  const outcomes = await retryMany({ ask, previewRetry: vi.fn() }, ids, {});
   expect(outcomes.map(({ skipped, retriedAs }) => skipped ?? retriedAs)).toEqual(expected);
 });

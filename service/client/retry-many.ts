@@ -1,8 +1,10 @@
 import { rootRunIdOf, type RunRecord } from '../../scheduler/model/index.js';
-import { whyNotRetriable } from '../../scheduler/retries/index.js';
-import { findRetry, whySuperseded, type FindRun } from './find-retry.js';
+import { findRetry, type FindRun } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
-import { orFailure, outcomeOf, resultOf, runFinder, type AskScheduler, type RunOutcome } from './replies.js';
+import { orFailure, outcomeOf, resultOf, runFinder, type RunOutcome } from './replies.js';
+import type { SchedulerClient } from './scheduler-client.js';
+
+type Client = Pick<SchedulerClient, 'ask' | 'previewRetry'>;
 
 export interface RetryOptions {
   /** Starts each run from the top, with new idempotency keys. */
@@ -13,44 +15,39 @@ export interface RetryOptions {
 
 /** Retries the runs, except those that were already retried, and those that the retry of an ancestor covers. */
 export function retryMany(
-  ask: AskScheduler,
+  client: Client,
   runIds: readonly string[],
   options: RetryOptions,
 ): Promise<readonly RunOutcome[]> {
-  const [find, selected] = [runFinder(ask), new Set(runIds)];
+  const [find, selected] = [runFinder(client.ask.bind(client)), new Set(runIds)];
   return mapInBatches([...selected], (executionId) =>
     outcomeOrFailure(executionId, async () => {
       const run = await find(executionId);
       if (run === null) return { executionId, error: 'there is no such run, or its history has been deleted' };
       if (await hasRetriedAncestor(find, run, selected)) return { executionId, error: null, skipped: 'with-parent' };
-      return retryUnlessRetried(ask, run, options);
+      return retryUnlessRetried(client, run, options);
     }),
   );
 }
 
 /** A retried run stays failed, so it is selected again. Skipping it makes an interrupted bulk retry safe to repeat. */
-export function retryUnlessRetried(ask: AskScheduler, run: RunRecord, options: RetryOptions): Promise<RunOutcome> {
+export function retryUnlessRetried(client: Client, run: RunRecord, options: RetryOptions): Promise<RunOutcome> {
   const { executionId, createdMs, task } = run;
   const { fresh, fromFailedStep, dryRun } = options;
-  const find = runFinder(ask);
+  const given = { ...(fresh && { fresh }), ...(fromFailedStep && { fromFailedStep }) };
+  const find = runFinder(client.ask.bind(client));
   return outcomeOrFailure(executionId, async () => {
     const earlier = await findRetry(find, run);
     if (earlier !== null)
       return { executionId, error: null, retriedAs: earlier.executionId, skipped: 'already-retried' };
-    if (dryRun === true) {
-      const reason = whyNotRetriable(run, fresh) ?? (fresh === true ? undefined : await whySuperseded(ask, run));
-      return { executionId, error: reason ?? null };
-    }
     // The id of a run with a key can be used again, and a retry would then take the newer run.
     const newest = task.dedupeKey === '' ? run : await find(executionId);
     if (newest !== null && newest.createdMs !== createdMs) return { executionId, error: 'a newer run has the same id' };
-    const reply = await ask({
-      type: 'retry-run',
-      executionId,
-      submissionId: 'bulk',
-      ...(fresh && { fresh }),
-      ...(fromFailedStep && { fromFailedStep }),
-    });
+    if (dryRun === true) {
+      const preview = await client.previewRetry(executionId, given);
+      return 'ok' in preview ? outcomeOf(executionId, preview) : { executionId, error: preview.refusal };
+    }
+    const reply = await client.ask({ type: 'retry-run', executionId, submissionId: 'bulk', ...given });
     const isDuplicate = resultOf(reply, 'accepted')?.isDuplicate === true;
     return { ...outcomeOf(executionId, reply), ...(isDuplicate && { skipped: 'already-retried' }) };
   });

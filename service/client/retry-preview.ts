@@ -1,12 +1,11 @@
-import type { Earlier } from '../journal/records.js';
+import type { PlannedStep } from '../../scheduler/retries/index.js';
 
 const STEPS_MAX = 1_000;
 
 export const RETRY_ACTIONS = ['keep', 'keep-failure', 'repeat', 'repeat-with-new-key', 'wait', 'continue'] as const;
-type RetryAction = (typeof RETRY_ACTIONS)[number];
 
 /** What the command line and the dashboard show for each action. */
-export const RETRY_ACTION_LABELS: Readonly<Record<RetryAction, string>> = {
+export const RETRY_ACTION_LABELS: Readonly<Record<PlannedStep['action'], string>> = {
   keep: 'kept',
   'keep-failure': 'kept as a failure, which the function caught',
   repeat: 'runs again with the same key',
@@ -15,26 +14,20 @@ export const RETRY_ACTION_LABELS: Readonly<Record<RetryAction, string>> = {
   continue: 'continues where it stopped',
 };
 
-export type PreviewedStep = {
-  /** The ids of the calls that lead to the step's run, and then the step's id. */
-  readonly path: string[];
-  readonly kind: Earlier['kind'];
-  readonly action: RetryAction;
-};
-
-/** What a retry from the failed step would do. */
+/** What a retry would do. */
 export type RetryPreview = {
   /** Why the retry would be refused. */
   readonly refusal: string | null;
-  readonly steps: PreviewedStep[];
+  readonly steps: Pick<PlannedStep, 'path' | 'kind' | 'action'>[];
   /** The number of steps that are not listed. Kept steps are left out first. */
   readonly omitted: number;
 };
 
 /** @param all The steps of the retry, or the reason to refuse it. */
-export function previewOf(all: readonly PreviewedStep[] | string): RetryPreview {
+export function previewOf(all: readonly PlannedStep[] | string): RetryPreview {
   if (typeof all === 'string') return { refusal: all, steps: [], omitted: 0 };
   let surplus = all.length - STEPS_MAX;
-  const steps = all.filter(({ action }) => action !== 'keep' || surplus-- <= 0).slice(0, STEPS_MAX);
+  const listed = all.filter(({ action }) => action !== 'keep' || surplus-- <= 0).slice(0, STEPS_MAX);
+  const steps = listed.map(({ path, kind, action }) => ({ path, kind, action }));
   return { refusal: null, steps, omitted: all.length - steps.length };
 }

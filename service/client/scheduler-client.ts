@@ -100,10 +100,14 @@ export class SchedulerClient {
     return ask(request);
   }
 
-  /** Says what the retry of a durable run would do, and changes nothing. */
-  async previewRetry(runId: string, repeat?: readonly string[]): Promise<RetryPreview | RequestFailure> {
+  /** Says what a retry would do, and changes nothing. */
+  async previewRetry(
+    executionId: string,
+    options: Pick<RetryRequest, 'repeat' | 'fresh' | 'fromFailedStep'>,
+  ): Promise<RetryPreview | RequestFailure> {
     const { previewRetry } = await import('./retries.js');
-    return previewRetry(this.ask.bind(this), this.#sendRetry.bind(this), runId, repeat);
+    const request = { type: 'retry-run', executionId, submissionId: 'preview', ...options } as const;
+    return previewRetry(this.ask.bind(this), this.#sendRetry.bind(this), request);
   }
 
   async #retry(request: RetryRequest): Promise<SchedulerReply> {

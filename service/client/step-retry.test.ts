@@ -76,7 +76,7 @@ test('a compensated workflow step is not repeated if it is a durable function wh
     { ...saga, steps: [{ ...pay, undo }] },
     { ...failed('pay'), executionId, undo: UNDO_FAILED },
   ];
-  expect(await retried(runs, [])).toContain('step "pay"');
+  expect(await retried(runs, [])).toContain('"pay" would start a durable function');
   expect(await retried(runs, [], ['pay'])).toBe('accepted');
 });
 

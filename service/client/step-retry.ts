@@ -15,7 +15,16 @@ import {
   storedValue,
   type RunRecord,
 } from '../../scheduler/model/index.js';
-import { hasUsedKey, listOf, resumedCompensationId, whyUnconfirmed } from '../../scheduler/retries/index.js';
+import {
+  hasUsedKey,
+  listOf,
+  namedSteps,
+  nameOf,
+  resumedCompensationId,
+  SAME_SIGNALS,
+  SAME_VALUES,
+  type PlannedStep,
+} from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
@@ -28,37 +37,19 @@ import {
   type RetriedJournal,
   type StoredJournal,
 } from '../journal/retried-signals.js';
-import { describeObstacles, SAME_SIGNALS, SAME_VALUES, type Obstacle } from '../journal/retry-obstacles.js';
 import { mapInBatches } from './map-in-batches.js';
 import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
-import type { PreviewedStep } from './retry-preview.js';
 
-/* Plans and writes the journal that the retry of a durable run starts with. Its requests must also cover the archive. */
-
-/** Joins the ids of the calls that lead to a child's step, in `repeat` and in refusals. */
-const PATH_SEPARATOR = ' > ';
+/* Plans and writes the journals that the retry of a durable run starts with. Requests must also cover the archive. */
 
 export type RetryRequest = Extract<SchedulerRequest, { type: 'retry-run' }>;
 
-/** A refusal. A request that has failed throws to `orFailure` instead, because trying again may help. */
-class NotPrepared extends Error {}
+/** A request that has failed throws to `orFailure` instead, because trying again may help. */
+export class Refusal extends Error {}
 
-function reasonOf(error: unknown): string {
-  if (error instanceof NotPrepared) return error.message;
+export function reasonOf(error: unknown): string {
+  if (error instanceof Refusal) return error.message;
   throw error;
-}
-
-/**
- * Plans the retry, and stores its journals unless this is a dry run. Resolves with its steps, or with the reason to
- * refuse it. Everything is decided before anything is written. Call this inside `orFailure`.
- */
-export function prepareJournal(
-  ask: AskScheduler,
-  request: RetryRequest,
-  { run, retryId }: AnswerOf<'journal-needed'>,
-  isDryRun = false,
-): Promise<readonly PreviewedStep[] | string> {
-  return new JournalCopy(ask, retryId, request).prepare(run, isDryRun).catch(reasonOf);
 }
 
 type Journal = RetriedJournal & {
@@ -71,13 +62,12 @@ type Journal = RetriedJournal & {
 interface Plan {
   /** A parent precedes its children. */
   readonly journals: readonly [Journal, ...Journal[]];
-  readonly steps: readonly PreviewedStep[];
-  readonly obstacles: readonly Obstacle[];
-  /** The paths of the steps and children that may have had an effect, and keep their results or keys. */
-  readonly kept: readonly string[];
+  readonly steps: readonly PlannedStep[];
   readonly hasUndone: boolean;
-  /** False if the run never began its work, or has undone all of it. */
-  readonly hasEffectLeft: boolean;
+  /** The ids of the calls that may have had an effect, and were not undone. */
+  readonly effects: readonly string[];
+  /** See `failedRunOf`. */
+  readonly mayLackSteps: boolean;
 }
 
 /** A child that did not succeed. It has the `link` that it runs again with, or a `refusal` if it cannot. */
@@ -89,12 +79,9 @@ interface Child {
   readonly hasEffectLeft: boolean;
 }
 
-class JournalCopy {
+/** Only `write` changes anything. Call the methods inside `orFailure`. They throw `Refusal`. */
+export class RetryJournals {
   readonly #repeat: ReadonlySet<string>;
-  /** The calls and unread signals in `repeat`. */
-  readonly #named: ReadonlySet<string>;
-  /** The names that those may have. */
-  readonly #known = new Set<string>();
 
   constructor(
     private readonly ask: AskScheduler,
@@ -102,32 +89,34 @@ class JournalCopy {
     private readonly request: RetryRequest,
   ) {
     this.#repeat = new Set(request.repeat);
-    this.#named = this.#repeat.difference(new Set([SAME_VALUES, SAME_SIGNALS]));
   }
 
-  async prepare(run: RunRecord, isDryRun: boolean): Promise<readonly PreviewedStep[]> {
-    if (this.retryId === resumedCompensationId(run)) {
-      await this.#write(await this.#resumed(run));
-      return [];
-    }
-    const { journals, steps, obstacles, kept } = await this.#plan(run, this.retryId, []);
-    const unknown = [...this.#named.difference(this.#known)];
+  async plan(run: RunRecord): Promise<Pick<Plan, 'journals' | 'steps'>> {
+    const plan = await this.#plan(run, this.retryId, []);
+    const unknown = [...new Set(namedSteps(this.request)).difference(new Set(plan.steps.map(nameOf)))];
     if (unknown.length > 0)
-      throw new NotPrepared(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
-    if (obstacles.length > 0) throw new NotPrepared(describeObstacles(obstacles));
-    await this.#requireSameRetry(journals[0]);
-    if (isDryRun) return steps;
-    const unconfirmed = whyUnconfirmed({ ...this.request, repeat: [...this.#named] }, kept);
-    if (unconfirmed !== undefined) throw new NotPrepared(unconfirmed);
+      throw new Refusal(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
+    await this.#requireSameRetry(plan.journals[0]);
+    return plan;
+  }
+
+  /** The effects that a start from the top would repeat, and the signals that it would drop. */
+  async leftBy(run: RunRecord): Promise<readonly string[]> {
+    const { journals, steps, effects, mayLackSteps } = await this.#plan(run, this.retryId, []);
+    const unread = journals[0].messages.flatMap(({ body }) => (body.kind === 'signal' ? `unread:${body.name}` : []));
+    const stale = steps.filter(({ kind, obstacle }) => kind === 'signal' && obstacle !== undefined).map(nameOf);
+    return [...new Set([...effects, ...unread, ...stale, ...(mayLackSteps ? ['an interrupted step'] : [])])];
+  }
+
+  async write(journals: Plan['journals']): Promise<void> {
     // The first append is never overwritten, so it decides which request may write the rest.
     await this.#copy(this.retryId, { records: inAppends(journals[0].records)[0] ?? [] });
     await this.#requireSameRetry(journals[0]);
     await mapInBatches(journals, (journal) => this.#write(journal));
-    return steps;
   }
 
   /** The journal of the run that resumes a failed compensation. */
-  async #resumed(run: RunRecord): Promise<Journal> {
+  async resumed(run: RunRecord): Promise<Journal> {
     const { executionId, state, undo, resumes, finishedMs } = run;
     const source = (undo === undefined && resumes) || run;
     const { old } = await this.#read(source);
@@ -151,16 +140,15 @@ class JournalCopy {
     const stored = (records as readonly JournalRecord[]).find((record) => record.type === 'retried');
     if (stored === undefined || journal.records.some((own) => own.type === 'retried' && plainEqual(stored, own)))
       return;
-    throw new NotPrepared(
+    throw new Refusal(
       `an earlier request has prepared a retry that repeats ${listOf(stored.repeat ?? []) || 'no named step'}; ask for that retry, or wait an hour`,
     );
   }
 
   async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
     const { old, unread } = await this.#read(run);
-    const failed = failedRunOf(run, old, this.#named.size > 0);
-    const nameOf = (id: string): string => [...parents, id].join(PATH_SEPARATOR);
-    const isNamed = ({ id }: Call): boolean => this.#repeat.has(nameOf(id));
+    const failed = failedRunOf(run, old, namedSteps(this.request).length > 0);
+    const isNamed = ({ id }: Pick<Call, 'id'>): boolean => this.#repeat.has(nameOf({ path: [...parents, id] }));
     const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
     const children = new Map<string, Child>();
     await mapInBatches(failed.calls, async (call) => {
@@ -178,7 +166,7 @@ class JournalCopy {
     const continuing = new Map<string, Plan>();
     const earlier = cut.steps.map((step): Earlier => {
       const { link, plan, refusal } = (step.child && !step.outcome && children.get(step.id)) || {};
-      if (refusal !== undefined) throw new NotPrepared(refusal);
+      if (refusal !== undefined) throw new Refusal(refusal);
       if (plan !== undefined) continuing.set(step.id, plan);
       return link === undefined ? step : { ...step, child: link };
     });
@@ -186,38 +174,31 @@ class JournalCopy {
     const records = retriedJournal(old, scopeOf(run), { ...cut, steps: earlier }, repeat);
     if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
     const { messages, stale } = unreadSignals(run, unread, undone);
-    const causes = new Map(stale.values().map(({ name, cause }) => [name, cause]));
-    const staleNames = [...causes.keys()];
-    for (const id of [...failed.calls.filter(wasMade).map((call) => call.id), ...staleNames])
-      this.#known.add(nameOf(id));
     const hasEffectLeft = (call: Call): boolean => children.get(call.id)?.hasEffectLeft ?? mayHaveEffect(call);
-    const inner = [...continuing.values()];
+    const obstacles = new Map(cut.obstacles.filter(hasEffectLeft).map(({ id, cause }) => [id, cause]));
+    const steps = failed.calls.flatMap((call, index): PlannedStep[] => {
+      const [next, plan] = [earlier[index], continuing.get(call.id)];
+      const step = { path: [...parents, call.id], kind: call.kind, obstacle: obstacles.get(call.id) };
+      if (plan !== undefined) return [{ ...step, action: 'continue' }, ...plan.steps];
+      const isReliedOn = isWork(call) && next?.hadNoEffect !== true;
+      return wasMade(call) || mayHaveEffect(call) ? [{ ...step, action: actionOf(call, next), isReliedOn }] : [];
+    });
+    for (const [id, cause] of new Map(stale.values().map(({ name, obstacle }) => [name, obstacle])))
+      steps.push({
+        path: [...parents, id],
+        kind: 'signal',
+        action: 'wait',
+        obstacle: isNamed({ id }) ? undefined : cause,
+      });
+    const journal = { failed: run, nextId, old, records, messages, staleIds: [...stale.keys()] };
     return {
-      journals: [
-        { failed: run, nextId, old, records, messages, staleIds: [...stale.keys()] },
-        ...inner.flatMap((plan) => plan.journals),
-      ],
-      steps: [
-        ...failed.calls.flatMap((call, index): PreviewedStep[] => {
-          const plan = continuing.get(call.id);
-          const action = plan ? 'continue' : actionOf(call, earlier[index]);
-          return wasMade(call)
-            ? [{ path: [...parents, call.id], kind: call.kind, action }, ...(plan?.steps ?? [])]
-            : [];
-        }),
-        ...staleNames.map((id): PreviewedStep => ({ path: [...parents, id], kind: 'signal', action: 'wait' })),
-      ],
-      obstacles: [
-        ...cut.obstacles.filter(hasEffectLeft).map(({ id, cause }) => ({ name: nameOf(id), cause })),
-        ...causes.entries().map(([id, cause]) => ({ name: nameOf(id), cause })),
-        ...inner.flatMap((plan) => plan.obstacles),
-      ].filter(({ name }) => !this.#repeat.has(name)),
-      kept: earlier.flatMap(
-        (step) => continuing.get(step.id)?.kept ?? (isWork(step) && !step.hadNoEffect ? nameOf(step.id) : []),
-      ),
+      journals: [journal, ...continuing.values().flatMap((plan) => plan.journals)],
+      steps,
       hasUndone: undone.length > 0 || partlyUndone.size > 0,
-      hasEffectLeft:
-        failed.mayLackSteps || failed.calls.some((call) => !call.isUndone && !isNamed(call) && hasEffectLeft(call)),
+      effects: failed.calls
+        .filter((call) => !call.isUndone && !isNamed(call) && hasEffectLeft(call))
+        .map(({ id }) => id),
+      mayLackSteps: failed.mayLackSteps,
     };
   }
 
@@ -236,7 +217,7 @@ class JournalCopy {
     if (first === null || run === null) return refused(lost(runId).message);
     if (first.continued !== undefined)
       return refused(
-        `its child ${runId} has continued as new; to start that child again with new keys, name ${listOf([path.join(PATH_SEPARATOR)])} in repeat`,
+        `its child ${runId} has continued as new; to start that child again with new keys, name ${listOf([nameOf({ path: [...path] })])} in repeat`,
       );
     const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
     const link = { runId, taskId, ...keys };
@@ -244,7 +225,7 @@ class JournalCopy {
       const plan = await this.#plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
       return typeof plan === 'string'
         ? refused(plan)
-        : { link: { ...link, wasDurable: true }, plan, hasEffectLeft: plan.hasEffectLeft };
+        : { link: { ...link, wasDurable: true }, plan, hasEffectLeft: plan.mayLackSteps || plan.effects.length > 0 };
     }
     // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
     const isFirst = previous === undefined || previous.runId === runId;
@@ -256,13 +237,12 @@ class JournalCopy {
   async #compensated(child: RunRecord | null): Promise<RunRecord | null> {
     if (child === null) return null;
     const { executionId, state } = child;
-    if (!isTerminal(state))
-      throw new NotPrepared(`its child ${executionId} is still ${state}; wait for it, or cancel it`);
+    if (!isTerminal(state)) throw new Refusal(`its child ${executionId} is still ${state}; wait for it, or cancel it`);
     const nextId = resumedCompensationId(child);
     if (nextId === undefined) return child;
     const next = await this.#compensated(await this.#find(nextId));
     if (next !== null) return next;
-    throw new NotPrepared(`the compensation of its child ${executionId} has failed; retry that child first`);
+    throw new Refusal(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
   async #inbox(executionId: string): Promise<InboxMessage[]> {
@@ -295,7 +275,7 @@ class JournalCopy {
     const records = pages.flat();
     if (records.every((one) => typeof one === 'object' && one !== null && 'type' in one))
       return withInbox(records as (JournalRecord | Unread)[], inbox);
-    throw new NotPrepared(
+    throw new Refusal(
       `the journal of ${executionId} was not written by orrery/tasks; pass fresh to start again with new keys`,
     );
   }
@@ -323,7 +303,7 @@ class JournalCopy {
     const reply = await this.ask(request);
     const answer = resultOrThrow(reply.ok ? reply : { ...reply, mayHaveHappened: false });
     if (answer.type === type) return answer as AnswerOf<Type>;
-    throw new NotPrepared('reason' in answer ? answer.reason : `unexpected response: ${answer.type}`);
+    throw new Refusal('reason' in answer ? answer.reason : `unexpected response: ${answer.type}`);
   }
 }
 
@@ -345,7 +325,7 @@ function failedRunOf(
   const hasThrown = hasFailed && !hasUnreadSignal(run);
   const failed = readFailedRun(old, hasThrown);
   if (mayBeHalfUndone(run, old, failed.calls, hasThrown))
-    throw new NotPrepared(
+    throw new Refusal(
       `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
     );
   const hasStopped = old.some((record) => record.type === 'stopped' && record.cause !== 'finished');
@@ -363,7 +343,7 @@ function inputRecordsOf({ task: { executor } }: RunRecord, records: readonly Jou
   return inputChanges(records, input).length === 0 ? [inputRecord(input)] : [];
 }
 
-function actionOf({ kind, undone }: Call, next: Earlier | undefined): PreviewedStep['action'] {
+function actionOf({ kind, undone }: Call, next: Earlier | undefined): PlannedStep['action'] {
   if (next?.outcome !== undefined) return isFailure(next.outcome) ? 'keep-failure' : 'keep';
   if (kind === 'sleep' || kind === 'signal') return 'wait';
   return next?.undone === undone ? 'repeat' : 'repeat-with-new-key';
@@ -396,6 +376,6 @@ function mayBeHalfUndone(
   return stop.owesUndo === true || records.some(mayOwe);
 }
 
-function lost(runId: string): NotPrepared {
-  return new NotPrepared(`neither the store nor the archive has the steps of ${runId}`);
+function lost(runId: string): Refusal {
+  return new Refusal(`neither the store nor the archive has the steps of ${runId}`);
 }

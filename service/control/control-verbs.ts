@@ -83,7 +83,7 @@ export class ControlVerbs {
   }
 
   async #previewRetry(runId: string, repeat: readonly string[] | undefined): Promise<ControlReply> {
-    const preview = await this.scheduler.previewRetry(runId, repeat);
+    const preview = await this.scheduler.previewRetry(runId, { ...(repeat && { repeat }) });
     return 'ok' in preview ? preview : { ok: true, result: { type: 'retry-preview', ...preview } };
   }
 

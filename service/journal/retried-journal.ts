@@ -1,7 +1,7 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
+import type { Obstacle } from '../../scheduler/retries/index.js';
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
-import type { Obstacle } from './retry-obstacles.js';
 
 /*
  * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
@@ -26,7 +26,7 @@ export interface Cut {
   /** What the retry knows about each call of the failed run, in the same order. */
   readonly steps: readonly Earlier[];
   /** The calls that forbid the retry. */
-  readonly obstacles: readonly (Call & { readonly cause: Obstacle['cause'] })[];
+  readonly obstacles: readonly (Call & { readonly cause: Obstacle })[];
 }
 
 export interface CutOptions {
@@ -88,7 +88,7 @@ export function cutOf(run: FailedRun, { named, partlyUndone, keepsValues, keepsS
   });
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
   const undoneFrom = firstOf(calls.filter((call) => isWork(call) && isUndone(call)).map((call) => call.calledIn));
-  const causeOf = (call: Call): Obstacle['cause'] | undefined => {
+  const causeOf = (call: Call): Obstacle | undefined => {
     if (precedesOutcome(call) && !isBefore(call)) return 'draw';
     if (call.kind !== 'signal') return isBefore(call) ? undefined : 'effect';
     if (!isKept(call) || (call.turn ?? 0) > undoneFrom) return 'signal';

@@ -9,9 +9,9 @@ import {
 } from '../../scheduler/durable/index.js';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
+import type { Obstacle } from '../../scheduler/retries/index.js';
 import { firstOf, type Call } from './failed-run.js';
 import type { JournalRecord, Unread } from './records.js';
-import type { Obstacle } from './retry-obstacles.js';
 
 type SignalKeys = Pick<Extract<SchedulerRequest, { type: 'copy-journal' }>, 'signalKeys' | 'signalKeysOf'>;
 
@@ -36,6 +36,8 @@ export function withInbox(records: readonly (JournalRecord | Unread)[], inbox: r
   return { old: records.filter((one) => one.type !== 'unread'), unread: [...unread.values()] };
 }
 
+type StaleSignal = { readonly name: string; readonly obstacle: Obstacle };
+
 /**
  * Splits the unread signals into those that the retry gets, and the `stale` ones, by message id. A stale signal has lost
  * its payload, or may be about one of the `undone` calls. Only a signal that came with the submission is certainly
@@ -45,14 +47,14 @@ export function unreadSignals(
   run: RunRecord,
   unread: readonly Unread[],
   undone: readonly Call[],
-): { messages: InboxMessage[]; stale: Map<string, Obstacle> } {
+): { messages: InboxMessage[]; stale: Map<string, StaleSignal> } {
   const startedMs = firstOf(undone.map((call) => call.startedMs ?? call.outcome?.startedMs));
   const sinceMs = undone.length === 0 ? Infinity : Math.min(run.createdMs, startedMs);
-  const [messages, stale] = [[] as InboxMessage[], new Map<string, Obstacle>()];
+  const [messages, stale] = [[] as InboxMessage[], new Map<string, StaleSignal>()];
   for (const { message, isOmitted } of unread) {
     if (message.body.kind !== 'signal') continue;
-    const cause = message.atMs > sinceMs ? 'signal' : isOmitted && 'omittedSignal';
-    if (cause) stale.set(message.id, { name: `unread:${message.body.name}`, cause });
+    const obstacle = message.atMs > sinceMs ? 'signal' : isOmitted && 'omittedSignal';
+    if (obstacle) stale.set(message.id, { name: `unread:${message.body.name}`, obstacle });
     // If the run has failed for an unread signal, its retry may succeed without reading it.
     else messages.push(hasUnreadSignal(run) ? notRequired(message) : message);
   }

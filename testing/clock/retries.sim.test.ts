@@ -186,7 +186,7 @@ describe('the retry of a workflow', () => {
       .step('ship', ['charge'], step('ship'));
     const first = await saga.submit(null);
     await callsOf(first);
-    await expect(first.retry()).rejects.toThrow('step "charge" may have had an effect that was not undone');
+    await expect(first.retry()).rejects.toThrow('"charge" may have had an effect that was not undone');
     await expect(first.retry({ repeat: ['charge', 'chrage'] })).rejects.toThrow('chrage is not a step');
     expect(await callsOf(first.retry({ repeat: ['charge'] }))).toEqual([
       'reserve 2',
@@ -207,7 +207,7 @@ describe('the retry of a workflow', () => {
     const first = await order.submit(null);
     expect(await callsOf(first)).toEqual(['charge 1', 'ship 1', 'refund 1']);
     await expect(first.retry()).rejects.toThrow(
-      /step "refund" may have had an effect.*earlier step that they have reversed/,
+      /"refund" may have had an effect.*earlier step that they have reversed/,
     );
     await expect(first.retry({ repeat: ['refund'] })).rejects.toThrow('would rely on "charge",');
     const second = await first.retry({ repeat: ['refund'], keepOthers: true });
@@ -228,7 +228,7 @@ describe('the retry of a workflow', () => {
     const first = await order.submit(null);
     await callsOf(first);
     await expect(first.retry({ repeat: ['pay+2'] })).rejects.toThrow('no longer lists its elements');
-    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow('step "mail" may have had an effect');
+    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow('"mail" may have had an effect');
     expect(await callsOf(first.retry({ repeat: ['pay', 'mail'], keepOthers: true }))).toEqual([
       'ann 2',
       'bob 2',

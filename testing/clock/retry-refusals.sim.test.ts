@@ -89,7 +89,11 @@ test.each(KINDS)('a %s run that was continued is not also retried afresh', async
 });
 
 test.each(KINDS)('different concurrent requests create one retry of a %s run', async (kind) => {
-  const requests = [{}, { fresh: true }, ...(kind === 'workflow' ? [] : [{ input: 1 }, { input: 2 }])];
+  const requests = [
+    {},
+    { fresh: true },
+    ...(kind === 'workflow' ? [] : [1, 2].map((input) => ({ input, fresh: kind === 'durable' }))),
+  ];
   const { scheduler, failed, calls } = await orderOf(kind);
   for (const first of requests.keys()) {
     const run = await failed();
@@ -251,4 +255,31 @@ test.each([
   );
   const first = await ended(order.submit(null));
   expect(await (loser === 'an earlier run' ? await first.retry() : first).result()).toBe(expected);
+});
+
+test.each([
+  ['a charge', '"charge"'],
+  ['a charge whose response was lost', '"charge"'],
+  ['the charge of a child', '"pay"'],
+  ['a signal', '"paid"'],
+  ['an unread signal', '"unread:paid"'],
+  ['a refunded charge', undefined],
+])('a new input after %s needs fresh, if that would be repeated or dropped', async (what, name) => {
+  const { scheduler, down, step, undoable } = await open();
+  const pay = scheduler.durable('pay', (_input: null, run) => step(run, 'charge').then(() => step(run, 'ship')));
+  const order = scheduler.durable('order', async (address: string, run) => {
+    if (address === 'right') return 'shipped';
+    if (what === 'a charge') await step(run, 'charge');
+    if (what === 'a charge whose response was lost') await run.step('charge', lost, ONCE);
+    if (what === 'the charge of a child') await run.call('pay', pay, null);
+    if (what === 'a signal') await run.waitFor('paid');
+    if (what === 'a refunded charge') await undoable(run, 'charge');
+    return step(run, 'ship');
+  });
+  down.add('ship');
+  const first = await ended(
+    what.endsWith('signal') ? order.submitWithSignal('wrong', { name: 'paid' }, { key: 'k' }) : order.submit('wrong'),
+  );
+  if (name !== undefined) await expect(first.retry({ input: 'right' })).rejects.toThrow(`repeat or drop ${name};`);
+  expect(await (await first.retry({ input: 'right', fresh: name !== undefined })).result()).toBe('shipped');
 });

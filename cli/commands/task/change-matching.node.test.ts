@@ -59,6 +59,24 @@ it('retries each matching failure once, however often the command is repeated', 
     expect((await task('retry', ...mistake)).code).toBe(2);
 });
 
+it('a dry run has the plan and the refusal of a workflow', async () => {
+  const { scheduler, task } = await start();
+  const flow = scheduler
+    .workflow('flow')
+    .step('charge', [], () => 1)
+    .step('ship', ['charge'], () => Promise.reject(new Error('down')), { retry: { maxAttempts: 1 } })
+    .onFailure('alert', ['ship'], () => 1);
+  const run = await flow.submit(null);
+  await expect(run.result()).rejects.toThrow('down');
+  const refused = { code: 1, stderr: expect.stringContaining('"alert" may have had an effect') };
+  for (const target of [[run.id], ['--task', 'flow']])
+    expect(await task('retry', ...target, '--dry-run')).toMatchObject(refused);
+  expect((await task('retry', run.id, '--dry-run', '--repeat', 'alert')).stdout).toMatch(
+    /charge\s+step\s+kept\nship.*the same key\nalert.*a new key/,
+  );
+  expect(await run.retriedBy()).toBeUndefined();
+});
+
 it('retries a durable run from its failed step, and does not retry its child separately', async () => {
   const { scheduler, task } = await start();
   const calls: string[] = [];

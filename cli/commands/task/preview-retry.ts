@@ -9,7 +9,7 @@ import type { RetryFlags } from './retry-run.js';
 export function previewRetry(runId: string, flags: RetryFlags): Promise<ExitCode> {
   if ((flags.fresh ?? flags.with ?? flags.input) !== undefined) {
     throw new UsageError(
-      'with a run id, --dry-run lists the steps that a durable run keeps, so it takes no --fresh, --with or --input',
+      'with a run id, --dry-run lists the steps that a retry keeps, so it takes no --fresh, --with or --input',
     );
   }
   return withNode(flags, async (client, output) => {
@@ -27,16 +27,14 @@ async function fetchPreview(client: NodeClient, executionId: string, repeat?: st
   return preview;
 }
 
-/** Only a durable run that is continued has a preview. */
+/** A retry by filter lists the steps only of durable runs, because the lists of the others would be noise. */
 export async function previewIfDurable(client: NodeClient, executionId: string): Promise<RetryPreview | undefined> {
   const { execution } = (await client.ask({ verb: 'show', executionId })) as Result<'shown'>;
-  return execution?.task.durable === true && execution.state !== 'SUCCEEDED' && execution.undo?.state !== 'UNDO_FAILED'
-    ? fetchPreview(client, executionId)
-    : undefined;
+  return execution?.task.durable === true ? fetchPreview(client, executionId) : undefined;
 }
 
 export function renderPreview(output: Output, { steps, omitted }: RetryPreview): string {
-  if (steps.length === 0) return 'no step was recorded, so the function starts from the top';
+  if (steps.length === 0) return 'no step was recorded, so the run starts from the top';
   const rows = steps.map(({ path, kind, action }) => [
     stripControls(path.join(' > ')),
     kind,

@@ -23,17 +23,9 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
   const changed = input === undefined ? {} : { input: jsonOption('--input', input) };
   return withNode(flags, async (client, output) => {
     const kept = corrected.task && flags.fresh !== true ? await fetchKeptSteps(client, runId, corrected.task) : [];
-    const result = await client.ask({
-      verb: 'retry-run',
-      executionId: runId,
-      submissionId: randomUUID(),
-      ...corrected,
-      ...changed,
-      ...(flags.fresh === true && { fresh: true }),
-      ...(flags.repeat && { repeat: flags.repeat }),
-      ...(flags.keepOthers === true && { keepOthers: true }),
-      ...(flags.fromFailedStep === true && { fromFailedStep: true }),
-    });
+    const { fresh, repeat, keepOthers, fromFailedStep } = flags;
+    const options = { ...corrected, ...changed, fresh, repeat, keepOthers, fromFailedStep };
+    const result = await client.ask({ verb: 'retry-run', executionId: runId, submissionId: randomUUID(), ...options });
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (result.type === 'accepted') output.print(result.executionId);
     else if ('reason' in result) output.note(`${runId} was not retried: ${stripControls(result.reason)}`);

@@ -1,7 +1,6 @@
 import { readStore, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
-import type { TaskDefinition } from '../../model/task.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
@@ -9,7 +8,7 @@ import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { runIn } from '../../store/stored-run.js';
-import { effectsIn, keysOfRetry, stepsToRetry, withUndoneSteps } from '../../workflows/retry.js';
+import { planWorkflow } from '../../workflows/retry.js';
 import {
   correctedTask,
   freshRetryId,
@@ -18,8 +17,8 @@ import {
   resumesCompensation,
   retryDueMs,
   startsAfresh,
-  whyNotRetriable,
-  whyUnconfirmed,
+  whyInvalid,
+  whyRefused,
 } from '../../retries/index.js';
 import { findForgottenStep, stepsToUndo } from '../../workflows/compensation.js';
 import { createSuccessor } from '../durable/retry-from-step.js';
@@ -63,10 +62,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const task = correctedTask(run, query);
   const isFresh = startsAfresh(run, query);
   const reason =
-    whyNotRetriable(run, query.fresh) ??
-    validateChanges(run, task, query) ??
-    (isFresh ? validateFreshStart(query) : validateContinuation(run, task, query)) ??
-    findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
+    whyInvalid(run, query) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
   if (reason !== undefined) return refuse(reason);
   const nextId = isFresh ? submittedRunId(task.id, submissionId) : (resumedCompensationId(run) ?? stepRetryId(run));
   if (run.task.durable === true && !isFresh && query.hasJournal !== true)
@@ -100,13 +96,14 @@ function continuing(next: RunRecord, run: RunRecord, query: RequestOf<'retry-run
     // The request can have the same input with values for its placeholders.
     return { ...next, task: { ...task, executor: next.task.executor }, retryOf: firstRunIdOf(run) };
   }
-  if (undo?.state === 'UNDO_FAILED')
+  if (undo?.state === 'UNDO_FAILED') {
+    const left = findForgottenStep(run, next.task);
+    if (left !== undefined)
+      return `step ${left} still has to be compensated, but the definition of ${task.id} no longer has an undo for it`;
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
-  const marked = withUndoneSteps(run, query.repeat);
-  const keys = keysOfRetry(marked, next.task, query.repeat);
-  if (typeof keys === 'string') return keys;
-  const unconfirmed = whyUnconfirmed(query, effectsIn({ steps }, query.repeat));
-  return unconfirmed ?? { ...next, ...keys, steps: stepsToRetry(next.task, marked.steps ?? [], task) };
+  }
+  const plan = planWorkflow(run, next.task, query.repeat);
+  return typeof plan === 'string' ? plan : (whyRefused(plan.steps, query) ?? { ...next, ...plan.start });
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */
@@ -118,43 +115,4 @@ function resumedJournal(next: RunRecord, run: RunRecord): RunRecord {
     ...(run.retryOf !== undefined && { retryOf: run.retryOf }),
     resumes: (undo === undefined && resumes) || { executionId, createdMs, scope: scopeOf(run) },
   };
-}
-
-function validateChanges(run: RunRecord, task: TaskDefinition, { input }: RequestOf<'retry-run'>): string | undefined {
-  const isWorkflow = run.task.executor.kind === 'workflow';
-  if (task.id !== run.task.id || isWorkflow !== (task.executor.kind === 'workflow'))
-    return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;
-  if (input !== undefined && task.executor.kind !== 'function') {
-    return 'only a function takes an input; pass a corrected definition instead';
-  }
-  const withOwnInput = task.rollout?.versions.find(
-    ({ executor }) => executor.kind !== 'function' || executor.input !== null,
-  );
-  if (input !== undefined && withOwnInput !== undefined) {
-    return `version ${withOwnInput.name} would not get this input; pass a corrected definition instead`;
-  }
-  return undefined;
-}
-
-function validateFreshStart({ fromFailedStep, repeat }: RequestOf<'retry-run'>): string | undefined {
-  if (fromFailedStep !== true && repeat === undefined) return undefined;
-  return `\`fresh\` or a new input starts from the top, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``;
-}
-
-function validateContinuation(run: RunRecord, task: TaskDefinition, query: RequestOf<'retry-run'>): string | undefined {
-  const { fresh, input, repeat, fromFailedStep } = query;
-  const isWorkflow = run.task.executor.kind === 'workflow';
-  if (repeat !== undefined && !isWorkflow && run.task.durable !== true)
-    return 'only a durable function or a workflow has steps to repeat; pass `fresh` for a new idempotency key';
-  if (!resumesCompensation(run))
-    return run.task.durable === true && query.task !== undefined
-      ? 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`'
-      : undefined;
-  if (fresh === true || input !== undefined || repeat !== undefined || (fromFailedStep === true && !isWorkflow))
-    return 'a retry only resumes the compensation of this run; retry it without options, and then retry the new run';
-  if (!isWorkflow) return undefined;
-  const left = findForgottenStep(run, task);
-  return left === undefined
-    ? undefined
-    : `step ${left} still has to be compensated, but the definition of ${task.id} no longer has an undo for it`;
 }

@@ -118,12 +118,13 @@ export function durableRoutes(
     cached(
       getRoute('tasks/{id}/retry-preview', {
         name: 'previewRetry',
-        summary: 'List what the retry of a durable run would keep, and what would run again',
+        summary: 'List what a retry would keep, and what would run again',
         role: FOLLOWS_RUNS,
         query: retryQuery.pick({ repeat: true }),
         response: retryPreviewResponse,
         async handle({ named: { id = '' } }, { repeat }) {
-          const preview = await client().previewRetry(id, stepNamesIn(repeat));
+          const names = stepNamesIn(repeat);
+          const preview = await client().previewRetry(id, { ...(names && { repeat: names }) });
           return 'ok' in preview ? failureReply(preview) : jsonReply(preview);
         },
       }),

@@ -74,7 +74,7 @@ export function bulkRoutes(client: () => SchedulerClient): readonly DescribedRou
       json: bulkBody,
       response: bulkResponse,
       handle: (asked, options, { executionIds }) =>
-        bulkReply(asked, executionIds, () => retryMany((request) => client().ask(request), executionIds, options)),
+        bulkReply(asked, executionIds, () => retryMany(client(), executionIds, options)),
     }),
     postRoute('bulk/cancel-matching', {
       name: 'cancelMatchingTasks',

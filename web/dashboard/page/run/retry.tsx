@@ -51,7 +51,7 @@ export function RetryActions({ run }: Props): VNode | null {
         dialog={`Retry ${executionId} from its ${isWorkflow ? 'failed steps' : 'failed step'}?`}
         perform={resume}
       >
-        {isWorkflow ? <WorkflowRetry /> : <DurableRetry run={run} />}
+        <RetryPlan run={run} />
       </Action>
       <Action
         label="Retry from the start"
@@ -74,12 +74,12 @@ function repeatOf(lines: string): string | undefined {
   return names.length === 0 ? undefined : JSON.stringify(names);
 }
 
-function RepeatField({ onInput }: { readonly onInput?: (lines: string) => void }): VNode {
+function RepeatField({ onInput }: { readonly onInput: (lines: string) => void }): VNode {
   return (
     <>
       <label class="field">
         Steps to repeat (one per line)
-        <textarea name="repeat" rows={2} spellcheck={false} onInput={(event) => onInput?.(event.currentTarget.value)} />
+        <textarea name="repeat" rows={2} spellcheck={false} onInput={(event) => onInput(event.currentTarget.value)} />
       </label>
       <p class="muted">
         To override a refusal, check the effects of the steps that it names, and enter them without quotes. They run
@@ -93,17 +93,8 @@ function RepeatField({ onInput }: { readonly onInput?: (lines: string) => void }
   );
 }
 
-function WorkflowRetry(): VNode {
-  return (
-    <>
-      <p>Finished steps are kept, unless they were compensated. The other steps run again.</p>
-      <RepeatField />
-    </>
-  );
-}
-
 /** Lists what the retry keeps and what runs again, or says why it would be refused. */
-function DurableRetry({ run: { executionId } }: Props): VNode {
+function RetryPlan({ run: { executionId } }: Props): VNode {
   const [typed, setTyped] = useState<string>();
   const [previewed, setPreviewed] = useState<string>();
   useEffect(() => {
@@ -134,7 +125,7 @@ function Preview({ preview: { refusal, steps, omitted } }: { readonly preview: R
   }
   return (
     <div>
-      {steps.length === 0 && <p>No step was recorded, so the function starts from the top.</p>}
+      {steps.length === 0 && <p>No step was recorded, so the run starts from the top.</p>}
       <dl class="retry-steps" tabIndex={0}>
         {steps.map((step) => (
           <div>
