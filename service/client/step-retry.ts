@@ -332,8 +332,12 @@ function failedRunOf(
   const mayLackSteps = hasStarted(run) && last?.outcome !== 'failed' && !hasStopped;
   const onlyReplays = hasUnreadSignal(run) && !repeatsSteps;
   if (!onlyReplays) return { ...failed, onlyReplays, mayLackSteps };
-  // It has done without the steps that were compensated, so their failures are kept.
-  const calls = failed.calls.map(({ isUndone: _isUndone, ...call }) => call);
+  // It has done without the steps that were compensated. So their outcomes are kept, and owe no second compensation.
+  const calls = failed.calls.map(({ isUndone, ...call }): Call => {
+    if (!isUndone || call.outcome === undefined) return call;
+    const { owesUndo: _owesUndo, ...outcome } = call.outcome;
+    return { ...call, outcome };
+  });
   return { ...failed, calls, caughtTurn: Infinity, onlyReplays, mayLackSteps };
 }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { DurableContext } from '../../tasks/index.js';
+import { delay } from '../durable/trial.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 
 /** Takes a payment by webhook, and fails to ship after `middle`. */
@@ -71,3 +72,26 @@ test('a retry after days ignores a duplicate of a signal from before continueAsN
   }
   expect(calls).toEqual(['ann 1', 'bob 1', 'bob 1', 'bob 1']);
 });
+
+test.each(['before', 'after'])(
+  'the retry for an unread signal does not refund a loser again, if its charge ended %s the race',
+  async (when) => {
+    const { scheduler, calls, call } = await open();
+    const pay = async (run: DurableContext): Promise<void> => {
+      await run.step('charge', (context) => delay(when === 'before' ? 0 : 5_000).then(() => call('charge', context)), {
+        undo: (_result, context) => call('refund', context),
+      });
+      await run.waitFor('never');
+    };
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.waitFor('cancel', { timeoutMs: 10 });
+      await Promise.race([pay(run), run.sleep('deadline', { ms: 2_000 })]);
+    });
+    const first = await order.submit(null);
+    await scheduler.advance('1s');
+    await first.signal('cancel');
+    await expect(first.result()).rejects.toThrow('retry the run, which then succeeds');
+    await (await first.retry()).result();
+    expect(calls).toEqual(['charge 1', 'refund 1']);
+  },
+);
