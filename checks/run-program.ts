@@ -27,6 +27,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     sessions: 'checks/drills/remote/idle-sessions',
     'state-machine': 'bench/state-machine',
     'task-cost': 'bench/task-cost/main',
+    throughput: 'bench/throughput/main',
     ticks: 'bench/ticks',
   },
   demo: {

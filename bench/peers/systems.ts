@@ -1,11 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { findPostgresql } from '../../tasks/guards/servers.fixture.js';
+import { tasksModuleOf } from '../release/built-clone.js';
 import { requirePeer, type Role } from './libraries.js';
 import type { Place } from './place.js';
 import { startOrreryServer, startPostgresql, startRedis, writeCluster } from './servers.js';
-import { pathToFileURL } from 'node:url';
 
 /** A task queue in one topology. */
 export interface System {
@@ -120,8 +119,7 @@ export function otherRemoteBuild(clone: string): System {
 }
 
 function ofClone(id: string, clone: string, startRoles: System['start']): System {
-  // The library's path differs between builds, so the clone's own package resolves it.
-  const module = pathToFileURL(createRequire(resolve(clone, 'package.json')).resolve('orrery/tasks')).href;
+  const module = tasksModuleOf(clone);
   const start: System['start'] = async (place) => (await startRoles(place)).map((role) => ({ ...role, module }));
   return { id, title: 'Orrery, other build', peers: [], start };
 }

@@ -1,10 +1,16 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, renameSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 
 export const THIS_BUILD = fileURLToPath(new URL('../../..', import.meta.url));
 export const MAIN = 'dist/cli/main.js';
+
+/** The URL of `orrery/tasks` in a built clone. Its path differs between builds, so the clone's own package resolves it. */
+export function tasksModuleOf(clone: string): string {
+  return pathToFileURL(createRequire(resolve(clone, 'package.json')).resolve('orrery/tasks')).href;
+}
 
 /**
  * Returns the folder of a build. `name` is the path of a built clone, or a commit. A commit is cloned and built in

@@ -5,24 +5,15 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { Scheduler, type SchedulerSettings, type Task } from '../../tasks/index.js';
 import { usedCpuMs, writesSoFar } from '../usage.js';
+import { concurrently, SETTLE_MS } from './callers.js';
 import { startCounting, type Totals } from './counters.js';
 import { writeCluster } from '../peers/servers.js';
 
 const SLOTS = 100;
 const IN_FLIGHT = 200;
 const PER_CALL = 1_000;
-/** A new cluster has raised its version after this long. */
-const SETTLE_MS = 2_500;
 
 const [, , nodes, load = '', tasks] = process.argv;
-
-async function concurrently(callers: number, count: number, call: (number: number) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  const caller = async (): Promise<void> => {
-    while (next < count) await call(next++);
-  };
-  await Promise.all(Array.from({ length: callers }, caller));
-}
 
 const LOADS: Readonly<Record<string, (task: Task<number, unknown>, count: number) => Promise<void>>> = {
   lone: (task, count) => concurrently(1, count, async (number) => (await task.submit(number)).result()),
