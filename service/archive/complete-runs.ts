@@ -67,36 +67,31 @@ export async function* completeRuns(
 
 /** The records are read again last. If a record is unchanged, nothing else of its run had been deleted. */
 async function complete(feed: Feed, runs: readonly CompleteRun[]): Promise<readonly (CompleteRun | null)[]> {
-  const journals = await readJournals(
-    feed,
-    runs.filter(({ value }) => mayBeDurable(value)).map(({ id }) => id),
-  );
-  const found = await feed.get(runs.flatMap(({ id }) => [keys.doneKey(id), keys.inputKey(id)]));
+  const durable = runs.filter(({ value }) => mayBeDurable(value));
+  const detached = runs.filter(({ value }) => detachedBytesIn(value) > 0);
+  const journals = await readJournals(feed, durable);
+  const found = await feed.get([
+    ...runs.map(({ id }) => keys.doneKey(id)),
+    ...detached.map(({ id }) => keys.inputKey(id)),
+  ]);
+  const inputs = new Map(detached.map((run, at) => [run, found[runs.length + at]]));
   return runs.map((run, at) =>
-    plainEqual(found[2 * at]!, run.value)
-      ? { ...run, journal: journals.get(run.id) ?? [], input: found[2 * at + 1]! }
+    plainEqual(found[at] ?? null, run.value)
+      ? { id: run.id, value: run.value, journal: journals.get(run) ?? [], input: inputs.get(run) ?? null }
       : null,
   );
 }
 
-/** Returns the values of each journal's keys, by run id. The run's unread signals follow, because a retry needs them. */
-async function readJournals(feed: Feed, runIds: readonly string[]): Promise<ReadonlyMap<string, readonly Plain[]>> {
-  const [journals, inboxes] = await Promise.all([
-    readPrefixes(feed, runIds.map(keys.journalPrefix)),
-    readPrefixes(feed, runIds.map(keys.inboxPrefix)),
-  ]);
-  const valuesAt = (at: number): Plain[] => [
-    ...(journals[at] ?? []).map(({ value }) => value),
-    ...unreadIn(inboxes[at] ?? []),
-  ];
-  return new Map(runIds.map((id, at) => [id, valuesAt(at)]));
-}
-
-async function readPrefixes(feed: Feed, prefixes: readonly string[]): Promise<(readonly KeyValue[])[]> {
-  const short = await feed.scanShort(prefixes);
-  return Promise.all(
-    prefixes.map(async (prefix, at) => short[at] ?? (await Array.fromAsync(feed.scan(prefix))).flat()),
-  );
+/** Returns the values of each journal's keys. The run's unread signals follow, because a retry needs them. */
+async function readJournals(feed: Feed, runs: readonly CompleteRun[]): Promise<Map<CompleteRun, readonly Plain[]>> {
+  const found = await feed.scanShort(runs.map(({ id }) => keys.durablePrefix(id)));
+  const journals = runs.map(async (run, at) => {
+    const entries = found[at] ?? (await Array.fromAsync(feed.scan(keys.durablePrefix(run.id)))).flat();
+    const under = (prefix: string): KeyValue[] => entries.filter(({ key }) => key.startsWith(prefix));
+    const values = under(keys.journalPrefix(run.id)).map(({ value }) => value);
+    return [run, [...values, ...unreadIn(under(keys.inboxPrefix(run.id)))]] as const;
+  });
+  return new Map(await Promise.all(journals));
 }
 
 function unreadIn(inbox: readonly KeyValue[]): Unread[] {

@@ -25,7 +25,8 @@ import { tunableCount, tunableMs } from '../../runtime/node/requests/tunable.js'
 
 const TIMEOUT_MS = tunableMs(10_000);
 const PAGE_MAX = tunableCount(1_000);
-const SHORT_KEYS = tunableCount(16);
+/** Enough for a journal of 16 steps, each of which has a key for its start and one for its end. */
+const SHORT_KEYS = tunableCount(32);
 
 /** The store cannot be read at the moment, for example during an election. The archive itself is not at fault. */
 export class StoreUnavailable extends Error {}
