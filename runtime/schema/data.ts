@@ -127,8 +127,9 @@ function copyItems(items: readonly unknown[], depthLeft: number, meter: SizeMete
   return copy;
 }
 
-function isPlainScalar(value: unknown, meter: SizeMeter): boolean {
-  if (typeof value === 'string') return meter.admits(value.length) && isWellFormed.call(value);
+/** Whether a value that is no object, or null, is plain data. */
+export function isPlainScalar(value: unknown, meter?: SizeMeter): boolean {
+  if (typeof value === 'string') return meter?.admits(value.length) !== false && isWellFormed.call(value);
   if (typeof value === 'number') return value === 0 ? !Object.is(value, -0) : Number.isFinite(value);
   return typeof value === 'boolean' || value === null;
 }

@@ -61,18 +61,32 @@ interface Circumstances {
 export function appendTransaction(
   assignment: StoredPlaced,
   append: Append,
-  { nowMs, positionMs, heldBytes, marksSagas }: Circumstances,
+  circumstances: Circumstances,
 ): Transaction | string {
   const { execution: run } = assignment.value;
-  const { executionId, at, records, consume = [], children = [], cancel = [] } = append;
+  const { executionId, at, records, consume, children, cancel } = append;
   const packed = packedText(records, DURABLE_LIMITS.appendLength);
-  const fits = packed !== undefined || (records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES);
-  const error = validateRecords(append, fits) ?? validateChanges(run, append);
+  const error = validateRecords(append, packed !== undefined);
   if (error !== undefined) return error;
-  const [open, key] = [openKey(executionId), journalKey(executionId, at)];
-  const compare = [isUnchanged(open, assignment.revision), isAbsent(key)];
-  const then = [put(key, packed ?? records)];
-  const reads = [readKey(open), readKey(key)];
+  const open = openKey(executionId);
+  const key = journalKey(executionId, at);
+  const write = {
+    compare: [isUnchanged(open, assignment.revision), isAbsent(key)],
+    then: [put(key, packed ?? records)],
+    else: [readKey(open), readKey(key)],
+  };
+  if ((consume ?? children ?? cancel) === undefined) return write;
+  return validateChanges(run, append) ?? withChanges(write, run, append, circumstances);
+}
+
+/** Adds the changes that an append makes together with its records. */
+function withChanges(
+  write: Transaction,
+  run: RunRecord,
+  { executionId, consume = [], children = [], cancel = [] }: Append,
+  { nowMs, positionMs, heldBytes, marksSagas }: Circumstances,
+): Transaction {
+  const [compare, then, reads] = [[...write.compare], [...write.then], [...write.else]];
   const listed = childrenPrefix(executionId);
   for (const id of consume) {
     if (id === CANCEL_MESSAGE) continue;
@@ -138,19 +152,21 @@ function newChild(parent: RunRecord, step: string, given: TaskDefinition, create
   };
 }
 
-function validateRecords({ at, records }: Append, isKnownToFit: boolean): string | undefined {
+function validateRecords({ at, records }: Append, isPacked: boolean): string | undefined {
   const { recordsWithCompensations, appendLength } = DURABLE_LIMITS;
   if (at < 0 || records.length === 0) return 'an append needs at least one record, and "at" must not be negative';
   if (at + records.length > recordsWithCompensations)
     return `the journal would have ${at + records.length} records, and the limit is ${recordsWithCompensations}; continue the run as new`;
+  // Packing has stricter limits than the ones below.
+  if (isPacked) return undefined;
   if (!isPlain(records, RECORDS_DEPTH)) return `a record is nested more than ${RECORDS_DEPTH - 1} levels deep`;
-  return isKnownToFit ? undefined : validateLength('records', jsonLength(records), appendLength);
+  if (records.length === 1 && plainSizeBytes(records) <= RECORD_BYTES) return undefined;
+  return validateLength('records', jsonLength(records), appendLength);
 }
 
 function validateChanges(parent: RunRecord, { consume = [], children = [], cancel = [] }: Append): string | undefined {
   const { appendChanges, childrenLength, stepLength } = DURABLE_LIMITS;
   const count = consume.length + children.length + cancel.length;
-  if (count === 0) return undefined;
   if (count > appendChanges)
     return `the append consumes, creates and cancels ${count} messages and children, and the limit is ${appendChanges}; split it`;
   const id = consume.find((one) => !MESSAGE_ID.test(one)) ?? cancel.find(({ taskId }) => !isFullTaskId(taskId))?.taskId;

@@ -8,11 +8,12 @@ import {
   validateInput,
   type DurableEnd,
   type DurableWork,
+  type InboxMessage,
   stableScope,
 } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue, type TaskDefinition } from '../../scheduler/model/index.js';
 import type { DurableFunction } from '../replay/context.js';
-import type { ChildRequest, DurablePort, ExecutionOptions, Outcome } from '../replay/port.js';
+import type { Append, ChildRequest, DurablePort, ExecutionOptions, LastRead, Outcome } from '../replay/port.js';
 import { restoreError } from '../../service/journal/recorded-values.js';
 import { runDurable } from '../replay/run-durable.js';
 import { formatFailure } from '../../service/executors/executor.js';
@@ -91,7 +92,7 @@ export async function executeDurable(
   context.signal.addEventListener('abort', close);
   if (context.signal.aborted) close();
   const hints: Hints = {};
-  const port = portOf(handler, context, attempt, journal, hints);
+  const port = new AttemptPort(handler, context, attempt, journal, hints);
   const outcome = await outcomeOf(handler, input, port, attempt, journal).finally(close);
   attempt.hasCompensated = journal.hasCompensated;
   if (outcome.type === 'returned') return outcome.value;
@@ -178,54 +179,92 @@ function continuesPlainRun({ executionId, idempotencyKey, stepsBefore, durable }
   return idempotencyKey !== undefined && stepsBefore === undefined && durable.scope === stableScope(executionId);
 }
 
-/** Builds the engine's port for one attempt. The port writes `hints.lastStep` as steps end. */
-function portOf(
-  handler: DurableHandler,
-  context: FunctionContext,
-  { work, host, keyPrefix }: TestedAttempt,
-  journal: AttemptJournal,
-  hints: Hints,
-): DurablePort<Child> {
-  const { executionId, details, nominalMs, durable } = work;
-  // True if no earlier attempt has executed this journal.
-  const isUnstarted = details?.isUnstarted === true;
-  const hasBreakerOrBudget = details?.options.some(
-    (option) => option === 'limit.breaker' || option === 'limit.retryBudget',
-  );
-  return {
-    runId: durable.compensates ?? executionId,
-    idempotencyKey: keyPrefix ?? durable.scope,
-    get fencingToken() {
-      return journal.stepToken ?? work.fencingToken;
-    },
-    isResumed: !isUnstarted,
-    isNew: isUnstarted,
-    isInSaga: work.isInSaga,
-    dueAt: nominalMs === 0 ? undefined : new Date(nominalMs),
-    shard: context.shard,
-    get records() {
-      return journal.records;
-    },
-    signal: context.signal,
-    closing: context[CLOSING],
-    get shortage() {
-      return journal.shortage;
-    },
-    log: context.log,
-    progress: context.progress,
-    nowMs: journal.nowMs,
-    get inboxReadMs() {
-      return journal.inboxReadMs;
-    },
-    readInbox: (last) => journal.readInbox(last),
-    subscribe: (listener) => journal.subscribe(listener),
-    append: (append) => journal.append(append),
-    prepareChild: (request) => prepareChild(handler, work, request),
-    requireInput,
-    stepFailed: (record) => handler.stepFailed(eventOf(work, record)),
-    countAttempt: hasBreakerOrBudget === true ? (outcome) => void (hints.lastStep = outcome) : undefined,
-    warn: (reason) => host.warn('durable-function-misused', work, reason),
-  };
+/**
+ * The engine's port for one attempt. It writes `hints.lastStep` as steps end. It is a class because the engine reads it
+ * all the time, and V8 keeps an object literal with getters as a slow dictionary.
+ */
+class AttemptPort implements DurablePort<Child> {
+  readonly runId: string;
+  readonly idempotencyKey: string;
+  readonly isResumed: boolean;
+  readonly isNew: boolean;
+  readonly isInSaga: boolean | undefined;
+  readonly dueAt: Date | undefined;
+  readonly shard: DurablePort['shard'];
+  readonly signal: AbortSignal;
+  readonly closing: AbortSignal | undefined;
+  readonly log: DurablePort['log'];
+  readonly progress: DurablePort['progress'];
+  readonly countAttempt: DurablePort['countAttempt'];
+  readonly requireInput = requireInput;
+
+  constructor(
+    private readonly handler: DurableHandler,
+    context: FunctionContext,
+    private readonly attempt: TestedAttempt,
+    private readonly journal: AttemptJournal,
+    hints: Hints,
+  ) {
+    const { executionId, details, nominalMs, durable, isInSaga } = attempt.work;
+    this.runId = durable.compensates ?? executionId;
+    this.idempotencyKey = attempt.keyPrefix ?? durable.scope;
+    // No earlier attempt has executed the journal of an unstarted run.
+    this.isNew = details?.isUnstarted === true;
+    this.isResumed = !this.isNew;
+    this.isInSaga = isInSaga;
+    this.dueAt = nominalMs === 0 ? undefined : new Date(nominalMs);
+    this.shard = context.shard;
+    this.signal = context.signal;
+    this.closing = context[CLOSING];
+    this.log = context.log;
+    this.progress = context.progress;
+    const isGated = details?.options.some((option) => option === 'limit.breaker' || option === 'limit.retryBudget');
+    this.countAttempt = isGated === true ? (outcome) => void (hints.lastStep = outcome) : undefined;
+  }
+
+  get fencingToken(): number {
+    return this.journal.stepToken ?? this.attempt.work.fencingToken;
+  }
+
+  get records(): DurablePort['records'] {
+    return this.journal.records;
+  }
+
+  get shortage(): DurablePort['shortage'] {
+    return this.journal.shortage;
+  }
+
+  get inboxReadMs(): number {
+    return this.journal.inboxReadMs;
+  }
+
+  nowMs(): number {
+    return this.journal.nowMs();
+  }
+
+  readInbox(last?: LastRead): Promise<void> {
+    return this.journal.readInbox(last);
+  }
+
+  subscribe(listener: (message: InboxMessage) => void): void {
+    this.journal.subscribe(listener);
+  }
+
+  append(append: Append<Child>): Promise<void> {
+    return this.journal.append(append);
+  }
+
+  prepareChild(request: ChildRequest): Promise<Child> {
+    return prepareChild(this.handler, this.attempt.work, request);
+  }
+
+  stepFailed(record: Retrying | Ended): void {
+    this.handler.stepFailed(eventOf(this.attempt.work, record));
+  }
+
+  warn(reason: string): void {
+    this.attempt.host.warn('durable-function-misused', this.attempt.work, reason);
+  }
 }
 
 /** Builds the `stepFailed` event for the record of a failed attempt of a step or compensation. */

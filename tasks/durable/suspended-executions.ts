@@ -35,6 +35,8 @@ export class SuspendedExecutions implements Resumptions {
   }
 
   take(scope: string): SuspendedExecution | undefined {
+    // V8 would intern the new string to look it up, even in an empty map.
+    if (this.#kept.size === 0) return undefined;
     const kept = this.#kept.get(scope);
     clearTimeout(kept?.timer);
     this.#kept.delete(scope);

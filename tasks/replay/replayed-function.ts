@@ -1,4 +1,4 @@
-import { nextTick, queueMicrotask } from '../../runtime/node/real-time.js';
+import { nextTick } from '../../runtime/node/real-time.js';
 import { DURABLE_LIMITS, type UnreadSignal } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
 import { isError } from '../../service/process/error-secrets.js';
@@ -150,10 +150,11 @@ export class ReplayedFunction implements ContextHost {
   /** Must be called for each record, in the order of the journal. */
   count(record: JournalRecord): void {
     this.#recordCount++;
-    this.#journalLength += jsonLength(record);
+    const length = jsonLength(record);
+    this.#journalLength += length;
     if (record.type !== 'started' || record.kind !== 'step') return;
     this.#starts.count++;
-    this.#starts.length += jsonLength(record);
+    this.#starts.length += length;
   }
 
   /**
@@ -371,8 +372,8 @@ export class ReplayedFunction implements ContextHost {
       if (this.#unread.size > 0) this.#noteReads();
       ended();
     };
-    // A tick that is queued by a microtask runs after all other microtasks.
-    queueMicrotask(() => nextTick(endTurn));
+    // A tick that is queued by a microtask runs after all other microtasks. Node's `queueMicrotask` is slower.
+    void Promise.resolve().then(() => nextTick(endTurn));
   }
 }
 

@@ -174,7 +174,9 @@ class Execution {
       this.#changes.reset();
       const records = this.#writer.takeDurable();
       if (records.length > 0) await this.#applyAll(records);
-      if (!this.#isOver()) await this.#advance();
+      else if (this.#deliveries.retried === undefined || this.#function.isInTurn) await this.#advance();
+      // A retry first delivers the outcomes that it has kept.
+      else await this.#deliver().then(() => this.#advance());
     }
     port.signal.removeEventListener('abort', interrupt);
     port.closing?.removeEventListener('abort', this.#changes.notify);
@@ -365,13 +367,10 @@ class Execution {
     this.#launcher.stopSteps(record.cause, this.#interruptions.isOverdue);
   }
 
-  /** Does everything that is possible now, and then ends the execution or waits for a change. */
-  async #advance(): Promise<void> {
+  /** Does everything that is possible now. Returns a promise of the next change, if the execution must wait for one. */
+  #advance(): Promise<unknown> | void {
     if (this.#function.isInTurn) return this.#waitForForeignPromise();
-    if (this.#deliveries.retried !== undefined) {
-      await this.#deliver();
-      this.#checkForOwedStep();
-    }
+    if (this.#deliveries.retried !== undefined) this.#checkForOwedStep();
     if (!this.#launcher.isStopping && !this.#awaitsForeignPromise()) this.#checkDraws();
     if (this.#isOver()) return;
     if (this.#function.end !== undefined && !this.#hasWaitedForRejections) {
@@ -395,19 +394,19 @@ class Execution {
     // Start the work that is ready. Nothing starts between a cancellation or the decision to stop, and the wind-down.
     if (this.#launcher.isStopping ? this.#isWoundDown : this.#interruptions.untilMs === undefined) {
       const nowMs = this.#port.nowMs();
-      if (!this.#isFinishingSteps) this.#endReadyWaits(nowMs);
+      if (!this.#isFinishingSteps && !this.#waits.isIdle) this.#endReadyWaits(nowMs);
       this.#runnable.launch(nowMs, this.#decisions.size > 0);
     }
     this.#writer.flush(this.#waits.awaitsChildren);
 
     // Wait here while anything is in flight. Otherwise suspend the run if it has work or waits left, or else end it.
     const dueMs = this.#isFinishingSteps ? undefined : (this.#interruptions.untilMs ?? this.#waits.nextDueMs);
-    if (this.#isReadingInbox) await this.#changes.next(undefined);
-    else if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
-      await this.#changes.next(this.#timeoutMsUntil(dueMs));
-    else if (this.#runnable.hasUnblocked || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
+    if (this.#isReadingInbox) return this.#changes.next(undefined);
+    if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
+      return this.#changes.next(this.#timeoutMsUntil(dueMs));
+    if (this.#runnable.hasUnblocked || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
-    else if (this.#awaitsForeignPromise()) await this.#waitForForeignPromise();
+    else if (this.#awaitsForeignPromise()) return this.#waitForForeignPromise();
     else if (!this.#isResumable() || !this.#function.releaseLosers(this.#open)) this.#compensateOrEnd();
   }
 

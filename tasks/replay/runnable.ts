@@ -73,6 +73,7 @@ export class Runnable {
 
   /** @param awaitsDecisions A new `value` or `patch` record is not durable yet. */
   launch(nowMs: number, awaitsDecisions: boolean): void {
+    if (this.operations.size === 0) return;
     const holdsSteps = awaitsDecisions || this.mustYield();
     const isOutrun = this.parts.interruptions.outrun(nowMs);
     for (const operation of this.operations) {

@@ -52,6 +52,11 @@ export class Waits {
     return this.#timerIds.size;
   }
 
+  /** Whether `takeReady` has nothing to do. */
+  get isIdle(): boolean {
+    return this.size === 0 && !this.holdsSignal;
+  }
+
   get abandoned(): ReadonlySet<Operation> {
     return this.#abandoned;
   }

@@ -27,7 +27,7 @@ export function entriesWithin(
   store: Store,
   span: Span,
   limit = 0,
-  pages: Iterable<Page> = pagesWithin(store, span),
+  pages: Iterable<Page> = store.pagedCount === 0 ? [] : pagesWithin(store, span),
 ): KeyValue[] {
   const found = keysWithin(store.keys, span, limit).map((key) => {
     const entry = store.entries.get(key);

@@ -1,4 +1,4 @@
-import { isPlain } from '../../../runtime/schema/data.js';
+import { isPlainScalar } from '../../../runtime/schema/data.js';
 
 /**
  * The maximum nesting depth of data that is encoded as a string. Deeper data is left as it is, because encoding would
@@ -17,7 +17,7 @@ export function packedText(data: unknown, lengthMax: number): string | undefined
 }
 
 function survivesJson(value: unknown, depthLeft: number): boolean {
-  if (typeof value !== 'object' || value === null) return isPlain(value);
+  if (typeof value !== 'object' || value === null) return isPlainScalar(value);
   if (depthLeft === 0) return false;
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++) if (!survivesJson(value[i], depthLeft - 1)) return false;

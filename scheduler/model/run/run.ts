@@ -245,14 +245,11 @@ const REASON_LENGTH = 500;
 
 function withinLength(history: readonly Attempt[]): readonly Attempt[] {
   let length = 0;
-  return history
-    .toReversed()
-    .map((attempt) => {
-      length += attempt.detail.length;
-      if (length <= DETAILS_LENGTH) return attempt;
-      return { ...attempt, detail: shortened(reasonOf(attempt), REASON_LENGTH) };
-    })
-    .toReversed();
+  const last = history.findLastIndex(({ detail }) => (length += detail.length) > DETAILS_LENGTH);
+  if (last < 0) return history;
+  return history.map((attempt, at) =>
+    at > last ? attempt : { ...attempt, detail: shortened(reasonOf(attempt), REASON_LENGTH) },
+  );
 }
 
 /** The first line of the detail: why the attempt did not succeed, without its output. */

@@ -75,7 +75,9 @@ export function jsonLength(value: Plain): number {
 export function hasBytes(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
   if (value instanceof Uint8Array) return true;
-  return (Array.isArray(value) ? value : Object.values(value)).some(hasBytes);
+  if (Array.isArray(value)) return value.some(hasBytes);
+  for (const name in value) if (hasBytes((value as Record<string, unknown>)[name])) return true;
+  return false;
 }
 
 /** Returns the reason why a result was dropped, or undefined if it was kept. */

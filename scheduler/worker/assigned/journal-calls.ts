@@ -113,7 +113,9 @@ function appendSettled(
   countRecords(attempt, call.at, call.records, call);
   // The attempt still owned the run at this revision, so its successor gets a higher token.
   const stepToken = tokenOf({ value: attempt.assignment.value, revision: outcome.revision });
-  state.journal.replies.push({ kind: 'appended', ...idOf(call), stepToken, ...shortageField(state, attempt) });
+  const { executionId, fencingToken, callId } = call;
+  const reply = { kind: 'appended', executionId, fencingToken, callId, stepToken } as const;
+  state.journal.replies.push(Object.assign(reply, shortageField(state, attempt)));
 }
 
 /** The earlier run whose journal the call reads, if it does not read the attempt's own. */
