@@ -5,7 +5,7 @@ import { nodeOf, type NodeId } from '../../actor/address.js';
 import type { Envelope } from '../../actor/envelope.js';
 import type { Network, Random } from '../../ports.js';
 import { clearTimeout, performance, setTimeout, sleep } from '../real-time.js';
-import { NodeSetupError } from '../setup-error.js';
+import { listenError, noTlsError } from '../setup-error.js';
 import { PlainCodec } from './codec.js';
 import { Counters, type DropReason, type TransportCounters, type TransportEvent } from './events.js';
 import { refusal, type Identity, type Introduction, type Refusal } from './handshake.js';
@@ -156,11 +156,7 @@ export class TcpTransport implements Network, AcceptorRules {
     server.maxConnections = this.#setting.limits.maxIncomingConnections;
     this.#server = server;
     await new Promise<void>((resolve, reject) => {
-      server.once('error', (error: NodeJS.ErrnoException) => {
-        const remedy =
-          error.code === 'EADDRINUSE' ? '; stop the process that listens there, or give this node another port' : '';
-        reject(new NodeSetupError(`cannot listen on ${listen.host}:${listen.port}: ${error.message}${remedy}`));
-      });
+      server.once('error', (error) => reject(listenError(listen, error)));
       server.listen({ host: listen.host, port: listen.port }, resolve);
     });
     for (const link of this.#links.values()) link.dial();
@@ -193,8 +189,7 @@ export class TcpTransport implements Network, AcceptorRules {
 
   /** Uses these certificates for new connections. If the CA has changed, every peer must authenticate again. */
   renewTls(tls: TlsOptions): void {
-    if (!(this.#server instanceof TlsServer))
-      throw new NodeSetupError('tls: this node was started without TLS; restart it to enable TLS');
+    if (!(this.#server instanceof TlsServer)) throw noTlsError();
     this.#server.setSecureContext({ ...tls, minVersion: 'TLSv1.3' });
     const isTrustChanged = tls.ca !== this.#setting.tls?.ca;
     this.#setting.tls = tls;

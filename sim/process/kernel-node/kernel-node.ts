@@ -17,14 +17,18 @@ import { PendingAsks } from '../../../runtime/node/pending-asks.js';
 import { waitUntil } from '../../../runtime/node/real-time.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
 import { STOP_GRACE_MS, type RunningNode } from '../../../runtime/node/running-node.js';
-import { NodeSetupError } from '../../../runtime/node/setup-error.js';
+import { listenError, NodeSetupError, noTlsError } from '../../../runtime/node/setup-error.js';
 import { FIRST_VERSION } from '../../../runtime/node/stored-version.js';
 import type { DropReason } from '../../../runtime/node/transport/events.js';
+import { RELEASE } from '../../../runtime/node/transport/handshake.js';
+import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
 import { PeerTable, type WithPeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { workPort } from '../../../runtime/node/work.js';
 import type { Message } from '../../../runtime/schema/data.js';
+import { FrameLimit } from '../../network/frame-limit.js';
 import type { Handle } from '../event-loop.js';
 import { runningProcess } from '../globals.js';
+import { Network, type Binding } from '../net/network.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { Process } from '../process.js';
 import { GuestHistory, type GuestListener, type Guests } from './guests.js';
@@ -64,13 +68,15 @@ function refuseUnsupported(process: Process, options: StartOptions): void {
 
 class KernelNode implements RunningNode, WithPeerTable {
   readonly node: NodeId;
-  readonly port: number;
   readonly version: number;
   readonly #ended = new AbortController();
   readonly signal = this.#ended.signal;
   readonly #actors: ActorNode;
   readonly #clients: LocalClients;
   readonly #asks: PendingAsks;
+  readonly #frameLimit: FrameLimit;
+  /** Set while the node has its port. */
+  #binding: Binding | undefined;
   /** Keeps the process running, as the listening socket of a real node does. */
   #handle: Handle | undefined;
   readonly #clockWatch: ClockWatch | undefined;
@@ -85,7 +91,7 @@ class KernelNode implements RunningNode, WithPeerTable {
     private readonly options: StartOptions,
   ) {
     this.node = options.node;
-    this.port = options.listen.port || FREE_PORT;
+    this.#frameLimit = new FrameLimit(options.limits?.maxFrameBytes ?? DEFAULT_LIMITS.maxFrameBytes);
     this.version = options.oldestVersion ?? FIRST_VERSION;
     // Every request in flight may listen to the signal.
     setMaxListeners(0, this.signal);
@@ -109,6 +115,7 @@ class KernelNode implements RunningNode, WithPeerTable {
   }
 
   async open(): Promise<void> {
+    this.#bind();
     this.#handle = this.process.loop.openHandle();
     this.guests.peers.table = this.peerTable;
     this.guests.start(this.process, this.options.actors, this.#listener());
@@ -118,6 +125,20 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.#isOpen = true;
   }
 
+  /** Takes the node's port, so that a server of the process cannot have it too. */
+  #bind(): void {
+    const { host, port } = this.options.listen;
+    const binding = { address: host === 'localhost' ? '127.0.0.1' : host, port: port || FREE_PORT, isV6Only: false };
+    if (!this.process.system.device(Network).reserve(binding)) {
+      const message = `listen EADDRINUSE: address already in use ${host}:${port}`;
+      throw listenError({ host, port }, { name: 'Error', code: 'EADDRINUSE', message });
+    }
+    this.#binding = binding;
+  }
+
+  get port(): number {
+    return this.#binding?.port ?? 0;
+  }
   get incarnation(): number {
     return this.#actors.incarnation;
   }
@@ -137,6 +158,10 @@ class KernelNode implements RunningNode, WithPeerTable {
 
   setPeers(peers: NodeOptions['peers']): void {
     this.peerTable.configure(peers);
+  }
+
+  releaseOf(peer: NodeId): string | undefined {
+    return this.isConnectedTo(peer) ? RELEASE : undefined;
   }
 
   isConnectedTo(peer: NodeId): boolean {
@@ -161,7 +186,7 @@ class KernelNode implements RunningNode, WithPeerTable {
   }
 
   renewTls(): void {
-    if (this.options.tls === undefined) throw new NodeSetupError('tls: this node was started without TLS');
+    if (this.options.tls === undefined) throw noTlsError();
   }
 
   stop(): Promise<void> {
@@ -177,6 +202,8 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.#asks.failPending();
     this.#clockWatch?.close();
     this.#handle?.setOpen(false);
+    if (this.#binding !== undefined) this.process.system.device(Network).reserved.delete(this.#binding);
+    this.#binding = undefined;
   }
 
   #afterIo(cause: string): Promise<void> {
@@ -209,6 +236,7 @@ class KernelNode implements RunningNode, WithPeerTable {
 
   #sendToPeer(envelope: Envelope): DropReason | undefined {
     if (!this.guests.peers.has(nodeOf(envelope.to))) return 'unknown-peer';
+    if (this.#frameLimit.isExceededBy(envelope)) return 'too-large';
     this.guests.send(envelope);
     return undefined;
   }

@@ -39,11 +39,14 @@ export interface EndpointOwner {
 }
 
 /** A Unix socket has its path as `address`, and the port 0. */
-export interface Listener {
-  readonly process?: Process;
+export interface Binding {
   readonly address: string;
   readonly port: number;
   readonly isV6Only: boolean;
+}
+
+export interface Listener extends Binding {
+  readonly process?: Process;
   /** Called from outside the process. */
   accept(endpoint: Endpoint): void;
 }
@@ -62,6 +65,8 @@ const ATTEMPTS_MAX = 20;
 /** The TCP stack of a node. */
 export class Network implements Device {
   readonly listeners = new Set<Listener>();
+  /** Ports that are taken but accept no connections, like that of `startNode`. */
+  readonly reserved = new Set<Binding>();
   /** By port. */
   readonly localhostAttempts = new Map<number, LocalhostAttempt>();
   /** When an established connection last waited for the server to listen. */
@@ -95,10 +100,20 @@ export class Network implements Device {
   }
 
   /** Returns false if the address is in use. */
+  reserve(binding: Binding): boolean {
+    if (this.isTaken(binding)) return false;
+    this.reserved.add(binding);
+    return true;
+  }
+
+  private isTaken(binding: Binding): boolean {
+    const overlaps = (other: Binding): boolean =>
+      serves(other, binding.address, binding.port) || serves(binding, other.address, other.port);
+    return [...this.listeners, ...this.reserved].some(overlaps);
+  }
+
   listen(listener: Listener): boolean {
-    const overlaps = (other: Listener): boolean =>
-      serves(other, listener.address, listener.port) || serves(listener, other.address, other.port);
-    if ([...this.listeners].some(overlaps)) return false;
+    if (this.isTaken(listener)) return false;
     this.listeners.add(listener);
     this.localhostAttempts.delete(listener.port);
     return true;
@@ -181,6 +196,7 @@ export class Network implements Device {
 
   processEnded(): void {
     this.listeners.clear();
+    this.reserved.clear();
     for (const endpoint of this.endpoints.values()) this.close(endpoint);
   }
 
@@ -197,7 +213,8 @@ export class Network implements Device {
       const segments = this.system.hasDelayedOutput ? [connection.resetSegment()] : connection.closeForGood(nowUs);
       for (const segment of segments) host.send(addressOf(peer, PROCESS_ACTOR), segment);
     }
-    for (const collection of [this.listeners, this.endpoints, this.clients, this.changed]) collection.clear();
+    for (const collection of [this.listeners, this.reserved, this.endpoints, this.clients, this.changed])
+      collection.clear();
     if (kind === 'power') this.portsTaken = 0;
   }
 
@@ -338,7 +355,7 @@ function clientKey(node: NodeId, { source }: Syn): string {
   return `${node}:${source}`;
 }
 
-function serves(listener: Listener, address: string, port: number): boolean {
+function serves(listener: Binding, address: string, port: number): boolean {
   if (listener.port !== port) return false;
   if (listener.address === ANY_V6) return isV6(address) || !listener.isV6Only;
   return listener.address === address || (listener.address === ANY_V4 && !isV6(address));
