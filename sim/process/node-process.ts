@@ -17,7 +17,7 @@ export interface NodeProcessOptions {
    */
   readonly restart?: boolean | undefined;
   /**
-   * Files and folders of the project that the process must not see, such as a `data` folder that a real run has left.
+   * Files and folders of the project that the process must not see, such as an `uploads` folder that a real run has left.
    * The paths are relative to the project's folder. Default: none.
    */
   readonly hiddenFiles?: readonly string[] | undefined;

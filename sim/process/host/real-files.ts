@@ -1,8 +1,8 @@
 // Reads the real project. Like compiled modules, the results are kept for the life of the thread, so that every run
 // sees the same files. This is the only part of the simulated file system that touches the real one.
 import type { Buffer } from 'node:buffer';
-import { readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
-import { basename } from 'node:path';
+import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { onHost } from '../globals.js';
 import { codeOf, fail } from './file-errors.js';
 
@@ -11,6 +11,8 @@ export type RealKind = 'file' | 'directory' | 'symlink';
 const CACHED_BYTES_MAX = 256 * 1024 * 1024;
 /** These change while a hunt runs, and so does `node_modules/.cache`. */
 const NEVER_VISIBLE = new Set(['.git', 'orrery-out']);
+/** The start of the `owner.json` that a node writes into its data directory. */
+const NODE_OWNER = /^\{"format":\d+,"cluster":".*","node":"/;
 
 const results = new Map<string, unknown>();
 const contents = new Map<string, Buffer>();
@@ -49,9 +51,17 @@ export function realEntries(folder: string): readonly (readonly [name: string, k
     readdirSync(folder, { withFileTypes: true })
       .filter((each) => !NEVER_VISIBLE.has(each.name) && (each.isFile() || each.isDirectory() || each.isSymbolicLink()))
       .filter(({ name }) => name !== '.cache' || basename(folder) !== 'node_modules')
+      .filter((each) => !each.isDirectory() || !isDataDirectory(join(folder, each.name)))
       .map((each) => [each.name, each.isFile() ? 'file' : each.isDirectory() ? 'directory' : 'symlink']);
   watchedPaths?.add(folder);
   return cachedRead('entries', folder, list) ?? [];
+}
+
+/** Every simulated node would boot from the data that a real node has left in the project. */
+function isDataDirectory(folder: string): boolean {
+  const file = join(folder, 'owner.json');
+  if (folder.includes('node_modules') || !existsSync(file)) return false;
+  return NODE_OWNER.test(unlessUnreadable(() => (statSync(file).isFile() ? readFileSync(file, 'utf8') : '')) ?? '');
 }
 
 /** Follows symbolic links. */
