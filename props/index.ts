@@ -13,5 +13,6 @@ export * as scheduler from './scheduler/index.js';
 export * as transactions from '../sim/checkers/transactions/index.js';
 export { smallerCases, type RunCase } from './arbitraries/smaller-cases.js';
 export { incidentScenario, type Incident } from './recorded/incident-scenario.js';
+export { observedOnce } from './observed-once.js';
 export { sublists } from './arbitraries/sublist.js';
 export { clientsFinish } from '../sim/properties/clients-finish.js';
