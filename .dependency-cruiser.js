@@ -31,7 +31,7 @@ const ORDER = {
     discovery dispatcher worker remote-client remote retries workflows schedules forecast api-actor upgrade program promise fault-points index`,
   service: `packaging parsing log process values journal config tracing client lifecycle certificates membership status backup
     autoscaling self-healing definitions etcd metrics run-logs executors control archive recording http grpc node`,
-  sim: `setup fate scenario run draw-setup process-nodes clock disk network timing properties checkers define-scenario protocol-checks faults races/ordering
+  sim: `setup fate scenario run arbitrary-workload draw-setup process-nodes clock disk network timing properties checkers define-scenario protocol-checks faults races/ordering
     races/access trace usage guard world minimise exploration artifact races/search explanation races/cause recording index loading process
     races/bull-queues races/footprints database|races/changes placement user-index races/cause-of-failure races/operations hunt saved-run`,
   'sim/process': `observe messages addresses event-loop microtasks process globals host resource-watch randomness durations modules stacks

@@ -1,5 +1,7 @@
 import type { Plain } from '../runtime/schema/data.js';
 import type { Random } from '../runtime/ports.js';
+import { drawWorkload, isArbitrary, plainItem, type Arbitrary } from './arbitrary-workload.js';
+import { DRAWN_WORKLOAD } from './draw-setup.js';
 import { clientsFinish } from './properties/clients-finish.js';
 import type { Properties } from './properties/property.js';
 import type { Scenario, SwarmOptions } from './scenario.js';
@@ -19,8 +21,11 @@ export interface NodeDefinition extends Pick<NodePlan, 'id' | 'hostName'> {
 /** A `Setup` in which only the nodes' ids are required. */
 export interface SetupDefinition extends Omit<Setup, 'nodes' | 'workload'> {
   readonly nodes: readonly NodeDefinition[];
-  /** Messages from outside the cluster. Default: none. */
-  readonly workload?: readonly WorkItem[];
+  /**
+   * Messages from outside the cluster, or a fast-check arbitrary of such lists. Each seed then generates one list, and
+   * minimising a failure also shrinks its values. Default: none.
+   */
+  readonly workload?: readonly WorkItem[] | Arbitrary<readonly WorkItem[]>;
 }
 
 /** A `Scenario` in which only `name`, `programs` and `setup` are required. */
@@ -61,7 +66,7 @@ export const NAMED_KINDS = Symbol.for('orrery.namedKinds');
 export const IS_BUILT_IN = Symbol.for('orrery.builtInScenario');
 
 /** Defines one of Orrery's own scenarios. Its variants share checks and faults, and not every variant reaches each one. */
-export function builtInScenario(definition: Scenario): Scenario {
+export function builtInScenario(definition: ScenarioDefinition): Scenario {
   return Object.assign(scenario(definition), { [IS_BUILT_IN]: true });
 }
 
@@ -105,7 +110,8 @@ export function scenario(definition: ScenarioDefinition): Scenario {
     healMs = DEFAULT_DURATIONS.healMs,
     properties = DEFAULT_PROPERTIES,
   } = definition;
-  const setup: Scenario['setup'] = (random, params) => completeSetup(definition, definition.setup(random, params));
+  const setup: Scenario['setup'] = (random, params) =>
+    completeSetup(definition, definition.setup(random, params), random);
   // The definition can be an instance of a class, whose methods a spread would lose.
   const copy = Object.create(Object.getPrototypeOf(definition) as object | null) as object;
   const omitted = (['faultMs', 'healMs'] as const).filter((name) => omitsDuration(definition, name));
@@ -121,7 +127,7 @@ export function scenario(definition: ScenarioDefinition): Scenario {
   return Object.defineProperties(copy, Object.getOwnPropertyDescriptors(fields)) as Scenario;
 }
 
-function completeSetup(definition: ScenarioDefinition, setup: SetupDefinition): Setup {
+function completeSetup(definition: ScenarioDefinition, setup: SetupDefinition, random: Random): Setup {
   if (!Array.isArray(setup?.nodes)) {
     throw new TypeError("setup must return an object with a list of nodes, such as { nodes: [{ id: 'n1' }] }");
   }
@@ -130,5 +136,8 @@ function completeSetup(definition: ScenarioDefinition, setup: SetupDefinition): 
     const { role = databaseOf(definition, { id: node.id, program, params }) ? 'store' : 'server' } = node;
     return { ...node, program, params, role };
   });
-  return { ...setup, nodes, workload: setup.workload ?? [] };
+  const workload = setup.workload ?? [];
+  if (!isArbitrary(workload)) return { ...setup, nodes, workload };
+  const drawn = drawWorkload(workload, random);
+  return Object.assign({ ...setup, nodes, workload: drawn.items.map(plainItem) }, { [DRAWN_WORKLOAD]: drawn });
 }

@@ -2,8 +2,12 @@ import type { Plain } from '../runtime/schema/data.js';
 import type { Random } from '../runtime/ports.js';
 import { randomStream } from '../runtime/random.js';
 import type { WriteAheadLogOptions } from '../runtime/storage/index.js';
+import { isArbitrary, type DrawnWorkload } from './arbitrary-workload.js';
 import type { Scenario } from './scenario.js';
 import type { Setup } from './setup.js';
+
+/** The key under which the result of a scenario's `setup` has its `DrawnWorkload`, if any. A spread copies it. */
+export const DRAWN_WORKLOAD = Symbol.for('orrery.drawnWorkload');
 
 type SetupStream = Random & { readonly seed?: number };
 
@@ -17,11 +21,30 @@ export function seedOf(random: SetupStream): number | undefined {
  * random streams are used, so the run's other random choices do not affect the result.
  */
 export function drawSetup(scenario: Pick<Scenario, 'setup'>, seed: number, params: Plain = {}): Setup {
-  const random: SetupStream = { ...randomStream(`${seed}/setup`), seed };
-  const setup = scenario.setup(random, params);
+  const { [DRAWN_WORKLOAD]: _drawn, ...setup } = callSetup(scenario, seed, params);
+  if (isArbitrary(setup.workload))
+    throw new TypeError('workload: to use an arbitrary, pass the definition to scenario() of orrery/sim');
   if (setup.storage !== undefined) return setup;
   const storage = drawStorage(randomStream(`${seed}/storage`));
   return storage === undefined ? setup : { ...setup, storage };
+}
+
+/** Generates a seed's workload again, for shrinking. Returns undefined unless it comes from an arbitrary. */
+export function redrawWorkload(
+  scenario: Pick<Scenario, 'setup'>,
+  seed: number,
+  params: Plain = {},
+): DrawnWorkload | undefined {
+  return callSetup(scenario, seed, params)[DRAWN_WORKLOAD];
+}
+
+function callSetup(
+  scenario: Pick<Scenario, 'setup'>,
+  seed: number,
+  params: Plain,
+): Setup & { readonly [DRAWN_WORKLOAD]?: DrawnWorkload } {
+  const random: SetupStream = { ...randomStream(`${seed}/setup`), seed };
+  return scenario.setup(random, params);
 }
 
 /**

@@ -8,6 +8,7 @@ export type {
   SimulatedWorkOutcome,
   SwarmOptions,
 } from './scenario.js';
+export type { Arbitrary } from './arbitrary-workload.js';
 export type { NodePlan, Setup, WorkItem } from './setup.js';
 export type {
   EndOfRun,

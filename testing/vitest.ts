@@ -22,7 +22,7 @@ import { EXPLORE_OPTIONS, seedsOfTest } from '../sim/hunt/explore.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
 import type { OperationsDefinition } from '../sim/races/operations/definition.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
-import type { ServersDefinition, TestPlace } from '../sim/process/inline-client/servers-scenario.js';
+import type { ServersDefinition, TestPlace, TimedRequest } from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeCoverage } from '../sim/usage/coverage.js';
 import { describeFailures, describeWarnings, validateAccept } from '../sim/usage/findings.js';
@@ -30,7 +30,7 @@ import { fromEventLoop } from '../sim/process/microtasks.js';
 import { validateOptionNames } from '../runtime/parsing/did-you-mean.js';
 import { quoted, withVariable } from '../terminal/orrery-command.js';
 
-export type { ServerOptions, ServersDefinition } from '../sim/process/inline-client/servers-scenario.js';
+export type { ServerOptions, ServersDefinition, TimedRequest } from '../sim/process/inline-client/servers-scenario.js';
 
 export interface SimulateOptions extends ExploreOptions {
   /** The maximum number of runs spent on minimising a failure. Default: 500. Set it to 0 to skip minimisation. */
@@ -61,6 +61,7 @@ const SIMULATE_OPTIONS = [...EXPLORE_OPTIONS, ...TEST_OPTIONS];
 const SERVERS_OPTIONS = [
   'servers',
   'client',
+  'workload',
   'operations',
   'faults',
   'faultMs',
@@ -93,9 +94,9 @@ export function simulateServers<State = undefined>(
  * });
  * ```
  */
-export function simulateServers(
+export function simulateServers<Request extends TimedRequest>(
   name: string,
-  definition: ServersDefinition &
+  definition: ServersDefinition<Request> &
     Pick<SimulateOptions, 'seeds' | 'plan' | 'shrinkRuns' | 'timeoutMs' | 'out' | 'failOnWarnings'>,
 ): void;
 export function simulateServers(
@@ -199,7 +200,7 @@ async function runTest(
     const reference = 'module' in given ? given : undefined;
     const onRun = (runs: number): void =>
       servers?.showProgress(`seed ${failure.result.seed} failed; minimising, run ${runs}`);
-    const shrunk = await fromEventLoop(() => shrink(scenario, failure, options, onRun));
+    const shrunk = await fromEventLoop(() => shrink(scenario, reference, failure, options, onRun));
     const cause = await findCause(scenario, failure, shrunk, (run) =>
       servers?.showProgress(`seed ${failure.result.seed} failed; looking for the cause, run ${run}`),
     );
@@ -259,6 +260,7 @@ export class SimulationFailure extends Error {
  */
 function shrink(
   scenario: Scenario,
+  reference: ScenarioReference | undefined,
   { result, escapes }: GuardedResult,
   options: SimulateOptions,
   onRun: (runs: number) => void,
@@ -270,7 +272,8 @@ function shrink(
   // interrupted, so it would hang the test.
   if (violation.property === 'run-ends') return undefined;
   const { seed, setup, plan } = result;
-  const minimiser = new Minimiser(scenario, { seed, setup, plan }, violation, { runsMax });
+  const original = { seed, setup, plan, ...(reference && { params: reference.params }) };
+  const minimiser = new Minimiser(scenario, original, violation, { runsMax });
   // The choice of threads does not affect the result. Running all nodes in this thread is fastest.
   const placed = PlacedRun.inline(scenario, options.isGuarded ?? true);
   const isFailing = runSearch(minimiser, ({ runCase, keepTrace }) => {

@@ -65,7 +65,8 @@ export class FaultlessControl<Asked, Result> {
 
   private isWhole({ nodes, workload }: Setup): boolean {
     const { setup } = this.original;
-    return nodes.length === setup.nodes.length && workload.length === setup.workload.length;
+    if (nodes.length !== setup.nodes.length || workload.length !== setup.workload.length) return false;
+    return workload.every((item, index) => item === setup.workload[index]);
   }
 
   private *tryWhole(): Generator<Asked, Whole, Result> {

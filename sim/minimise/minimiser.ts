@@ -1,18 +1,20 @@
 import { nodeOf } from '../../runtime/actor/address.js';
 import { assert, required } from '../../runtime/assert.js';
-import { drawSetup } from '../draw-setup.js';
+import { drawSetup, redrawWorkload } from '../draw-setup.js';
 import type { PlannedFault } from '../faults/plan.js';
 import type { Violation } from '../properties/property.js';
 import type { RunResult } from '../run.js';
 import type { Scenario } from '../scenario.js';
 import type { Setup } from '../setup.js';
 import { timingOf } from '../timing.js';
+import { randomSeedOf } from '../world/inputs/prepared-run.js';
 import { faultStartsUs, causalPastOf, isInPast } from './causal-past.js';
 import { minimalItems } from './delta-debugging.js';
 import { FaultlessControl } from './faultless-control.js';
 import { otherMoment } from './other-moment.js';
 import { findTarget, withFaults, withSetup, withWorkload, type RunCase, type TargetViolation } from './run-case.js';
 import { listsOf, simplifications, strongerFault } from './simpler-fault.js';
+import { SimplerValues } from './simpler-values.js';
 import { placeOfFailure } from '../trace/failure-group.js';
 
 /** A candidate run that the minimiser asks its caller to execute. */
@@ -35,7 +37,16 @@ export type TrialResult = RunResult | undefined;
 /** A generator that yields candidate runs and receives their results. */
 export type Search<Result> = Generator<Trial, Result, TrialResult>;
 
-export type Phase = 'reproducing' | 'cutting' | 'faults' | 'workload' | 'nodes' | 'simplifying' | 'moments' | 'done';
+export type Phase =
+  | 'reproducing'
+  | 'cutting'
+  | 'faults'
+  | 'workload'
+  | 'nodes'
+  | 'simplifying'
+  | 'values'
+  | 'moments'
+  | 'done';
 
 export interface MinimiserOptions {
   readonly runsMax: number;
@@ -75,7 +86,7 @@ const STABILITY_SEEDS = 4;
 /**
  * Shrinks a failing run while keeping the same violation. It first removes the faults and requests after the violation,
  * then those outside the violation's causal past. It then removes faults, requests and nodes by delta debugging, and
- * simplifies the remaining faults.
+ * simplifies the remaining faults. If the workload came from an arbitrary, it also shrinks the requests' values.
  *
  * The class executes no runs itself: `search` yields candidate runs for the caller to execute. The search is
  * deterministic, so a given run budget always gives the same result.
@@ -90,6 +101,8 @@ export class Minimiser {
   /** True if the budget of candidate runs was used up before the failing run was minimal. */
   isExhausted = false;
   private control: FaultlessControl<Trial, TrialResult>;
+  /** The seed that generated the workload of `best`. The run itself may use another seed by now. */
+  private workloadSeed: number;
 
   constructor(
     private readonly scenario: Scenario,
@@ -98,6 +111,7 @@ export class Minimiser {
     private readonly options: MinimiserOptions,
   ) {
     this.best = original;
+    this.workloadSeed = randomSeedOf(original);
     this.control = this.controlOf(original);
   }
 
@@ -117,7 +131,11 @@ export class Minimiser {
     const cut = this.best;
     yield* this.tryOneFaultOf(cut);
     yield* this.reduceFully();
-    if (!this.keepsSeed) yield* this.tryOtherRuns(original, cut);
+    const triesOtherSeeds = !this.keepsSeed;
+    if (triesOtherSeeds) yield* this.tryOtherRuns(original, cut);
+    yield* this.shrinkValues();
+    this.phase = 'moments';
+    if (triesOtherSeeds) for (const { name } of this.best.plan.faults) yield* this.chooseMoment(name);
     this.phase = 'done';
     return true;
   }
@@ -134,8 +152,22 @@ export class Minimiser {
   private *tryOtherRuns(original: RunCase, cut: RunCase): Search<void> {
     if (yield* this.tryFewFaultsOf(cut)) yield* this.reduceFully();
     if (yield* this.tryOtherClusters(original)) yield* this.reduceFully();
-    this.phase = 'moments';
-    for (const { name } of this.best.plan.faults) yield* this.chooseMoment(name);
+  }
+
+  /** This comes late, because each remaining request costs many runs. Simpler values may then need fewer faults. */
+  private *shrinkValues(): Search<void> {
+    const { setup, params } = this.best;
+    const drawn = setup.workload.length === 0 ? undefined : redrawWorkload(this.scenario, this.workloadSeed, params);
+    if (drawn === undefined) return;
+    const values = new SimplerValues(drawn, setup.workload);
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      const before = this.best;
+      this.phase = 'values';
+      yield* values.shrink(before.setup.workload, (items) => this.stillFails(withWorkload(this.best, items)));
+      const shrunk = this.best;
+      if (shrunk !== before) yield* this.reduceFully();
+      if (this.best === shrunk) return;
+    }
   }
 
   /** Repeats until nothing more can be removed or simplified. */
@@ -184,7 +216,10 @@ export class Minimiser {
       const known = this.control;
       // Later candidate runs are compared with this cluster instead of the original one.
       this.control = this.controlOf(other);
-      if (yield* this.stillFails(other)) return true;
+      if (yield* this.stillFails(other)) {
+        this.workloadSeed = seed;
+        return true;
+      }
       this.control = known;
     }
     return false;

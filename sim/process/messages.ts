@@ -12,6 +12,12 @@ const Inputs = messages('process', {
  */
 export type ProcessMessage = MessageOf<typeof Inputs>;
 
+/** The requests for the client of `simulateServers`. They are kept, because one may arrive while the client is loading. */
+export interface ClientWorkload {
+  readonly count: number;
+  readonly received: unknown[];
+}
+
 const Timers = messages('process', {
   /** Runs the process's next callback. */
   callback: {},

@@ -15,7 +15,7 @@ import { Globals, onHost, runningProcess } from './globals.js';
 import { Locale } from './isolation/locale.js';
 import { SharedObjects } from './isolation/shared-objects.js';
 import { StackTraces } from './stacks/stack-traces.js';
-import type { ProcessParams } from './messages.js';
+import type { ClientWorkload, ProcessParams } from './messages.js';
 import { drainMicrotasks, requireWorkingDrain } from './microtasks.js';
 import { ModuleLoader } from './loader/loader.js';
 import { packageFolderOf } from './modules/packages.js';
@@ -67,6 +67,7 @@ export class SimulatedProcess implements Process {
   readonly modules: ModuleLoader = new ModuleLoader(this, this.tracer, this.obstacles);
   /** Only the client of `simulateServers` has this. */
   readonly leftover: LeftoverWork | undefined;
+  private readonly workload: ClientWorkload | undefined;
   private readonly builtins = new Map<string, unknown>();
   private readonly releases: (() => void)[] = [];
   private ending: Ending | undefined;
@@ -97,13 +98,18 @@ export class SimulatedProcess implements Process {
       [hostProcess, 'emit', (event: string, ...args: unknown[]) => this.hostEvent(event, args)],
     ]);
     globals.object[Symbol.for('orrery.observe')] = (observation: Observation) => this.observe(observation);
-    if ('ORRERY_TEST' in params.env)
+    if ('ORRERY_TEST' in params.env) {
+      globals.object[Symbol.for('orrery.workload')] = this.workload = {
+        count: system.host.workload.length,
+        received: [],
+      };
       globals.object[Symbol.for('orrery.leftover')] = this.leftover = new LeftoverWork(
         this,
         (this.tracer.testWork = new TestWork()),
         () => this.tracer.lastPlace(),
         () => system.device(Network).idleDatabaseConnections(),
       );
+    }
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
     this.origins =
@@ -191,6 +197,7 @@ export class SimulatedProcess implements Process {
   }
 
   receiveMessage(value: Plain): void {
+    this.workload?.received.push(value);
     this.run('message', () => this.object.emit('message', value));
   }
 

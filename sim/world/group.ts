@@ -13,7 +13,7 @@ import { FrameLimit } from '../network/frame-limit.js';
 import { Links } from '../network/links.js';
 import { arrivalsOf } from '../network/scenario-latency.js';
 import { DEFAULT_MAX_STEPS, type RunSettings, type TurnFailure } from '../run.js';
-import type { NodePlan, RunSpec, Scenario } from '../scenario.js';
+import type { NodePlan, RunSpec, Scenario, WorkItem } from '../scenario.js';
 import { FingerprintChains } from '../trace/fingerprint.js';
 import { lostRecord } from '../trace/lost-record.js';
 import { TraceRecorder } from '../trace/trace-recorder.js';
@@ -55,6 +55,7 @@ export class Group implements NodeWorld {
   readonly epochUs: number;
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
+  readonly workload: readonly WorkItem[];
   readonly processPlan: ProcessPlan;
   readonly recordings: RunSpec['recordings'];
   readonly storage: WriteAheadLogOptions;
@@ -94,6 +95,7 @@ export class Group implements NodeWorld {
     this.seedHash = hashText(`seed ${seed}`);
     this.scenario = scenario;
     this.nodes = setup.nodes;
+    this.workload = setup.workload;
     this.processPlan = prepared.plan.processes ?? {};
     this.recordings = prepared.recordings;
     this.storage = setup.storage ?? {};

@@ -26,6 +26,7 @@ const DESCRIBED_OUTPUT: Record<SimulationPage, readonly RegExp[]> = {
   'docs/simulation/actors.md': [],
   'docs/simulation/scenarios.md': [/\nok detection: 100 seeds/],
   'docs/simulation/properties.md': [/\n {2}linearizable at step c1:\d+/],
+  'docs/simulation/workloads.md': [],
   'docs/simulation/hunting.md': [],
   'docs/simulation/testing-servers.md': [],
   'docs/simulation/races.md': [],
@@ -55,7 +56,8 @@ describe.each(SIMULATION_PAGES)('%s', (path) => {
 
 it('the files that the pages define compile', () => {
   const { stdout, status } = inProject(root, ['examples/01-counter', ...SIMULATION_PAGES], (folder) => {
-    symlinkSync(join(root, 'node_modules/@types'), join(folder, 'node_modules/@types'), 'dir');
+    for (const name of ['@types', 'fast-check'])
+      symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name), 'dir');
     const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
     const compiler = join(root, 'node_modules/@typescript/native/bin/tsc');
     const options = '--ignoreConfig --noEmit --strict --skipLibCheck --target es2025 --module nodenext'.split(' ');

@@ -19,6 +19,7 @@ const PAGES = Object.freeze({
   'docs/simulation/actors.md': [],
   'docs/simulation/scenarios.md': ['docs/simulation/actors.md'],
   'docs/simulation/properties.md': [],
+  'docs/simulation/workloads.md': [],
   'docs/simulation/hunting.md': [],
   'docs/simulation/testing-servers.md': [],
   'docs/simulation/races.md': [],

@@ -39,6 +39,7 @@ const DOING = {
   workload: 'removing requests',
   nodes: 'removing nodes',
   simplifying: 'simplifying faults',
+  values: 'shrinking values',
   moments: 'adjusting timing',
   done: 'done',
 } as const;

@@ -4,6 +4,7 @@ import type { LeftoverWork } from '../tracing/leftover-work.js';
 import { withDiff } from './assertion-diff.js';
 import type { ServersDefinition } from './servers-scenario.js';
 import { loadDefinition, loadedAssertions } from './test-api.js';
+import { requests, requireWorkloadRead } from './workload.js';
 
 const exit = process.exit.bind(process);
 const leftover = Reflect.get(globalThis, Symbol.for('orrery.leftover')) as LeftoverWork;
@@ -59,7 +60,8 @@ function pass(): void {
 try {
   const definition = await loadDefinition<ServersDefinition>();
   leftover.start();
-  await definition.client();
+  await definition.client(requests() as AsyncIterable<never>);
+  requireWorkloadRead();
   const unawaited = loadedAssertions()?.promises ?? [];
   while (unawaited.length > 0) await Promise.all(unawaited.splice(0));
   pass();

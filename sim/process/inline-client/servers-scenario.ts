@@ -3,9 +3,12 @@ import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { isArbitrary, type Arbitrary } from '../../arbitrary-workload.js';
 import { scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
+import { PROCESS_ACTOR } from '../../process-nodes.js';
 import { clientsFinish } from '../../properties/clients-finish.js';
 import type { Scenario } from '../../scenario.js';
+import type { WorkItem } from '../../setup.js';
 import { isDatabase } from '../../world/host/machine.js';
 import { nodeProcess, type NodeProcessOptions } from '../node-process.js';
 
@@ -19,15 +22,26 @@ export interface ServerOptions extends NodeProcessOptions {
   readonly role?: 'server' | 'store' | 'sink';
 }
 
+/** A value in the `workload` of `simulateServers`. Its other fields can be any plain data. */
+export interface TimedRequest {
+  /** When the client gets the request, in milliseconds since the start of the run. */
+  readonly atMs: number;
+}
+
 /** The servers and the client of `simulateServers`. */
-export interface ServersDefinition extends Pick<
+export interface ServersDefinition<Request extends TimedRequest = TimedRequest> extends Pick<
   ScenarioDefinition,
   'faults' | 'faultMs' | 'healMs' | 'latencyMs' | 'properties' | 'accept'
 > {
   /** The servers by host name. A path or URL stands for `{ module }`. A database is `postgres()` or `redis()`. */
   readonly servers: Readonly<Record<string, string | URL | ServerOptions | ActorSpec>>;
-  /** Runs as a simulated process in every seed. The seed fails if it throws or does not finish. */
-  readonly client: () => unknown;
+  /** A fast-check arbitrary of the client's requests. Minimising a failure removes and shrinks them. Default: none. */
+  readonly workload?: Arbitrary<readonly Request[]>;
+  /**
+   * Runs as a simulated process in every seed. The seed fails if it throws or does not finish.
+   * @param requests Yields each request of `workload` at its time, and ends after the last one.
+   */
+  readonly client: (requests: AsyncIterable<Request>) => unknown;
 }
 
 export interface TestPlace {
@@ -42,11 +56,15 @@ const REPLICAS_MAX = 100;
 const NAME_LENGTH_MAX = 60;
 /** A client does not need these, and would load them again for every seed. */
 const TEST_MODULES = ['vitest', 'orrery/vitest', 'orrery/sim', 'orrery/props', 'orrery/hunt', 'orrery/testing'];
+const EXPECTED_WORKLOAD =
+  'workload: expected a fast-check arbitrary of requests that have a time, such as fc.array(fc.record({ atMs: fc.nat(3000) }))';
 
 /** @throws TypeError if the definition is invalid. */
 export function serversScenario(place: TestPlace, definition: ServersDefinition): Scenario {
   const { servers, client, properties, faults, faultMs, healMs, latencyMs, accept } = definition;
   if (typeof client !== 'function') throw new TypeError('client: expected a function, such as async () => { … }');
+  if (definition.workload !== undefined && !isArbitrary(definition.workload)) throw new TypeError(EXPECTED_WORKLOAD);
+  const workload = definition.workload?.map(workItemsOf) ?? [];
   const { name, programs, nodes } = serversCluster(place, servers, {
     client: new URL('./run-client.js', import.meta.url),
   });
@@ -56,10 +74,21 @@ export function serversScenario(place: TestPlace, definition: ServersDefinition)
   return scenario({
     name,
     programs,
-    setup: () => ({ nodes }),
+    setup: () => ({ nodes, workload }),
     properties: { ...properties, eventually: { clientsFinish, ...properties?.eventually } },
     ...Object.fromEntries(given),
   });
+}
+
+function workItemsOf(requests: readonly TimedRequest[]): readonly WorkItem[] {
+  if (!Array.isArray(requests) || requests.some((request?: TimedRequest) => typeof request?.atMs !== 'number'))
+    throw new TypeError(EXPECTED_WORKLOAD);
+  const to = `${CLIENT}/${PROCESS_ACTOR}`;
+  return requests.map((request: TimedRequest) => ({
+    atMs: request.atMs,
+    to,
+    message: { type: 'message', value: { ...request } },
+  }));
 }
 
 /** @param preloads The modules that run before the test file in the client, and before the main module in each sink. */

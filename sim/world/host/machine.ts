@@ -12,7 +12,7 @@ import type { ProcessPlan } from '../../faults/plan.js';
 import type { ConnectionFault, DatabaseFault } from '../../faults/world-control.js';
 import { isProcessDefinition, type DatabaseKind, type ProcessDefinition } from '../../process-nodes.js';
 import type { DatabaseRecording } from '../../run.js';
-import type { NodePlan } from '../../setup.js';
+import type { NodePlan, WorkItem } from '../../setup.js';
 
 /**
  * The operating system of a node that runs a Node.js process (see `sim/process`). It holds what an actor's state
@@ -133,6 +133,8 @@ export interface MachineHost {
   /** All nodes of the run, in the order of the setup. */
   readonly nodes: readonly NodeId[];
   readonly nodePlans: readonly NodePlan[];
+  /** The requests to all nodes. */
+  readonly workload: readonly WorkItem[];
   readonly processPlan: ProcessPlan;
   /** The length of a window. Faults start at its multiples. */
   readonly lookAheadUs: number;

@@ -7,7 +7,7 @@ import type { ProcessPlan } from '../../faults/plan.js';
 import type { FrameLimit } from '../../network/frame-limit.js';
 import type { Links } from '../../network/links.js';
 import type { RunSettings, TurnFailure } from '../../run.js';
-import type { NodePlan, RunSpec, Scenario } from '../../scenario.js';
+import type { NodePlan, RunSpec, Scenario, WorkItem } from '../../scenario.js';
 import type { FingerprintChains } from '../../trace/fingerprint.js';
 import type { TraceRecorder } from '../../trace/trace-recorder.js';
 import type { MessageWatches } from '../../faults/message-watches.js';
@@ -23,6 +23,7 @@ export interface NodeWorld {
   readonly epochUs: number;
   readonly scenario: Scenario;
   readonly nodes: readonly NodePlan[];
+  readonly workload: readonly WorkItem[];
   readonly processPlan: ProcessPlan;
   readonly lookAheadUs: number;
   readonly recordings: RunSpec['recordings'];
@@ -63,6 +64,7 @@ type MachineFact =
   | 'isClient'
   | 'nodes'
   | 'nodePlans'
+  | 'workload'
   | 'processPlan'
   | 'lookAheadUs'
   | 'isTraced'
@@ -80,6 +82,7 @@ export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<Mac
     isClient: role === 'client',
     nodes: world.names.nodes,
     nodePlans: world.nodes,
+    workload: world.workload,
     processPlan: world.processPlan,
     lookAheadUs: world.lookAheadUs,
     isTraced: world.trace !== undefined,
