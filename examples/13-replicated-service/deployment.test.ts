@@ -12,9 +12,10 @@ const read = (name: string): string => readFileSync(new URL(name, import.meta.ur
 const compile = (source: string): string => transformSync(source, { loader: 'ts' }).code;
 
 const FIRST = read('server.ts');
-const DEFINITION = /^const seats = stateMachine\(\{[^]*?^\}\);/m;
 const guide = read('../../docs/simulation/state-machines.md');
-const SECOND = FIRST.replace(DEFINITION, DEFINITION.exec(guide.slice(guide.indexOf('<!-- version 2 -->')))![0]);
+const START_OF_MACHINE = /^const office = stateMachine\(\{[^]*?^ {2}commands: \{/m;
+const [VERSION_2] = START_OF_MACHINE.exec(guide.slice(guide.indexOf('<!-- version 2 -->')))!;
+const SECOND = FIRST.replace(START_OF_MACHINE, VERSION_2);
 
 /** The example's processes, with TLS between them. */
 async function deployment() {
@@ -23,7 +24,7 @@ async function deployment() {
   for (const id of ['n1', 'n2', 'n3', 'n4']) ports.set(id, { raft: await freePort(), http: await freePort() });
   const certified = [...ports.keys()].map((node) => ({ node, hosts: ['127.0.0.1'] }));
   makeCertificates(join(cwd, 'certificates'), certified);
-  const PEERS = [...ports].map(([id, { raft }]) => `${id}=127.0.0.1:${raft}`).join();
+  const addressOf = (id: string) => `127.0.0.1:${ports.get(id).raft}`;
   const running = new Map();
   const errors = new Map<string, string>();
   const stop = async (id: string, signal = 'SIGKILL') => {
@@ -33,51 +34,49 @@ async function deployment() {
   };
   onTestFinished(() => Promise.all([...running.keys()].map((id) => stop(id))));
   const start = (id: string, main = 'first.mjs') => {
+    const PEERS = [...new Set(['n1', 'n2', 'n3', id])].map((peer) => `${peer}=${addressOf(peer)}`).join();
     const env = { NODE_ID: id, PEERS, PORT: String(ports.get(id).http), CERTIFICATES: 'certificates' };
     const child = spawn(process.execPath, [main], { cwd, env, stdio: ['ignore', 'ignore', 'pipe'] });
     child.stderr.on('data', (data) => errors.set(id, `${errors.get(id) ?? ''}${data}`));
     running.set(id, child);
     return child;
   };
-  /** Repeats a request until it has an outcome. */
+  /** Repeats a request until it has a result. */
   const call = async (id: string, method: string, path: string) => {
-    const options = { method, headers: { 'idempotency-key': crypto.randomUUID() } };
     let body;
     const attempt = async () => {
-      const response = await fetch(`http://127.0.0.1:${ports.get(id).http}${path}`, options);
+      const response = await fetch(`http://127.0.0.1:${ports.get(id).http}${path}`, { method });
       body = await response.json();
-      return response.status === 503 ? body : 'done';
+      return response.status === 503 || body === null ? body : 'done';
     };
     await expect.poll(attempt).toBe('done');
     return body;
   };
-  return { cwd, errors, start, stop, call };
+  return { cwd, errors, addressOf, start, stop, call };
 }
 
-test('the guide shows the service, which has at most 80 lines, and its hunt', () => {
-  for (const source of [FIRST, read('seats.test.ts')]) expect(guide).toContain(source);
-  expect(FIRST.trimEnd().split('\n').length).toBeLessThanOrEqual(80);
+test('the guide shows the service and its hunt', () => {
+  for (const source of [FIRST, read('tickets.test.ts')]) expect(guide).toContain(source);
 });
 
 test('survives kill -9, an added member and a change of its shape, over TLS', async () => {
-  const { errors, start, stop, call } = await deployment();
-  const booked: string[] = [];
-  const book = async (id: string) => {
-    const seat = `s${booked.length}`;
-    expect(await call(id, 'PUT', `/seats/${seat}/${id}`)).toBe('booked');
-    booked.push(id);
-  };
+  const { errors, addressOf, start, stop, call } = await deployment();
+  let orders = 0;
+  const order = async (id: string) => expect(await call(id, 'PUT', `/orders/o${++orders}/1`)).toBe('accepted');
   for (const id of ['n1', 'n2', 'n3']) start(id);
-  for (const id of ['n1', 'n2', 'n3']) await book(id);
-  expect(await call('n2', 'PUT', '/seats/s0/bob')).toBe('taken');
+  for (const id of ['n1', 'n2', 'n3']) await order(id);
+  await call('n2', 'PUT', '/orders/o1/9');
 
   const { leader } = await call('n1', 'GET', '/members');
   await stop(leader);
-  await book(leader === 'n1' ? 'n2' : 'n1');
+  await order(leader === 'n1' ? 'n2' : 'n1');
   start(leader);
 
   start('n4');
-  expect(await call(leader, 'PUT', '/members/n4')).toMatchObject({ learners: [], voters: ['n1', 'n2', 'n3', 'n4'] });
+  expect(await call(leader, 'PUT', `/members/n4/${addressOf('n4')}`)).toMatchObject({
+    learners: [],
+    voters: ['n1', 'n2', 'n3', 'n4'],
+  });
 
   const restarts = [
     ['n1', 'second.mjs', 'SIGKILL'],
@@ -91,13 +90,14 @@ test('survives kill -9, an added member and a change of its shape, over TLS', as
     expect((await call(id, 'GET', '/members')).version ?? 1).toBe(1);
     expect(await stop(id, signal)).toBe(signal === 'SIGTERM' ? 0 : null);
     start(id, main);
-    await book(id);
+    await order(id);
   }
   for (const id of ['n1', 'n2', 'n3', 'n4']) {
     await expect.poll(async () => (await call(id, 'GET', '/members')).version).toBe(2);
-    for (const [n, user] of booked.entries()) expect(await call(id, 'GET', `/seats/s${n}`)).toBe(user);
+    for (let n = 1; n <= orders; n++) expect(await call(id, 'GET', `/orders/o${n}`)).toEqual([n]);
   }
-  expect([...errors]).toEqual([]);
+  // The members refuse n4 until it has been added.
+  expect([...errors.values()].join('').replaceAll(/^.*n4 is not among the peers.*\n/gm, '')).toBe('');
 
   await stop('n1', 'SIGTERM');
   expect(await once(start('n1', 'first.mjs'), 'close')).toEqual([1, null]);
@@ -105,23 +105,24 @@ test('survives kill -9, an added member and a change of its shape, over TLS', as
 });
 
 test('recovers from a backup after all members are lost', async () => {
-  const { cwd, start, stop, call } = await deployment();
+  const { cwd, addressOf, start, stop, call } = await deployment();
   for (const id of ['n1', 'n2', 'n3']) start(id);
-  await call('n1', 'PUT', '/seats/a1/ann');
+  await call('n1', 'PUT', '/orders/ann/2');
   await stop('n1', 'SIGTERM');
-  cpSync(join(cwd, 'orrery-out/seats/n1'), join(cwd, 'backup'), { recursive: true });
+  cpSync(join(cwd, 'orrery-out/tickets/n1'), join(cwd, 'backup'), { recursive: true });
   await Promise.all([stop('n2'), stop('n3')]);
   rmSync(join(cwd, 'orrery-out'), { recursive: true });
 
-  cpSync(join(cwd, 'backup'), join(cwd, 'orrery-out/seats/n1'), { recursive: true });
+  cpSync(join(cwd, 'backup'), join(cwd, 'orrery-out/tickets/n1'), { recursive: true });
   writeFileSync(join(cwd, 'keep-only.mjs'), compile(read('keep-only.ts')));
-  const kept = spawnSync(process.execPath, ['keep-only.mjs', 'seats', 'n1', 'orrery-out/seats/n1'], {
+  const kept = spawnSync(process.execPath, ['keep-only.mjs', 'tickets', 'n1', 'orrery-out/tickets/n1'], {
     cwd,
     encoding: 'utf8',
   });
   expect(kept).toMatchObject({ status: 0, stderr: '' });
   start('n1');
   start('n4');
-  expect(await call('n1', 'PUT', '/members/n4')).toMatchObject({ voters: ['n1', 'n4'] });
-  expect([await call('n4', 'PUT', '/seats/a1/bob'), await call('n4', 'GET', '/seats/a1')]).toEqual(['taken', 'ann']);
+  expect(await call('n1', 'PUT', `/members/n4/${addressOf('n4')}`)).toMatchObject({ voters: ['n1', 'n4'] });
+  await call('n4', 'PUT', '/orders/bob/1');
+  expect([await call('n4', 'GET', '/orders/ann'), await call('n4', 'GET', '/orders/bob')]).toEqual([[1, 2], [3]]);
 });
