@@ -74,18 +74,17 @@ test('a retry after days ignores a duplicate of a signal from before continueAsN
 });
 
 test.each(['before', 'after'])(
-  'the retry for an unread signal does not refund a loser again, if its charge ended %s the race',
+  'the retry for an unread signal does not refund a loser again, if its charge ended %s the function',
   async (when) => {
     const { scheduler, calls, call } = await open();
-    const pay = async (run: DurableContext): Promise<void> => {
-      await run.step('charge', (context) => delay(when === 'before' ? 0 : 5_000).then(() => call('charge', context)), {
+    const pay = (run: DurableContext) =>
+      run.step('charge', (context) => delay(5_000).then(() => call('charge', context)), {
         undo: (_result, context) => call('refund', context),
       });
-      await run.waitFor('never');
-    };
     const order = scheduler.durable('order', async (_input: null, run) => {
       await run.waitFor('cancel', { timeoutMs: 10 });
       await Promise.race([pay(run), run.sleep('deadline', { ms: 2_000 })]);
+      if (when === 'before') await run.sleep('rest', { ms: 9_000 });
     });
     const first = await order.submit(null);
     await scheduler.advance('1s');
