@@ -15,7 +15,7 @@ export const ACTIVITY_VERBS = Object.freeze({
   'timer:fire': 'ran a timer of',
   'timer:wake': 'ran its own code after a timeout of',
   'actor:start': 'started',
-  'actor:write': 'was about to call',
+  'actor:write': 'decided to call',
 });
 
 export type ActivityType = keyof typeof ACTIVITY_VERBS;

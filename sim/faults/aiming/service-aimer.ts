@@ -34,8 +34,9 @@ const STYLES: readonly Style[] = Object.freeze([
   {},
   {},
 ]);
-/** A lease passes to another node only in an otherwise healthy cluster. So most seeds with an empty plan try that. */
+/** These two focuses need an otherwise healthy cluster, so they get most of the seeds with an empty plan. */
 const HOLDER_PERCENT = 65;
+const TIMEOUT_PERCENT = 25;
 /** A long fault leaves no time for later steps of the work. So each seed skips up to this many of the first operations. */
 const SKIPPED_MAX = 4;
 /** A service may have only a few operations, so a skipped one still gets patterns after this many occurrences. */
@@ -76,10 +77,7 @@ export class ServiceAimer {
     seed: number,
   ) {
     this.random = randomStream(`${seed}/aim/service`);
-    this.style =
-      planned.length === 0 && this.random.between(0, 99) < HOLDER_PERCENT
-        ? { moment: this.random.between(0, 5) === 0 ? 'call' : 'write', focus: 'holder' }
-        : pickOne(this.random, STYLES);
+    this.style = drawStyle(this.random, planned);
     this.skipped = this.random.between(0, SKIPPED_MAX);
     this.percent = pickOne(this.random, PERCENTS);
     this.patternsLeft = pickOne(this.random, PATTERN_LIMITS);
@@ -153,4 +151,11 @@ export class ServiceAimer {
     const { waitsForGroups, startedUs = 0, leaders, groups } = this;
     return waitsForGroups && leaders.size < groups.size && atUs < startedUs + FORMED_MS * 1000;
   }
+}
+
+function drawStyle(random: Random, planned: readonly PlannedFault[]): Style {
+  const percentile = planned.length === 0 ? random.between(0, 99) : 100;
+  if (percentile < HOLDER_PERCENT) return { moment: random.between(0, 5) === 0 ? 'call' : 'write', focus: 'holder' };
+  const style = pickOne(random, STYLES);
+  return percentile < HOLDER_PERCENT + TIMEOUT_PERCENT ? { moment: 'write', focus: 'timeout' } : style;
 }
