@@ -11,6 +11,7 @@ import { randomSeedOf } from '../world/inputs/prepared-run.js';
 import { faultStartsUs, causalPastOf, isInPast } from './causal-past.js';
 import { minimalItems } from './delta-debugging.js';
 import { FaultlessControl } from './faultless-control.js';
+import { withNamedRequests } from './named-requests.js';
 import { otherMoment } from './other-moment.js';
 import { findTarget, withFaults, withSetup, withWorkload, type RunCase, type TargetViolation } from './run-case.js';
 import { listsOf, simplifications, strongerFault } from './simpler-fault.js';
@@ -128,6 +129,7 @@ export class Minimiser {
     yield* this.useUsualLogs();
     yield* this.cutAfterViolation();
     yield* this.leaveOutWhatHadNoPart();
+    for (const candidate of withNamedRequests(this.best, this.violation)) if (yield* this.stillFails(candidate)) break;
     const cut = this.best;
     yield* this.tryOneFaultOf(cut);
     yield* this.reduceFully();

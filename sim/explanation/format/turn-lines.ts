@@ -27,6 +27,7 @@ const HANDLER_STEP = 'handler-step';
 
 const VALUE_MAX = 60;
 const RELEVANT_VALUE_MAX = 140;
+const CALL_IN_ONE_LINE_MAX = 60;
 const DIFFERENCES_MAX = 3;
 const LEAST_FIELD = 40;
 
@@ -107,13 +108,15 @@ export class TurnWriter {
   /** Shows a replica's turn in the user's terms: the commands, and the changes of the machine's own state. */
   private commandLines(event: TurnEvent, commands: readonly AppliedCommand[]): readonly string[] {
     const { turn, twin, evidence = [] } = event;
-    const calls = commands.map(({ name, input, outcome, index }) => {
+    const calls = commands.flatMap(({ name, input, outcome, index }) => {
       const result =
         'thrown' in outcome
           ? `throws ${this.value(outcome.thrown, RELEVANT_VALUE_MAX)}`
           : `returns ${this.value(outcome.returned, RELEVANT_VALUE_MAX)}`;
       const call = `${name}(${input === undefined ? '' : this.value(input, ROOM.other.contents)})`;
-      return `applies ${call} at log index ${index}, which ${result}`;
+      const parts = [`applies ${call}`, `at log index ${index}, which ${result}`];
+      // Long lines are cut, and the result must not be lost.
+      return call.length > CALL_IN_ONE_LINE_MAX ? parts : parts.join(' ');
     });
     const prefix = `${commands[0]?.statePath}.`;
     const own = event.changes?.flatMap((change) =>

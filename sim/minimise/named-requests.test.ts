@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import type { PlannedFault } from '../faults/plan.js';
+import type { Violation } from '../properties/property.js';
+import { withNamedRequests } from './named-requests.js';
+import type { RunCase } from './run-case.js';
+
+const at = { on: 'actor:write', subject: 'jobs (complete)', occurrence: 3, node: 'n2' };
+const hold: PlannedFault = {
+  name: 'late-writes-1',
+  fault: 'hold',
+  at,
+  target: { kind: 'links', from: ['n2'], to: ['n1', 'c1'] },
+  forMs: 4000,
+  params: { order: 'sent' },
+};
+const runCase: RunCase = {
+  seed: 1,
+  plan: { faults: [hold] },
+  setup: {
+    nodes: ['n1', 'n2', 'c1'].map((id) => ({ id, program: id, params: null, role: id === 'c1' ? 'client' : 'server' })),
+    workload: ['j1', 'j2', 'j3', 'j21'].map((id) => ({ atMs: 0, to: 'c1/process', message: { type: 'add', id } })),
+  },
+};
+const violation = { message: 'j2 was completed twice' } as Violation;
+
+it('keeps the requests that the violation names, and aims the fault at their first activity on each server', () => {
+  const candidates = withNamedRequests(runCase, violation);
+  for (const { setup } of candidates) expect(setup.workload).toEqual([runCase.setup.workload[1]]);
+  expect(candidates.map(({ plan }) => plan.faults)).toEqual([
+    [{ ...hold, at: { ...at, occurrence: 1 } }],
+    [{ ...hold, at: { ...at, occurrence: 1, node: 'n1' }, target: { kind: 'links', from: ['n1'], to: ['n2', 'c1'] } }],
+    [hold],
+  ]);
+});
+
+it('leaves a run without aimed faults to delta debugging', () => {
+  expect(withNamedRequests({ ...runCase, plan: { faults: [{ ...hold, at: { ms: 5 } }] } }, violation)).toEqual([]);
+});
