@@ -58,6 +58,8 @@ export class FileSystem implements Device {
   /** The files that the process has open. They use space even if they have no name. */
   readonly openInodes = new Map<object, Inode>();
   readonly listeners = new Set<ChangeListener>();
+  /** The base names of the files that a process has tried to open for reading, even if they were missing. */
+  readonly namesOpenedForReading = new Set<string>();
   /** The time by which disk faults have delayed the calls that are still blocked. */
   faultDelayUs = 0;
   private journal: JournalEntry[] = [];

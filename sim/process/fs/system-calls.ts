@@ -1,4 +1,5 @@
 import { Buffer } from 'node:buffer';
+import { basename } from 'node:path';
 import { Randomness } from '../randomness.js';
 import type { Process } from '../process.js';
 import { fail } from '../host/file-errors.js';
@@ -74,6 +75,7 @@ export class SystemCalls {
     const free = this.descriptors.indexOf(undefined);
     const fd = free === -1 ? this.descriptors.length : free;
     if (fd >= DESCRIPTORS_MAX) fail('EMFILE');
+    if (isReadable(flags)) this.files.namesOpenedForReading.add(basename(path));
     const created = (flags & O_CREAT) === 0 ? undefined : this.createIfMissing(path, flags, mode);
     const inode = created ?? this.find(path, (flags & O_NOFOLLOW) === 0);
     if (created === undefined) {

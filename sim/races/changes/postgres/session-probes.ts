@@ -8,7 +8,7 @@ import type { Session } from '../../../database/session.js';
 
 /** The value of a `message` for a database node. From the first one on, a session is also probed just before it closes. */
 export type ProbeRequest = {
-  /** The connections to probe now, such as `api:32768->db:5432`. A busy one is skipped. */
+  /** The connections to probe now, such as `api:32768->db:5432`. A busy one gets no report. */
   readonly probe: readonly string[];
   /** The application's own settings, such as `app.tenant`. PostgreSQL cannot list them. */
   readonly settings: readonly string[];
@@ -36,9 +36,10 @@ export class SessionProbes {
   /** Returns the inputs that probe the requested sessions. */
   start({ probe, settings }: ProbeRequest, sessions: Iterable<Session>): readonly Input[] {
     this.settings = settings;
-    return [...sessions].flatMap((session) =>
-      session.isIdle && probe.includes(session.label) ? this.ask(session) : [],
-    );
+    const requested = [...sessions].filter(({ label }) => probe.includes(label));
+    for (const connection of probe)
+      if (!requested.some(({ label }) => label === connection)) this.report(connection, { values: [] });
+    return requested.flatMap((session) => (session.isIdle ? this.ask(session) : []));
   }
 
   /** Takes the session's inputs. If they close it, a probe goes first. */
@@ -62,11 +63,21 @@ export class SessionProbes {
     const own = all.slice(0, all.findIndex(({ type }) => type === 'Z') + 1);
     // The server has ended the session, and the client must learn why.
     if (own.length === 0) return received;
-    this.observe({ type: 'database-session', connection: session.label, ...valuesIn(own) } satisfies ProbeReport);
     const encoded = (messages: typeof own): string =>
       messages.map(({ type, body }) => message(type, body).toString('latin1')).join('');
+    const rest = received.slice(encoded(own).length);
+    // The reply to a probe has a CloseComplete. Any other is for a statement that the client had pipelined.
+    if (!own.some(({ type }) => type === '3')) {
+      this.replies.set(session, '');
+      return encoded(own) + this.forClient(session, rest);
+    }
+    this.report(session.label, valuesIn(own));
     const notifications = own.filter(({ type }) => type === 'A');
-    return encoded(notifications) + received.slice(encoded(own).length);
+    return encoded(notifications) + rest;
+  }
+
+  private report(connection: string, values: Pick<ProbeReport, 'values'>): void {
+    this.observe({ type: 'database-session', connection, ...values } satisfies ProbeReport);
   }
 
   private ask(session: Session): readonly Input[] {

@@ -48,9 +48,9 @@ export class Collector {
 
   observe({ node, actor, observation, atUs }: ObservedRecord): void {
     const { type } = observation;
-    // An actor's observation, such as a committed command, is a write even if the actor's state ends up the same.
-    if (actor !== '' && actor !== PROCESS_ACTOR) this.rows.push(uncomparedRow(`${this.hostNameOf(node)}/${actor}`));
-    else if (type === 'setup-ended') this.isSetUp = true;
+    // A server's own actors may use the same types.
+    if (actor !== '' && actor !== PROCESS_ACTOR) return;
+    if (type === 'setup-ended') this.isSetUp = true;
     else if (type === 'operation-ended') this.results.push(observation as Result);
     else if (type === 'sink-request') this.addRequest(node, observation as SinkRequest, atUs);
     else if (type === 'sink-bytes')

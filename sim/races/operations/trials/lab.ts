@@ -96,7 +96,7 @@ export class Lab {
       // long pause both calls would succeed, and that outcome would then excuse a race in the guard.
       betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
       afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
-      laterMs: this.healMs,
+      healMs: this.healMs,
       leastMs: trial.leastMs ?? (kind === 'used' || trial.isBrief ? 0 : this.period.lengthMs),
     };
   }

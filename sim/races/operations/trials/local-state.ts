@@ -18,19 +18,25 @@ import type { SteeredRun } from './steered-run.js';
 export interface LocalWrite {
   /** For example `api/counter` or `api:/tmp/orders.json`. */
   readonly name: string;
+  readonly kind: 'actor' | 'file';
   /** Whether the trial may have caused it even if idle servers make this write too. */
   readonly isPrompted: boolean;
   /** For a file that still exists: a digest of its contents, without times and UUIDs. */
   readonly digest?: string | undefined;
 }
 
+/** Digests of what an actor and its children have in memory and in storage. A part is unset if they have nothing there. */
+type ActorDigests = Readonly<Record<'state' | 'stored', string | undefined>>;
+
+/** Matches `api.log`, `logs/today` and `/var/log/api`, but not `logins.json`. */
+const LOG_PATH = /(?<![a-z])log(s|ging|files?)?(?![a-z])/i;
 /** The seconds or milliseconds of the years in which runs take place. */
 const EPOCH_TIME = /\b1[6-9]\d{8}(\d{3})?\b/g;
 const IN_FULL = { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity };
 
 /** Follows one server through one trial. */
 export class LocalState {
-  private readonly actors: ReadonlyMap<string, string>;
+  private readonly actors: ReadonlyMap<string, ActorDigests>;
   private readonly incarnation: number | undefined;
   private readonly files: FileSystem | undefined;
   private readonly startMs: number;
@@ -59,19 +65,31 @@ export class LocalState {
     // A restart changes the state by itself. The trials without a crash show what the operation changes.
     if (this.run.hostOf(node.id).actorNode?.incarnation !== this.incarnation) return [];
     const latest = this.digestsOfActors();
-    const roots = [...new Set([...actors.keys(), ...latest.keys()])].filter(
-      (root) => actors.get(root) !== latest.get(root),
-    );
-    // A file that the trial has created and removed again leaves nothing.
-    const files = [...this.changed].filter(([{ links, birthtimeMs }]) => links > 0 || birthtimeMs < this.startMs);
-    return [
-      ...roots.map((root) => ({ name: `${server}/${root}`, isPrompted: hasAskedActors })),
-      ...files.map(([inode, isPrompted]) => ({
-        name: `${server}:${withoutIds(shortPath(inode.path))}`,
-        isPrompted,
-        digest: digestOf(inode),
-      })),
-    ];
+    const ofActors = [...new Set([...actors.keys(), ...latest.keys()])].flatMap((root): LocalWrite[] => {
+      const [before, after] = [actors.get(root), latest.get(root)];
+      const hasStored = before?.stored !== after?.stored;
+      if (!hasStored && before?.state === after?.state) return [];
+      // An actor that stores its data, as a Raft member does, has only answered a query if it has stored nothing new.
+      const isPrompted = hasAskedActors && (hasStored || after?.stored === undefined);
+      return [{ name: `${server}/${root}`, kind: 'actor', isPrompted }];
+    });
+    const ofFiles = [...this.changed]
+      .filter(([inode]) => !this.isTemporary(inode) && !this.isLog(inode))
+      .map(([inode, isPrompted]): LocalWrite => {
+        const name = `${server}:${withoutIds(shortPath(inode.path))}`;
+        return { name, kind: 'file', isPrompted, digest: digestOf(inode) };
+      });
+    return [...ofActors, ...ofFiles];
+  }
+
+  /** Whether the trial has created the file and removed it again. */
+  private isTemporary({ links, birthtimeMs }: Inode): boolean {
+    return links === 0 && birthtimeMs >= this.startMs;
+  }
+
+  /** A log is output, like the console. A file that the server reads back is data, whatever its name. */
+  private isLog({ path, name }: Inode): boolean {
+    return LOG_PATH.test(shortPath(path)) && this.files?.namesOpenedForReading.has(name) === false;
   }
 
   private readonly noteChange: ChangeListener = (inode) => {
@@ -79,15 +97,19 @@ export class LocalState {
       this.changed.set(inode, this.changed.get(inode) === true || this.isOperationRunning());
   };
 
-  /** By root actor: a digest of the state and the stored data of that actor and its children. */
-  private digestsOfActors(): ReadonlyMap<string, string> {
+  /** By root actor. */
+  private digestsOfActors(): ReadonlyMap<string, ActorDigests> {
     const holdings = Object.entries(this.run.hostOf(this.node.id).actorNode?.holdings() ?? {});
     const byRoot = groupBy(holdings, ([path]) => firstOf(path.split('/')));
     const digests = [...byRoot]
       .filter(([root]) => root !== PROCESS_ACTOR)
       .map(([root, own]) => {
-        const values = own.map(([path, held]) => [path, held.values]);
-        return [root, hash('sha256', inspect(values, IN_FULL))] as const;
+        const digest = (part: keyof ActorDigests): string | undefined => {
+          const values = own.map(([path, held]) => [path, Reflect.get(held.values, part) as unknown]);
+          const present = values.filter(([, value]) => value !== undefined);
+          return present.length === 0 ? undefined : hash('sha256', inspect(present, IN_FULL));
+        };
+        return [root, { state: digest('state'), stored: digest('stored') }] as const;
       });
     return new Map(digests);
   }

@@ -14,8 +14,8 @@ export interface SessionValues {
   readonly uncompared: readonly string[];
 }
 
-/** A poller may be using a connection at the moment, so it is asked again. */
-const ATTEMPTS = { count: 20, everyMs: 5 };
+/** A job may be using a connection at the moment, so it is asked again. Each pause is 1 ms longer than the last. */
+const FIRST_PAUSE_MS = 5;
 
 export class SessionReader {
   private readonly reports = new Map<string, ProbeReport>();
@@ -36,7 +36,8 @@ export class SessionReader {
     this.reports.set(report.connection, report);
   }
 
-  read({ accesses, sessions }: AccessLog): SessionValues {
+  /** @param limitMs How long to wait for a connection that is busy. */
+  read({ accesses, sessions }: AccessLog, limitMs: number): SessionValues {
     const changing = accesses.filter(({ sessionChanges = [] }) =>
       sessionChanges.some(({ kind, name }) => kind !== 'unlock' && name !== REDIS_DATABASE),
     );
@@ -51,10 +52,11 @@ export class SessionReader {
     const connections = new Set(changing.map(({ connection }) => connection));
     const latest = [...groupBy(accesses, ({ session }) => session).values()].map(lastOf);
     // An open transaction is session state by itself, and a probe would run inside it.
-    this.probe(
+    const busy = this.probe(
       latest.filter(
         (last) => connections.has(last.connection) && !closed.has(last.session) && !leavesTransactionOpen(last),
       ),
+      limitMs,
     );
     const reports = [...connections].flatMap((connection) => this.reports.get(connection) ?? []);
     this.reports.clear();
@@ -63,23 +65,28 @@ export class SessionReader {
     return {
       byConnection: new Map(reports.map(({ connection, values = [] }) => [connection, values])),
       unread,
-      uncompared: [...(hasComputedName ? ['set_config'] : []), ...(hasFailed ? ['pg_settings'] : [])],
+      uncompared: [
+        ...(hasComputedName ? ['set_config'] : []),
+        ...(hasFailed ? ['pg_settings'] : []),
+        ...busy.map(({ database }) => `${database} (busy connection)`),
+      ],
     };
   }
 
-  /** Probes the sessions of these statements. */
-  private probe(accesses: readonly Access[]): void {
+  /** Probes the sessions of these statements. Returns the statements whose sessions stayed busy. */
+  private probe(accesses: readonly Access[], limitMs: number): readonly Access[] {
     // A restarted server may reuse the name of a connection that has closed.
     for (const { connection } of accesses) this.reports.delete(connection);
     const waiting = (): readonly Access[] => accesses.filter(({ connection }) => !this.reports.has(connection));
-    for (let attempt = 0; attempt < ATTEMPTS.count && waiting().length > 0; attempt++) {
+    for (let pauseMs = FIRST_PAUSE_MS, leftMs = limitMs; leftMs >= 0 && waiting().length > 0; leftMs -= pauseMs++) {
       for (const [node, own] of groupBy(waiting(), ({ database }) => database))
         this.watch(
           node,
           own.map(({ connection }) => connection),
         );
-      this.run.runUntil(() => waiting().length === 0, ATTEMPTS.everyMs);
+      this.run.runUntil(() => waiting().length === 0, pauseMs);
     }
+    return waiting();
   }
 }
 

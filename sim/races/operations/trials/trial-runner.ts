@@ -21,10 +21,10 @@ const TIMEOUT_MS_MIN = 100;
 type Hold = Interruption & { readonly kind: 'hold' };
 
 /**
- * How long a trial waits for background work: after its first operation (`betweenMs`), after its last one (`afterMs`), and
- * after `Trial.later` (`laterMs`). The trial lasts at least `leastMs`.
+ * How long a trial waits for background work: after its first operation (`betweenMs`), and after its last one (`afterMs`). It
+ * waits `healMs` after `Trial.later`, and for a busy connection. The trial lasts at least `leastMs`.
  */
-export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'laterMs' | 'leastMs', number>>;
+export type Waits = Readonly<Record<'betweenMs' | 'afterMs' | 'healMs' | 'leastMs', number>>;
 
 /** Starts a trial's operations, counts the servers' messages until the planned one comes, and injects the fault there. */
 export class TrialRunner {
@@ -72,7 +72,7 @@ export class TrialRunner {
     const { outcome } = collector;
     const statements = {
       ...statementsOf(log, startUs),
-      ...(!boot.isRecorded && { sessionValues: boot.sessions.read(log) }),
+      ...(!boot.isRecorded && { sessionValues: boot.sessions.read(log, this.waits.healMs) }),
     };
     const stuck = trial.operations.find((_, slot) => !this.hasEnded(slot));
     const failure = boot.failure() ?? (stuck && `${stuck} did not return within ${RESPONSE_MS_MAX / 1000} s`);
@@ -100,7 +100,7 @@ export class TrialRunner {
     boot.command({ operation, slot, replica: 1 });
     boot.run.runUntil(() => this.hasEnded(slot), RESPONSE_MS_MAX);
     // Its background work must not reach into the next trial.
-    boot.run.runFor(this.waits.laterMs);
+    boot.run.runFor(this.waits.healMs);
     // A change log undoes only what it has read. Unread notifications would also count for the next trial.
     return statementsOf(this.readChanges(), startUs).accesses;
   }
