@@ -15,7 +15,7 @@ const hold: PlannedFault = {
 };
 const runCase: RunCase = {
   seed: 1,
-  plan: { faults: [hold] },
+  plan: { faults: [hold], processes: {} },
   setup: {
     nodes: ['n1', 'n2', 'c1'].map((id) => ({ id, program: id, params: null, role: id === 'c1' ? 'client' : 'server' })),
     workload: ['j1', 'j2', 'j3', 'j21'].map((id) => ({ atMs: 0, to: 'c1/process', message: { type: 'add', id } })),
@@ -33,6 +33,14 @@ it('keeps the requests that the violation names, and aims the fault at their fir
   ]);
 });
 
-it('leaves a run without aimed faults to delta debugging', () => {
-  expect(withNamedRequests({ ...runCase, plan: { faults: [{ ...hold, at: { ms: 5 } }] } }, violation)).toEqual([]);
+it('replaces many faults with one partition of a server that the violation names', () => {
+  const cut = { name: 'cut', fault: 'partition-ring', at: { ms: 5 }, target: { kind: 'all' }, params: {} } as const;
+  const plan = { faults: [cut, cut, cut, cut], processes: {} };
+  const [first] = withNamedRequests({ ...runCase, plan }, { message: 'n2 leads too' } as Violation);
+  expect(first?.setup.workload).toEqual([]);
+  expect(first?.plan.faults).toMatchObject([{ fault: 'partition', at: cut.at, target: { from: ['n2'], to: ['n1'] } }]);
+});
+
+it('leaves a run without processes to delta debugging', () => {
+  expect(withNamedRequests({ ...runCase, plan: { faults: [hold] } }, violation)).toEqual([]);
 });

@@ -24,13 +24,17 @@ const EVENTS_MAX = 16;
 const FAULTS_MAX = 4;
 const LOSSES_MAX = 1;
 const NODE_EVENTS_MAX = 4;
+/** A service whose leaders conflict before its first command is explained by its elections, and not by its start. */
+const NO_COMMANDS: CommandStory = Object.freeze({ events: [], callers: [], isFolded: () => false });
+const LEADERSHIP = Object.freeze(['elected', 'deposed', 'member-dead']);
 
 /**
  * The events that led to a violation: faults, dropped messages, crashes, restarts and the most relevant actor turns.
  */
 export function eventsOf(failure: Failure, disks: DiskLog, divergence?: Divergence): readonly StoryEvent[] {
   const faults = faultsOf(failure);
-  const commands = commandStoryOf(failure, divergence);
+  const commands =
+    commandStoryOf(failure, divergence) ?? (leadershipTurnsOf(failure).length > 0 ? NO_COMMANDS : undefined);
   const isFolded = (turn: Turn | undefined): boolean => turn !== undefined && commands?.isFolded(turn) === true;
   const losses = lossesOf(failure).filter(({ step }) => !isFolded(failure.turns.get(step)));
   const around = [...faults, ...losses, ...nodeEventsOf(failure, disks, failure.nodes)];
@@ -54,8 +58,19 @@ export function eventsOf(failure: Failure, disks: DiskLog, divergence?: Divergen
 function withCommands(failure: Failure, ofActors: readonly TurnEvent[], story: CommandStory): readonly TurnEvent[] {
   const others = ofActors.filter(({ turn }) => !story.isFolded(turn));
   const isMissing = (turn: Turn): boolean => !failure.isOfProcess(turn) && !others.some((one) => one.turn === turn);
-  const callers = [...new Set(story.callers)].filter(isMissing).map((turn) => failure.eventOf(turn, false));
+  const shown = new Set([...story.callers, ...leadershipTurnsOf(failure)]);
+  const callers = [...shown].filter(isMissing).map((turn) => failure.eventOf(turn, false));
   return [...others, ...callers, ...story.events, ...chooseStepsOfCallers(failure, story.callers)];
+}
+
+/** For a violation in a process: the last turns in which the nodes that it names were elected or deposed, or gave up on a member. */
+function leadershipTurnsOf(failure: Failure): readonly Turn[] {
+  if (failure.focus === undefined || !failure.isOfProcess(failure.focus)) return [];
+  const last = new Map<string, Turn>();
+  for (const turn of failure.past.filter(({ node }) => failure.subjects.nodes.has(node)))
+    for (const { type } of failure.observed(turn))
+      if (LEADERSHIP.includes(type)) last.set(`${turn.node} ${type}`, turn);
+  return [...last.values()];
 }
 
 /** Compares events by time. A dropped message follows the turn that sent it. */
