@@ -38,10 +38,11 @@ export type Isolation = 'copy' | 'freeze' | 'share';
  */
 export type Making = (actor: AnyAddress, timer?: string) => void;
 
+// These symbols are registered, because a test runner may load its own copy of Orrery next to the one that defines the actors.
 /** The method of the runtime's own context that reports a warning. It is not part of the public `Context`. */
-export const WARN = Symbol('warn');
+export const WARN = Symbol.for('orrery.warn');
 /** The method behind `observeBeforeDurable`. It is not part of the public `Context`. */
-export const OBSERVE = Symbol('observe');
+export const OBSERVE = Symbol.for('orrery.observeInTurn');
 
 /** The node's interface to `Turn`, the context object that handlers receive. */
 export interface TurnHost {
