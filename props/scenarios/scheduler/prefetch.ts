@@ -1,7 +1,9 @@
 import type { Random } from '../../../runtime/ports.js';
+import { builtInScenario } from '../../../sim/define-scenario.js';
 import type { Scenario } from '../../../sim/index.js';
 import { withPrefetchProperties } from '../../scheduler/workers/prefetch.js';
 import { drawStream } from '../../scheduler/workloads/stream.js';
+import { arbitrarySubmissions } from '../../scheduler/workloads/tasks/arbitrary-tasks.js';
 import { schedulerLeaseScenario, schedulerRaftScenario } from './basic.js';
 import { withOptions } from './any-coordinator.js';
 import { withItems } from '../../scheduler/workloads/operator.js';
@@ -29,5 +31,19 @@ function prefetchOn(world: Scenario, name: string): Scenario {
 /** Prefetching on the lease coordinator, where dispatcher failovers are most frequent. */
 export const schedulerPrefetchScenario: Scenario = prefetchOn(schedulerLeaseScenario, 'scheduler-prefetch');
 
+function withArbitraryTasks(usual: Scenario): Scenario {
+  return builtInScenario({
+    ...usual,
+    setup(random, params) {
+      const setup = usual.setup(random, params);
+      const clients = setup.nodes.filter(({ role }) => role === 'client').map(({ id }) => id);
+      const workload = arbitrarySubmissions(clients, usual.faultMs).map((items) => [...setup.workload, ...items]);
+      return { ...setup, workload };
+    },
+  });
+}
+
 /** Prefetching on Raft, where each node failure takes down both a worker and a store replica. */
-export const schedulerPrefetchRaftScenario: Scenario = prefetchOn(schedulerRaftScenario, 'scheduler-prefetch-raft');
+export const schedulerPrefetchRaftScenario: Scenario = withArbitraryTasks(
+  prefetchOn(schedulerRaftScenario, 'scheduler-prefetch-raft'),
+);
