@@ -8,12 +8,12 @@ import { forgetAllDue, forgetDue, setDue } from '../../runtime/collections/timer
 import { KEYS, lastPartOf } from '../store/keys.js';
 import { rootRunIdOf } from '../model/run/ids.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
-import { decodePlaced } from '../store/places.js';
 import { onCancelResponse, removeEvent, addEvent } from './cleanup.js';
 import { moveSettled, reviewRuns } from './review-runs.js';
 import { nextDeadlineMsOf } from './progress.js';
 import {
   conductorMessages,
+  decodeRun,
   MIRRORS,
   newConductorState,
   WORKERS_MIRROR,
@@ -109,6 +109,7 @@ function onStepDown(_context: ConductorContext, state: ConductorState): void {
     state.cancelling,
     state.stopping,
     state.broadcasting,
+    state.decoded.runs,
   ])
     known.clear();
   forgetAllDue(state.deadlines);
@@ -148,7 +149,8 @@ function noteChange(state: ConductorState, mirror: string, { key, after }: Chang
     else addEvent(state, rootRunIdOf(executionId), after);
   } else if (mirror === MIRRORS.runs) {
     state.runsToCheck.add(executionId);
-    const run = after === undefined ? undefined : decodePlaced(after)?.value.execution;
+    if (after === undefined) state.decoded.runs.delete(key);
+    const run = after === undefined ? undefined : decodeRun(state, after)?.value.execution;
     if (run === undefined) state.stopping.delete(executionId);
     if (run === undefined || run.undo !== undefined) forgetDue(state.deadlines, executionId);
     else setDue(state.deadlines, executionId, nextDeadlineMsOf(run));

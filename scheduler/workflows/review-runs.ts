@@ -22,6 +22,7 @@ import {
   type EndedStep,
 } from './progress.js';
 import {
+  decodeRun,
   isReady,
   MIRRORS,
   sendMove,
@@ -103,9 +104,10 @@ function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: numb
   for (const entry of firstEntries(state.store, MIRRORS.due, state.moves.size + TRANSACTIONS_MAX)) {
     const dueMs = waitsUntilMs(entry.key);
     if (dueMs > nowMs) return dueMs;
+    if (isMoving(context, state, lastPartOf(entry.key))) continue;
     const before = decodePlaced(entry);
     // A run that this build cannot decode is left for another conductor.
-    if (before === undefined || isMoving(context, state, lastPartOf(entry.key))) continue;
+    if (before === undefined) continue;
     if (!room.mayStartRun(() => [...state.moves.keys()].some((runId) => isMoving(context, state, runId)))) break;
     const progress = startWorkflowRun(before.value.execution, nowMs, context.random('retry-jitter'), room.isShort);
     sendMove(context, state, progress.run.executionId, room.counted(moveTransaction(state, before, progress, [])));
@@ -120,7 +122,7 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   state.broadcasting.delete(runId);
   state.narrowed.delete(runId);
   if (entry === undefined) return cleanUpRun(context, state, runId, events);
-  const before = decodePlaced(entry);
+  const before = decodeRun(state, entry);
   if (before === undefined) return;
   const run = withSchemaReports(before.value.execution, allEvents);
   cancelOpenSteps(context, state, run);

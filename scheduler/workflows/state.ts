@@ -6,6 +6,8 @@ import {
   type Transaction,
 } from '../../protocols/recipes/client/client.js';
 import { isFilled } from '../../protocols/recipes/client/mirror.js';
+import { plainSizeBytes } from '../../protocols/store/index.js';
+import { decodePlaced, type StoredPlaced } from '../store/places.js';
 import type { Context } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
@@ -82,6 +84,8 @@ export interface ConductorState extends KnowsTime {
   readonly narrowed: Set<string>;
   /** When to measure the store again (monotonic), and its size when retention was last asked for room. */
   readonly roomPoll: { nextMs: number; requestedAtBytes: number };
+  /** The open runs that were decoded last, by key, and the size of all entries since the map was last emptied. */
+  readonly decoded: { readonly runs: Map<string, { entry: KeyValue; run: StoredPlaced | undefined }>; bytes: number };
 }
 
 export function newConductorState(options: SchedulerOptions): ConductorState {
@@ -102,7 +106,25 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     failedRequests: [],
     narrowed: new Set(),
     roomPoll: { nextMs: 0, requestedAtBytes: 0 },
+    decoded: { runs: new Map(), bytes: 0 },
   };
+}
+
+/** The conductor keeps the decoded records of runs up to this stored size. */
+const DECODED_BYTES = 4_000_000;
+
+/** Decodes an open run. The conductor reads each version about three times, so it keeps the recent ones. */
+export function decodeRun({ decoded }: ConductorState, entry: KeyValue): StoredPlaced | undefined {
+  const known = decoded.runs.get(entry.key);
+  if (known?.entry === entry) return known.run;
+  if (decoded.bytes > DECODED_BYTES) {
+    decoded.runs.clear();
+    decoded.bytes = 0;
+  }
+  const run = decodePlaced(entry);
+  decoded.runs.set(entry.key, { entry, run });
+  decoded.bytes += plainSizeBytes(entry.value);
+  return run;
 }
 
 export const MIRRORS = Object.freeze({ due: 'due', runs: 'runs', events: 'news' });
