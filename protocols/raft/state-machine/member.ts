@@ -143,6 +143,8 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   }
   const { agreed } = replicaOfMember(state);
   if (agreed !== null) upgrade.first = null;
+  // Every proposal compares the two signatures, which takes no time once they are one object.
+  if (plainEqual(agreed, own)) replicaOfMember(state).agreed = own;
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
