@@ -24,7 +24,13 @@ const timeline = buildTimeline(
 const found = (query: string): number[] =>
   search(timeline, query, {
     contentsOf: (event) => timeline.fields[event],
-    linesOf: (event) => [['UPDATE order_items SET state = $1 -- t60'], [], ['it has expired']][event] ?? [],
+    linesOf: (event) =>
+      [
+        ['UPDATE order_items SET state = $1 -- t60'],
+        [],
+        ['it has expired'],
+        ['POST /charges {"cents":50,"key": "k1"}'],
+      ][event] ?? [],
     captions: new Map([[2, ['reads open.t6{step=withdraw}']]]),
   });
 
@@ -39,6 +45,9 @@ it.each([
   ['lease: "j2",', [2, 4]],
   ['t6', [2]],
   ['step=withdraw', [2]],
+  ['cents=50', [3]],
+  ['key=k1', [3]],
+  ['cents=5', []],
   ['pdate', []],
   ['expired', [1, 2, 4]],
   ['expired after expired of the same job', []],

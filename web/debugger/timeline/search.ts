@@ -74,8 +74,11 @@ function termMatcher(timeline: Timeline, term: string, details: EventDetails, is
     return (event) => isInEvent(event) || isIn(details.captions.get(event)) || isIn(details.effectsOf?.(event));
   const isValue = (value: unknown): boolean =>
     [value, JSON.stringify(value)].some((one) => typeof one === 'string' && one.toLowerCase() === text.toLowerCase());
+  // A process's step shows a request's body as a string of JSON.
+  const inJson = new RegExp(String.raw`"${RegExp.escape(field)}":\s*"?${RegExp.escape(text)}"?\s*[,}]`, 'iu');
   return (event) =>
     valuesOf(details.contentsOf(event), field).some(isValue) ||
+    mentions(details.linesOf?.(event), inJson, new Set()) ||
     (!isInSequence && isIn([details.linesOf?.(event), details.captions.get(event)]));
 }
 
@@ -89,7 +92,7 @@ function names(word: string, { kind, actor, type, reason }: Series, node: string
 function patternOf(word: string): RegExp {
   const start = /^[\p{L}\d]/u.test(word) ? String.raw`(?<![\p{L}\d])` : '';
   const end = /\d$/.test(word) ? String.raw`(?!\d)` : '';
-  return new RegExp(start + word.replace(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`) + end, 'iu');
+  return new RegExp(start + RegExp.escape(word) + end, 'iu');
 }
 
 /** Whether a value has the pattern in a primitive or in the name of a field, at any depth. */
