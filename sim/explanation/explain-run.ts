@@ -17,7 +17,7 @@ import { Origins, type OriginQuery } from './capture/origins.js';
 import { topItems, kindOfPlace, relevanceOf } from './story/relevance.js';
 import type { Story, StoryEvent, TurnEvent } from './story/story-event.js';
 import { eventsOf, inOrder } from './story/story.js';
-import { subjectsOf } from './story/subjects.js';
+import { subjectsOf } from '../properties/subjects.js';
 import { findSuspects, type Suspect } from './state/suspects.js';
 import { actorAddressOf } from './capture/turn.js';
 import { findTwin } from './story/twins.js';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../runtime/actor/address.js';
-import { findSubjects, subjectsOf } from '../explanation/story/subjects.js';
+import { findSubjects, subjectsOf } from '../properties/subjects.js';
 import { isAimed } from '../faults/aiming/activity.js';
 import type { FaultTarget, PlannedFault } from '../faults/plan.js';
 import type { Violation } from '../properties/property.js';

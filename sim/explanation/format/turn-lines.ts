@@ -5,7 +5,7 @@ import { cut, shortValue } from './short-value.js';
 import type { StateChange } from '../state/state-changes.js';
 import type { StateRead } from '../state/state-reads.js';
 import type { ContextCall, ContextInput, Story, TurnEvent, Twin } from '../story/story-event.js';
-import { findSubjects, type Subjects } from '../story/subjects.js';
+import { findSubjects, type Subjects } from '../../properties/subjects.js';
 import { actorAddressOf, type Sent } from '../capture/turn.js';
 import { stepHeadline, stepLines, stepSummary } from '../process/step-lines.js';
 

@@ -3,7 +3,7 @@ import type { Failure } from '../story/failure.js';
 import { entriesOf, isCompound } from './state-changes.js';
 import { pathOf } from './state-reads.js';
 import type { Holding } from '../story/story-event.js';
-import { findSubjects, stemsOf } from '../story/subjects.js';
+import { findSubjects, stemsOf } from '../../properties/subjects.js';
 
 interface Found extends Holding {
   readonly keys: readonly unknown[];

@@ -4,7 +4,7 @@ import { topItems, kindOfPlace, relevanceOf } from '../story/relevance.js';
 import { changesBetween, entriesOf, isCompound } from './state-changes.js';
 import { pathOf, valueAt, type KeyedRead } from './state-reads.js';
 import type { Holding } from '../story/story-event.js';
-import type { Subjects } from '../story/subjects.js';
+import type { Subjects } from '../../properties/subjects.js';
 import { groupBy } from '../../../runtime/collections/lists.js';
 
 /**

@@ -7,7 +7,7 @@ import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Turn } from '../capture/turn.js';
 import type { Failure } from './failure.js';
 import type { TurnEvent, Twin } from './story-event.js';
-import { findSubjects } from './subjects.js';
+import { findSubjects } from '../../properties/subjects.js';
 
 const COMMANDS_MAX = 6;
 

@@ -7,7 +7,7 @@ import type { RunResult, TraceRecord } from '../../run.js';
 import type { Cause } from '../../races/access/cause.js';
 import type { Evidence } from './evidence.js';
 import type { TurnEvent } from './story-event.js';
-import { findSubjects, type Subjects } from './subjects.js';
+import { findSubjects, type Subjects } from '../../properties/subjects.js';
 import type { Suspect } from '../state/suspects.js';
 import { actorAddressOf, type Turn } from '../capture/turn.js';
 import { nodesWithProcess, processStepsOf, type ProcessSteps } from '../process/process-steps.js';

@@ -1,5 +1,5 @@
 import type { Observation } from '../../../runtime/actor/observation.js';
-import { findSubjects, type Subject } from './subjects.js';
+import { findSubjects, type Subject } from '../../properties/subjects.js';
 import type { Turn } from '../capture/turn.js';
 
 /**

@@ -1,4 +1,4 @@
-import { findSubjects, stemsOf, type Subjects } from './subjects.js';
+import { findSubjects, stemsOf, type Subjects } from '../../properties/subjects.js';
 
 /**
  * Scores how well a state path and its values match the ids, numbers, nodes and words of a violation. 0 means no match.

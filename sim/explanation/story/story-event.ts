@@ -6,7 +6,7 @@ import type { DiskOperation } from '../capture/disk-log.js';
 import type { Cause } from '../../races/access/cause.js';
 import type { StateRead } from '../state/state-reads.js';
 import type { StateChange } from '../state/state-changes.js';
-import type { Subjects } from './subjects.js';
+import type { Subjects } from '../../properties/subjects.js';
 import type { Sent, Turn } from '../capture/turn.js';
 import type { ProcessStep } from '../process/process-steps.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { shortValue } from '../format/short-value.js';
 import { changesBetween } from '../state/state-changes.js';
-import { findSubjects, subjectsOf } from './subjects.js';
+import { findSubjects, subjectsOf } from '../../properties/subjects.js';
 
 it('extracts nodes, ids and named numbers from a violation message', () => {
   const { nodes, named } = subjectsOf('n2 and n3/raft differ at index 6: "a b" ended job-7, term 2', [

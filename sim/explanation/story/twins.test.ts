@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { changesBetween } from '../state/state-changes.js';
 import type { TurnEvent } from './story-event.js';
-import { subjectsOf } from './subjects.js';
+import { subjectsOf } from '../../properties/subjects.js';
 import { findTwin } from './twins.js';
 
 const before = { round: 1, applied: 5, requests: { a: 1 } };

@@ -1,7 +1,7 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { changesBetween, type StateChange } from '../state/state-changes.js';
 import type { TurnEvent, Twin } from './story-event.js';
-import { findSubjects, type Subjects } from './subjects.js';
+import { findSubjects, type Subjects } from '../../properties/subjects.js';
 import type { StateAt } from '../capture/turn.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../runtime/actor/address.js';
+import type { NodeId } from '../../runtime/actor/address.js';
 
 /** A value mentioned in a violation: a string such as an id, or a number with the preceding word (`term 2`). */
 export interface Subject {
