@@ -54,6 +54,8 @@ export class Assertions {
   readonly assert: object;
   /** Vitest keeps the unfinished `resolves` and `rejects` assertions in this list. */
   readonly promises: Promise<unknown>[] = [];
+  /** The assertions on which no matcher has been used. */
+  private readonly unmatched = new Set<Assertion>();
 
   /** @param vitestPackage The path of vitest's package.json. */
   constructor(vitestPackage: string) {
@@ -61,7 +63,7 @@ export class Assertions {
     const test = { promises: this.promises };
     this.assert = chai.assert;
     this.expect = Object.assign(
-      (value: unknown, message?: string) => chai.expect(value, message).withTest(test),
+      (value: unknown, message?: string) => this.watched(chai.expect(value, message).withTest(test)),
       chai.expect,
       Reflect.get(globalThis, Symbol.for('asymmetric-matchers-object')) as object,
       {
@@ -77,6 +79,24 @@ export class Assertions {
       throw new Error(`${name}() is not available in the client of simulateServers; use toEqual() or toThrow()`);
     };
     this.expect.extend(Object.fromEntries(SNAPSHOT_MATCHERS.map((name) => [name, refuse(name)])));
+  }
+
+  /** @throws Error if `expect()` was called without a matcher. */
+  requireMatchers(): void {
+    if (this.unmatched.size > 0)
+      throw new Error(
+        'the client called expect() without a matcher, which checks nothing; add one, such as toBe(true)',
+      );
+  }
+
+  private watched(assertion: Assertion): Assertion {
+    this.unmatched.add(assertion);
+    return new Proxy(assertion, {
+      get: (target, key) => {
+        this.unmatched.delete(target);
+        return Reflect.get(target, key) as unknown;
+      },
+    });
   }
 
   /** The diff that vitest would show for an error, if any. */

@@ -48,6 +48,7 @@ test.each([
   ['process.exitCode = 0; await new Promise(() => {})', /exited with code 1/],
   [`process.on('uncaughtException', () => {}); expect(1).toBe(2)`, /expected 1 to be 2/],
   ['expect(1).toBeOneOf([2, 3])', /to be one of/],
+  ['expect(1 === 2)', /without a matcher/],
   ['expect.unreachable()', /not to be reached/],
   ['expect(1).toMatchInlineSnapshot()', /toMatchInlineSnapshot\(\) is not available/],
 ])('a client fails with %s', async (client, message) => {
@@ -58,7 +59,7 @@ test('a client has every matcher of vitest, and may leave true assertions and ti
   const names = Object.getOwnPropertyNames(Object.getPrototypeOf(expect(1))).filter((name) => /^to[A-Z]/.test(name));
   expect(names).toContain('toSatisfy');
   const { violation, result } =
-    await run(`expect(${JSON.stringify(names)}.filter((name) => !(name in expect(1)))).toEqual([]);
+    await run(`expect(${JSON.stringify(names)}.filter((name) => !expect(1)[name])).toEqual([]);
     expect([1, 2]).toEqual([expect.toBeOneOf([1]), expect.not.toSatisfy((n) => n > 2)]);
     await expect(sleep(5, 1)).resolves.toBe(2).catch(() => {});
     expect.addEqualityTesters([(a, b) => (a === 'one' && b === 1) || undefined]);

@@ -64,6 +64,7 @@ try {
   requireWorkloadRead();
   const unawaited = loadedAssertions()?.promises ?? [];
   while (unawaited.length > 0) await Promise.all(unawaited.splice(0));
+  loadedAssertions()?.requireMatchers();
   pass();
 } catch (error) {
   fail(error);

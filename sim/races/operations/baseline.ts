@@ -186,7 +186,8 @@ export class Baseline {
     this.reportProgress();
     const run = await this.lab.run(trial, kind);
     this.comparison.noise.notice(run.rows);
-    for (const { operation, isRefused } of run.results) if (!isRefused) this.succeeded.add(operation);
+    for (const { operation, isRefused, errorStatus } of run.results)
+      if (!isRefused && errorStatus === undefined) this.succeeded.add(operation);
     this.noteUncompared(run);
     this.localWrites.note(run);
     if (isSerial(trial) && trial.timing === undefined) {

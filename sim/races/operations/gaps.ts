@@ -32,7 +32,7 @@ export function longLoopGap(name: string): Gap {
 /** The gap of an operation that always fails, or that reaches no database or other server. Undefined for any other operation. */
 export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
   const [run] = baseline.aloneOf(name).runs;
-  const { status, reason } = firstOf(run.results);
+  const { errorStatus, status = errorStatus, reason } = firstOf(run.results);
   const gap = (part: string, why: string): Gap => ({
     name,
     text: `${name} tested nothing, because ${why}`,

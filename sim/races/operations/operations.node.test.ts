@@ -26,6 +26,8 @@ async function search(
     'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
     'shop.test.mjs': `import { simulateServers } from 'orrery/vitest'; import http from 'node:http'; import { expect } from 'vitest';
       const checked = async (url) => expect((await fetch(url)).status).toBe(200);
+      const text = async (url) => (await fetch(url)).text();
+      const code = async (url) => (await agent(url)).statusCode;
       const agent = (url) => new Promise((resolve) => http.get(url, (response) => resolve(response.resume())));
       simulateServers('shop', {
         setup: () => fetch('http://api/${setup}').then(() => 'http://api:${port}/'),
@@ -119,7 +121,7 @@ describe.skipIf(!hasDatabases)('operations', () => {
       'a retry after a late reply',
       'charge',
       { faults: {}, ...one },
-      /^1 failure[^]*charge delayed: a reply came late[^]*\+ POST bank\/charges/,
+      /^1 failure[^]*charge delayed: a reply came late[^]*\+ POST bank\/charges[^]*was sent 2 times instead of 1/,
     ],
   ])('finds %s', fails);
 
@@ -150,6 +152,11 @@ describe.skipIf(!hasDatabases)('operations', () => {
     expect(report).toMatch(/health tested nothing.*never reached[^]*missing tested nothing.*always failed: 500/);
     expect(report.match(/matches no finding/g)).toHaveLength(2);
     expect(acceptedBy(report)).toEqual(['health: reaches nothing', 'missing: always fails']);
+  });
+
+  test.each(['text', 'code'])('reports an operation that always gets an error, and returns its %s', async (get) => {
+    const { report } = await search('missing restock', { ...one, get });
+    expect(report).toMatch(/^1 failure[^]*missing tested nothing.*always failed: 500/);
   });
 });
 

@@ -6,6 +6,7 @@ import { observe } from '../../../process/observe.js';
 import type { OperationsDefinition } from '../definition.js';
 import type { Command, Result } from './protocol.js';
 import { currentReplica } from './routing.js';
+import { currentStatuses } from './statuses.js';
 
 /** How an operation ended: the part of its `Result` that comes from the returned value or the error. */
 type Ending = Omit<Result, 'type' | 'operation' | 'slot'>;
@@ -71,7 +72,11 @@ const { setup, operations } = await loadDefinition<OperationsDefinition>();
 const state = await setup?.();
 
 async function run(operation: OperationsDefinition['operations'][string]): Promise<Ending> {
-  return endingOf(await (typeof operation === 'function' ? operation(state) : operation.run(state)));
+  const statuses: number[] = [];
+  const call = (): unknown => (typeof operation === 'function' ? operation(state) : operation.run(state));
+  const ending = await endingOf(await currentStatuses.run(statuses, call));
+  const errorStatus = ending.isRefused || statuses.some((status) => status < 400) ? undefined : statuses.at(-1);
+  return errorStatus === undefined ? ending : { ...ending, errorStatus };
 }
 
 process.on('message', (command: Command) => {

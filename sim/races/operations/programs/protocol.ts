@@ -16,6 +16,8 @@ export type Result = {
   readonly isAssertion?: true;
   /** The HTTP status, if it returned or threw a response. */
   readonly status?: number;
+  /** Set if it received only statuses of 400 or more, and returned something else, such as the body. */
+  readonly errorStatus?: number;
   /** The JSON of any other returned value. */
   readonly value?: string;
   /** For display: the error, or the start of a refusal's body. */

@@ -41,7 +41,8 @@ const BACKGROUND_NOTE =
   'In a serial order, the second operation waits for the background work of the first. If that work is slow, the requests need not overlap.';
 
 /** The first line of a finding, such as `pay + refund: no serial order leaves this in orders`. */
-export function summaryOf({ name, kind, run, differences, operation, overtaking }: Suspect): string {
+export function summaryOf(suspect: Suspect): string {
+  const { name, kind, run, differences, operation, overtaking } = suspect;
   const tables = tablesOf(differences);
   if (overtaking !== undefined) {
     const [first, second] = overtaking;
@@ -52,7 +53,7 @@ export function summaryOf({ name, kind, run, differences, operation, overtaking 
     data: `no serial order leaves this in ${tables}`,
     response: 'no serial order gives these responses with this data',
     assertion: `an assertion of ${operation} failed: ${failed?.reason}`,
-    'half-finished': `it had neither its whole effect nor none, in ${tables}`,
+    'half-finished': `it had ${hasOnlyExtraRows(suspect) ? 'more than its whole effect' : 'neither its whole effect nor none'}, in ${tables}`,
     'late-reply': `a reply came late, and no serial order leaves this in ${tables}`,
     repeated: `it did not have its effect exactly once, in ${tables}`,
     error: run.failure,
@@ -104,7 +105,8 @@ export function headline(heading: string, places: readonly string[]): string {
   return `${heading}, at ${withShortIds(new Intl.ListFormat('en-GB').format(places))}`;
 }
 
-function headingOf({ kind, run, nearest, differences, overtaking }: Suspect): string {
+function headingOf(suspect: Suspect): string {
+  const { kind, run, nearest, differences, overtaking } = suspect;
   if (overtaking !== undefined)
     return `Race ${kind === 'data' ? `on ${tablesOf(differences)} ` : ''}with the background work of an earlier request`;
   const lacksRefusal = nearest !== undefined && hasRefusal(nearest) && !hasRefusal(run);
@@ -114,7 +116,7 @@ function headingOf({ kind, run, nearest, differences, overtaking }: Suspect): st
       ? 'Both requests succeeded, where the serial order refuses one'
       : 'Responses that no serial order gives',
     assertion: 'An assertion failed',
-    'half-finished': `Half-finished write in ${tablesOf(differences)}`,
+    'half-finished': `${hasOnlyExtraRows(suspect) ? 'Extra' : 'Half-finished'} write in ${tablesOf(differences)}`,
     'late-reply': 'Wrong effect after a late reply',
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
@@ -122,11 +124,26 @@ function headingOf({ kind, run, nearest, differences, overtaking }: Suspect): st
   return headings[kind];
 }
 
+/** Whether the trial has left all that a complete run leaves, and more. */
+function hasOnlyExtraRows({ nearest, differences }: Suspect): boolean {
+  return nearest !== undefined && nearest.results.length > 0 && differences.every(({ count }) => count > 0);
+}
+
+/** A repeated request shows as a single + row, so this gives both counts. */
+function repeatNotes({ run, nearest, differences }: Suspect): readonly string[] {
+  const names = new Set(differences.filter(({ row }) => row.kind === 'request').map(({ row }) => row.name));
+  return [...names].flatMap((name) => {
+    const [sent = 0, expected = 0] = [run, nearest].map((one) => one?.rows.filter((row) => row.name === name).length);
+    return expected > 0 && sent > expected ? [`${name} was sent ${sent} times instead of ${expected}.`] : [];
+  });
+}
+
 /** How the results and the rows differ from those of the nearest allowed outcome. */
-function notesOf({ run, nearest, differences, reader }: Suspect): readonly string[] {
+function notesOf(suspect: Suspect): readonly string[] {
+  const { run, nearest, differences, reader } = suspect;
   const results = nearest ? [`this run (+): ${resultsOf(run)}`, `${nearest.label} (-): ${resultsOf(nearest)}`] : [];
   const later = reader === undefined ? [] : [`This data expires, but a later ${reader} reads it.`];
-  return [...results, ...rowLines(differences), ...later].map(printable);
+  return [...results, ...rowLines(differences), ...repeatNotes(suspect), ...later].map(printable);
 }
 
 /** Says whether the requests must overlap. `hasBackground` means that a job or background work took part. */

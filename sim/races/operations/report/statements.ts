@@ -123,14 +123,20 @@ function orderOf(access: Access): number {
   return startOf(access).order;
 }
 
+/**
+ * Shortens an ORM's SQL: `"User"."id"` becomes `id` outside of strings, and a long list of columns becomes `…`. A Redis command
+ * keeps its quotes, which belong to a value.
+ */
+function shortened(text: string): string {
+  if (!/^\W*(select|insert|update|delete|merge|with)\b/i.test(text)) return text;
+  return text.replace(/('[^']*')|(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1$2').replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
+}
+
 /** A statement's lines. Its result comes separately if it waited for a lock, or another statement started before it had finished. */
 function entriesOf(access: Access, shown: readonly Access[], notes: readonly string[], width: number): Entry[] {
   const { wait, reply, transaction, session } = access;
   const comment = [lineOf(access), ...notes].filter(Boolean).join(', ');
-  // Shorten an ORM's SQL: `"User"."id"` becomes `id` outside of strings, and a long list of columns becomes `…`.
-  const text = access.text
-    .replace(/('[^']*')|(?:"\w+"\.)?"(\w+)"(?!:)/g, '$1$2')
-    .replace(/^(select) .{40,}? (from) /i, '$1 … $2 ');
+  const text = shortened(access.text);
   // The fewer statements there are, the more lines each may take.
   const linesMax = Math.max(2, Math.floor((2 * STATEMENTS_MAX) / shown.length));
   const cells = [...(comment ? [`-- ${comment}`] : []), ...wrapped(text, width - 1, linesMax)];
