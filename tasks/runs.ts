@@ -3,7 +3,7 @@ import type { ExecutionState } from '../scheduler/index.js';
 import { abortingOnClose } from '../runtime/node/requests/signals.js';
 import type { Plain } from '../runtime/schema/data.js';
 import {
-  EFFECT_REMAINS,
+  hasLooseEnds,
   fannedStepOf,
   findNotKept,
   reasonOf,
@@ -239,9 +239,8 @@ export function resultOf(run: RunRecord): unknown {
     if (fannedStepOf(task) !== undefined) return decodedResult(steps[0] ?? { result: null });
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
   }
-  // The message of a cancellation has a detail only if an effect was not compensated, or the run has a `reason`.
-  const keepsEffect = run.undo?.state === 'UNDO_FAILED' || run.undo?.detail.endsWith(EFFECT_REMAINS) === true;
-  const hasReason = keepsEffect || run.reason !== undefined;
+  // The message of a cancellation has a detail only if something is left to settle, or the run has a `reason`.
+  const hasReason = run.reason !== undefined || hasLooseEnds(whyFailed(run));
   const cancelDetail = hasReason ? `: ${whyFailed(run)}` : '';
   const why = state === 'CANCELLED' ? `was cancelled${cancelDetail}` : `failed: ${whyFailed(run)}`;
   throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');

@@ -71,6 +71,9 @@ interface Intake {
 export interface SignalLine {
   readonly waiting: SignalContinuation[];
   readonly isDurable: boolean;
+  readonly createdMs: number;
+  /** See `closeInbox`. */
+  isClosed: boolean;
   /** The ids of the run's parent and top-level run. A top-level run has its own id here. */
   readonly ancestors: readonly string[];
   /** The number of messages that the inbox had at `revision`, and how many of them were long signals. */

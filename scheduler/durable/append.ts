@@ -14,7 +14,7 @@ import { hasReusableKey, type TaskDefinition } from '../model/task.js';
 import { hashOf } from '../model/user-key.js';
 import { withOpaqueInput } from '../model/values/opaque.js';
 import { jsonLength } from '../model/values/value-types.js';
-import { CANCEL_CHILD, CANCEL_MESSAGE, putMarker } from '../store/inbox.js';
+import { CANCEL_CHILD, CANCEL_MESSAGE, closeInbox, putMarker } from '../store/inbox.js';
 import {
   childrenPrefix,
   dueMsOf,
@@ -50,7 +50,7 @@ interface Circumstances {
   readonly positionMs: number;
   /** The size of the journals of the run and its ancestors. */
   readonly heldBytes: number;
-  /** Whether every member can read `RunRecord.isInSaga`. */
+  /** Whether every member can read `RunRecord.isInSaga` and a closed inbox. */
   readonly marksSagas: boolean;
 }
 
@@ -75,6 +75,7 @@ export function appendTransaction(
     then: [put(key, packed ?? records)],
     else: [readKey(open), readKey(key)],
   };
+  if (append.closesInbox === true && circumstances.marksSagas) write.then.push(closeInbox(run));
   if ((consume ?? children ?? cancel) === undefined) return write;
   return validateChanges(run, append) ?? withChanges(write, run, append, circumstances);
 }

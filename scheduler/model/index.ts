@@ -1,6 +1,13 @@
 export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
 export { hasStarted, wasGivenBack } from './run/attempt-effect.js';
-export { CANCELLED_BY_REQUEST, EFFECT_REMAINS, isTerminal, reasonOf } from './run/run.js';
+export {
+  CANCELLED_BY_REQUEST,
+  hasLooseEnds,
+  remainingEffectsNote,
+  unreadSignalsNote,
+  isTerminal,
+  reasonOf,
+} from './run/run.js';
 export { awaitsRetry } from './run/hand-over.js';
 export {
   declaredId,

@@ -16,6 +16,8 @@ const expiringKeyType = t.object({
   isAddress: t.optional(t.bool),
   /** The run was signalled before it was known to be durable. Its inbox is deleted together with this record. */
   hasInbox: t.optional(t.bool),
+  /** In a run's signal record: the run that was created at this time accepts no more signals. */
+  closedRunMs: t.optional(t.int),
   /** The id under which a journal was prepared. It is deleted unless that run exists. */
   preparedFor: t.optional(t.string),
 });

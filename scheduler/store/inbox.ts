@@ -6,7 +6,8 @@ import { reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
 import { storedValue } from '../model/values/value-types.js';
-import { inboxKey, inboxPrefix, inKey, lastPartOf, openKey, wakeKey } from './keys.js';
+import { inboxKey, inboxPrefix, inKey, lastPartOf, openKey, signalKey, wakeKey } from './keys.js';
+import type { ExpiringKey } from './expiring-key.js';
 import { isAbsent, isPresent, put } from './operations.js';
 import { expandedValue } from '../model/values/opaque.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
@@ -53,6 +54,15 @@ export function putMessage(runId: string, id: string, message: StoredMessage): r
 
 export function putMarker(runId: string, name: string): Operation {
   return put(wakeKey(name, runId), '');
+}
+
+/**
+ * Makes a run reject signals. Each write of signals compares this record, so none can overtake the change. The record
+ * can outlast the run, and a later run can have the same id.
+ */
+export function closeInbox({ executionId, createdMs }: Pick<RunRecord, 'executionId' | 'createdMs'>): Operation {
+  const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true, closedRunMs: createdMs };
+  return put(signalKey(executionId, ''), record);
 }
 
 /** Asks an open durable run to cancel itself. Repeating the request changes nothing. */
@@ -122,9 +132,13 @@ function hasMark(messageId: string, mark: string): boolean {
   return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + mark));
 }
 
+export function isRepeatableSignal(messageId: string): boolean {
+  return hasMark(messageId, REPEATABLE_SIGNAL);
+}
+
 /** Whether the signal came with a submission. */
 export function isSubmittedSignal(messageId: string): boolean {
-  return hasMark(messageId, REQUIRED_SIGNAL) || hasMark(messageId, REPEATABLE_SIGNAL);
+  return hasMark(messageId, REQUIRED_SIGNAL) || isRepeatableSignal(messageId);
 }
 
 /** Whether the signal came without a submission, and has not failed an earlier run. */

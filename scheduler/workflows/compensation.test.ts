@@ -66,7 +66,7 @@ test('compensates completed steps in reverse order, and concurrent steps concurr
   const { rounds, run } = runToEnd(startWorkflowRun(runOf(trip), 10, random), { pay: 'fails' });
   expect(rounds).toEqual([['flight'], ['hotel', 'car'], ['pay'], ['hotel+undo', 'car+undo'], ['flight+undo']]);
   expect(run).toMatchObject({ state: 'FAILED', undo: { state: 'UNDONE' } });
-  expect(run.history[0]?.detail).toBe('step pay: exit code 3; the completed steps were compensated');
+  expect(run.history[0]?.detail).toBe('step pay: exit code 3; the steps with an undo were compensated');
 });
 
 test('compensates a step with an unknown outcome once its worker must have stopped', () => {
@@ -104,7 +104,7 @@ test('a failed compensation blocks those of earlier steps, and a retry resumes f
   expect([car?.executionId, car?.idempotencyKey]).toEqual(['trip=2+car+undo', 'trip=1+car+undo']);
   const after = runToEnd(startWorkflowRun(again, 10, random));
   expect(after.rounds).toEqual([['car+undo'], ['flight+undo']]);
-  expect(after.run.history[0]?.detail).toBe('step pay: exit code 3; the completed steps were compensated');
+  expect(after.run.history[0]?.detail).toBe('step pay: exit code 3; the steps with an undo were compensated');
 });
 
 test('a cancelled or timed-out run ends after its steps have stopped and been compensated', () => {

@@ -2,7 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
-import { EFFECT_REMAINS, succeeded, undone } from '../model/run/run.js';
+import { remainingEffectsNote, succeeded, undone } from '../model/run/run.js';
 import { undoId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { nameOfElement } from './fan-out/elements.js';
@@ -11,13 +11,14 @@ import { scopeOfRun, scopeOfStep, type Scope } from './scope.js';
 import { runOf, type Turn } from './turn.js';
 import {
   hasFailed,
+  isDone,
   isOpen,
   shortened,
   succeededOrSkipped,
   type Branch,
   type StepRun,
 } from '../model/workflow/steps.js';
-import { branchesOf, definitionsBelow, isAnyToUndo, mapBranches } from '../model/workflow/tree.js';
+import { branchesOf, definitionsBelow, isAnyToUndo, laterThan, mapBranches } from '../model/workflow/tree.js';
 
 /*
  * Saga compensation. When a run does not succeed, it runs the `undo` of each completed step that has one. A step is
@@ -25,32 +26,26 @@ import { branchesOf, definitionsBelow, isAnyToUndo, mapBranches } from '../model
  * sub-workflow is compensated by compensating its steps in the same way.
  */
 
-/** A step needs compensation if it succeeded or its outcome is unknown. */
-function isDone({ state, isUncertain }: StepRun): boolean {
-  return state === 'SUCCEEDED' || isUncertain === true;
-}
-
 export function advanceCompensation(turn: Turn, given: RunRecord): RunRecord {
   // Open steps are being cancelled, but may still succeed and need compensation.
   if (given.steps?.some(isOpen) === true) return given;
   const run = afterLateCancellation(given, turn.nowMs);
   if (run.undo === undefined) return run;
   const { steps, isOver } = compensateNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
-  return isOver
-    ? undone({ ...run, steps }, turn.nowMs, describeFailedCompensation(steps) ?? findStillRunning(steps))
-    : { ...run, steps };
+  if (!isOver) return { ...run, steps };
+  const labels = new Set(irreversibleSteps(stepsIn(run.task), steps).map(({ path }) => `step ${path}`));
+  const problem = describeFailedCompensation(steps) ?? findStillRunning(steps);
+  return undone({ ...run, steps }, turn.nowMs, problem, remainingEffectsNote([...labels]));
 }
 
 /**
  * A cancellation can come too late to stop a step that has no `undo`, such as a shipment. If no work is left, the run
- * succeeds, and so does not refund the order that it has shipped. Otherwise its reason names that step.
+ * succeeds, and so does not refund the order that it has shipped.
  */
 function afterLateCancellation(run: RunRecord, nowMs: number): RunRecord {
   const { undo, ...rest } = run;
   const [definitions, before] = [stepsIn(run.task), run.steps ?? []];
-  if (undo?.outcome !== 'cancelled' || undo.detail.endsWith(EFFECT_REMAINS)) return run;
-  const kept = findIrreversible(definitions, before);
-  if (kept === undefined) return run;
+  if (undo?.outcome !== 'cancelled') return run;
   // The cancellation has made the `onFailure` steps unreachable before their condition was known.
   const steps = before.map((step): StepRun => {
     const isUnneeded = definitions.some(({ id, when }) => id === step.id && when === 'failed');
@@ -58,33 +53,36 @@ function afterLateCancellation(run: RunRecord, nowMs: number): RunRecord {
   });
   // Neither a run that has started to compensate, nor one that only resumes a compensation, can turn back.
   const isComplete = steps.every((step) => succeededOrSkipped(step) && step.undo === undefined);
-  if (kept.isLast && isComplete && steps.some(({ startedMs }) => startedMs >= run.createdMs))
-    return succeeded({ ...rest, steps }, nowMs, null);
-  return { ...run, undo: { ...undo, detail: `${undo.detail}; step ${kept.id} ${EFFECT_REMAINS}` } };
+  if (!isComplete || !steps.some(({ startedMs }) => startedMs >= run.createdMs)) return run;
+  const endsIrreversibly = irreversibleSteps(definitions, before).some(({ isLast }) => isLast);
+  return endsIrreversibly ? succeeded({ ...rest, steps }, nowMs, null) : run;
 }
 
-/** The latest step without an `undo` that has succeeded after one that is to be compensated. */
-function findIrreversible(
+interface Irreversible {
+  /** Such as `parcel+ship`. All elements of a fan-out have the same path. */
+  readonly path: string;
+  /** No step that depends on it has succeeded. */
+  readonly isLast: boolean;
+}
+
+/** The steps without an `undo` that may have had their effect, and depend on a step that is to be compensated. */
+function irreversibleSteps(
   definitions: readonly Step[],
   steps: readonly StepRun[],
   followsUndo = false,
-): { readonly id: string; readonly isLast: boolean } | undefined {
+): readonly Irreversible[] {
   const stepOf = ({ id }: Step): StepRun | undefined => steps.find((step) => step.id === id);
   const toCompensate = definitions.filter((one) => isAnyToUndo([one], steps, isDone));
   const dependents = new Set(toCompensate.flatMap(({ id }) => laterThan(id, definitions)));
-  for (const definition of latestFirst(definitions)) {
+  return definitions.flatMap((definition) => {
     const [step, follows] = [stepOf(definition), followsUndo || dependents.has(definition)];
-    if (step === undefined || definition.undo !== undefined) continue;
-    const inner = (step.elements ?? [step]).flatMap(({ steps: below }) =>
-      below === undefined ? [] : (findIrreversible(definitionsBelow(definition, below), below, follows) ?? []),
-    );
-    const isOwn = follows && step.state === 'SUCCEEDED' && !hasUndo(definition);
-    const found = isOwn ? { id: step.id, isLast: true } : inner[0];
-    if (found === undefined) continue;
-    const isFollowed = laterThan(step.id, definitions).some((one) => stepOf(one)?.state === 'SUCCEEDED');
-    return { id: found.id, isLast: found.isLast && !isFollowed };
-  }
-  return undefined;
+    if (step === undefined || definition.undo !== undefined) return [];
+    const isLast = !laterThan(step.id, definitions).some((one) => stepOf(one)?.state === 'SUCCEEDED');
+    if (!hasUndo(definition)) return follows && branchesOf([step]).some(isDone) ? [{ path: step.id, isLast }] : [];
+    return (step.elements ?? [step])
+      .flatMap(({ steps: below = [] }) => irreversibleSteps(definitionsBelow(definition, below), below, follows))
+      .map((inner) => ({ path: `${step.id}+${inner.path}`, isLast: isLast && inner.isLast }));
+  });
 }
 
 function isEnded(undo: StepRun['undo']): boolean {
@@ -176,16 +174,6 @@ function summedUp(isOver: boolean, error: string | undefined): NonNullable<Branc
 function latestFirst(definitions: readonly Step[]): readonly Step[] {
   const countOf = new Map(definitions.map(({ id }) => [id, laterThan(id, definitions).length]));
   return definitions.toSorted((left, right) => (countOf.get(left.id) ?? 0) - (countOf.get(right.id) ?? 0));
-}
-
-/** All steps that depend on the given step, directly or indirectly. */
-function laterThan(id: string, definitions: readonly Step[]): readonly Step[] {
-  const later = new Set([id]);
-  for (let size = 0; size < later.size;) {
-    size = later.size;
-    for (const step of definitions) if (step.after.some((earlier) => later.has(earlier))) later.add(step.id);
-  }
-  return definitions.filter((step) => step.id !== id && later.has(step.id));
 }
 
 function describeFailedCompensation(steps: readonly StepRun[]): string | undefined {

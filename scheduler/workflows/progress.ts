@@ -90,7 +90,10 @@ export function moveRun(
   const openMax = isNarrow && before.undo === undefined ? 1 : room.canGrow ? NESTED_OPEN_MAX : Infinity;
   const started = new Started(Math.min(startsMax, openMax - open));
   const turn: Turn = { nowMs, timeouts, started, room, liveWorkers, moveSteps, awaitsWorkers: false };
-  const moved = { ...before, steps: moveSteps(turn, scopeOfRun(before), stepsIn(before.task), known) };
+  const moved = {
+    ...before,
+    steps: moveSteps(turn, scopeOfRun({ ...before, steps: known }), stepsIn(before.task), known),
+  };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : advanceCompensation(turn, moved);
   if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.runs };
   // A step is waiting for space in the run's record, and no running step can free any. The run is stuck, so it fails.

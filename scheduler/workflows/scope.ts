@@ -3,7 +3,8 @@ import type { Route } from '../model/routing/route.js';
 import type { Step } from '../model/task.js';
 import { stepRunId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
-import type { Shard, StepRun, StepOutcomes } from '../model/workflow/steps.js';
+import { hasFailed, type Branch, type Shard, type StepRun, type StepOutcomes } from '../model/workflow/steps.js';
+import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import { typedResult, type ValueTypes } from '../model/values/value-types.js';
 
 /** A position in a workflow run's step tree, with the values inherited from the enclosing workflows. */
@@ -17,6 +18,8 @@ export interface Scope {
   readonly deadlineMs: number;
   /** If true, no more steps start, and running steps are being cancelled. */
   readonly isStopping: boolean;
+  /** The run is a saga that is certain to fail. Only the steps that handle a failure may start. */
+  readonly isDoomed: boolean;
   readonly element?: Plain;
   readonly elementTypes?: ValueTypes | undefined;
   readonly shard?: Shard;
@@ -27,7 +30,7 @@ export function deadlineMsOf({ task, claim }: RunRecord): number {
 }
 
 export function scopeOfRun(run: RunRecord): Scope {
-  const { executionId: id, task, undo } = run;
+  const { executionId: id, task, undo, steps = [] } = run;
   return {
     run,
     id,
@@ -35,7 +38,14 @@ export function scopeOfRun(run: RunRecord): Scope {
     route: task.route,
     deadlineMs: deadlineMsOf(run),
     isStopping: undo !== undefined,
+    isDoomed: steps.some(failsRun) && stepsIn(task).some(hasUndo),
   };
+}
+
+/** A broadcast does not fail because its worker has left, and so has cancelled a branch. */
+function failsRun(branch: Branch & Pick<StepRun, 'elements'>): boolean {
+  if (branch.stopping === 'left') return branch.state === 'FAILED';
+  return hasFailed(branch) || (branch.elements ?? branch.steps)?.some(failsRun) === true;
 }
 
 /** `steps` holds the steps of the enclosing workflow, by id. */

@@ -25,11 +25,24 @@ export function moveSteps(
     size = undecided.size;
     for (const definition of undecided) {
       const step = steps.get(definition.id);
-      if (step !== undefined && isOpen(step)) steps.set(step.id, moveStep(turn, scope, definition, step, steps));
+      const outer = scope.isDoomed && handlesFailure(definition, definitions) ? { ...scope, isDoomed: false } : scope;
+      if (step !== undefined && isOpen(step)) steps.set(step.id, moveStep(turn, outer, definition, step, steps));
       if (steps.get(definition.id)?.state !== 'PENDING') undecided.delete(definition);
     }
   }
   return [...steps.values()];
+}
+
+/** Whether it is an `onFailure` or `always` step, or can run only after an `onFailure` step. */
+function handlesFailure(definition: Step, definitions: readonly Step[]): boolean {
+  if (definition.when === 'failed' || definition.when === 'always') return true;
+  const onFailure = new Set(definitions.filter(({ when }) => when === 'failed').map(({ id }) => id));
+  for (let size = 0; size < onFailure.size;) {
+    size = onFailure.size;
+    for (const { id, when, after } of definitions)
+      if (when === 'succeeded' && after.some((earlier) => onFailure.has(earlier))) onFailure.add(id);
+  }
+  return onFailure.has(definition.id);
 }
 
 function moveStep(turn: Turn, outer: Scope, definition: Step, before: StepRun, steps: StepsById): StepRun {
@@ -51,6 +64,7 @@ function decide(turn: Turn, outer: Scope, definition: Step, step: StepRun, steps
   if (holds === false) return { ...step, state: 'SKIPPED', reason: 'its condition is false' };
   if (holds !== true)
     return { ...step, state: 'FAILED', reason: shortened(`its condition cannot be evaluated: ${holds}`) };
+  if (outer.isDoomed) return { ...step, state: 'UNREACHED', reason: 'another step of the saga has failed' };
   const started = startStep(turn, scope, definition, step);
   return started.state === 'PENDING' ? started : { ...started, startedMs: turn.nowMs };
 }

@@ -153,6 +153,8 @@ export class AttemptJournal {
         })),
       }),
       ...(cancel.length > 0 && { cancel }),
+      // Only a member that sends `options` knows this field.
+      ...(this.work.options !== undefined && records.some(endsUnsuccessfully) && { closesInbox: true }),
     });
     this.shortage = reply.shortage;
     this.stepToken = reply.stepToken;
@@ -263,6 +265,10 @@ export class AttemptJournal {
 
 function attemptEnded(): CallRefused {
   return new CallRefused('the attempt has ended', 'lost');
+}
+
+function endsUnsuccessfully(record: JournalRecord): boolean {
+  return record.type === 'stopped' && record.cause !== 'finished';
 }
 
 function mayCompensate(record: JournalRecord): boolean {

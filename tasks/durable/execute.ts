@@ -356,14 +356,18 @@ function failureOf(outcome: Exclude<Outcome, { readonly type: 'returned' }>, hin
     }
     default: {
       // The run has failed or was cancelled.
-      const { type: kind, reason, undo } = outcome;
+      const { type: kind, reason, note = '', undo } = outcome;
       const [line = '', ...stack] = reason.split('\n');
       const summary = undo?.state === 'UNDO_FAILED' ? `${line.slice(0, CAUSE_LENGTH)}; then ${undo.reason}` : line;
-      return attemptEnd(formatFailure(summary, stack.join('\n')), {
-        kind,
-        ...(kind === 'failed' && hints),
-        ...(undo && { undo: undo.state }),
-      });
+      // The note is added last, so that a long message cannot cut it off.
+      return attemptEnd(
+        formatFailure(summary, stack.join('\n')).replace(/$/m, () => note),
+        {
+          kind,
+          ...(kind === 'failed' && hints),
+          ...(undo && { undo: undo.state }),
+        },
+      );
     }
   }
 }

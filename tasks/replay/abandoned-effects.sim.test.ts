@@ -40,20 +40,20 @@ async function ledgerOf(order: Order, options: Parameters<typeof trialOf>[1] = {
 const CANCEL = { signals: [at('cancel', 500)] };
 
 describe.each<[string, Order]>([
-  ['in a helper that loses before it ends', (shop) => Promise.race([shop.fulfil(900), shop.cancel()])],
-  ['in a nested race', (shop) => Promise.race([Promise.all([shop.charge(), shop.sleep(999)]), shop.cancel()])],
+  ['in a helper that loses before it ends', (shop) => Promise.race([shop.fulfil(900), shop.sleep(500)])],
+  ['in a nested race', (shop) => Promise.race([Promise.all([shop.charge(), shop.sleep(999)]), shop.sleep(500)])],
   ['that ends before its all rejects', (shop) => Promise.all([shop.charge(), shop.soldOut(50)]).catch(String)],
   ['that ends after its all rejects', (shop) => Promise.all([shop.charge(90), shop.soldOut(50)]).catch(String)],
   ['that ends after its deadline', (shop) => Promise.race([shop.charge(90), shop.sleep(50)])],
 ])('a step with an undo %s', (_where, lose) => {
   test.each([0, 5_000])('is compensated if the function returns %i ms later', async (ms) => {
     const order: Order = (shop) => lose(shop).then(() => shop.sleep(ms));
-    expect(await ledgerOf(order, CANCEL)).toBe('SUCCEEDED charge refund');
+    expect(await ledgerOf(order)).toBe('SUCCEEDED charge refund');
   });
 
   test.each([1, 5_000])('fails the run if a later step of %i ms may rely on it', async (ms) => {
     const order: Order = (shop) => lose(shop).then(() => shop.step('mail', ms));
-    expect(await ledgerOf(order, CANCEL)).toMatch(/^FAILED (charge mail|mail charge) refund$/);
+    expect(await ledgerOf(order)).toMatch(/^FAILED (charge mail|mail charge) refund$/);
   });
 });
 
@@ -153,6 +153,41 @@ describe('a loser that has gone on after a step with an undo', () => {
   });
 });
 
+describe('a loser that the deadline has stopped', () => {
+  const paid = ({ run }: Shop) => run.waitFor('paid');
+  const collect = async (shop: Shop): Promise<never> => {
+    for (;;) await paid(shop).then(() => shop.step('keep'));
+  };
+
+  test.each<[string, string, Order]>([
+    ['before it could act on its signal', 'FAILED ', (shop) => paid(shop).then(() => shop.sleep(900))],
+    [
+      'in a backoff after its signal',
+      'FAILED ',
+      (shop) => paid(shop).then(() => shop.run.step('a', () => fail('503'))),
+    ],
+    ['while it waits for its next signal', 'SUCCEEDED keep', collect],
+    [
+      'in the charge for a shipment',
+      'FAILED ship charge refund',
+      ({ step, charge }) => step('ship').then(() => charge(900)),
+    ],
+  ])('%s ends as %s', async (_when, ledger, lose) => {
+    const order: Order = (shop) => Promise.race([lose(shop), shop.run.sleep('deadline', { ms: 500 })]);
+    expect(await ledgerOf(order, ledger.includes('ship') ? {} : { signals: [at('paid', 400)] })).toBe(ledger);
+  });
+
+  test('fails the run if it was started earlier, and so still takes a signal', async () => {
+    const order: Order = async (shop) => {
+      const payment = (async () => void (await paid(shop)))();
+      await shop.step('reserve');
+      await Promise.race([payment, shop.sleep(100)]);
+      await shop.step('release', 900);
+    };
+    expect(await ledgerOf(order, { signals: [at('paid', 400)] })).toBe('FAILED reserve release');
+  });
+});
+
 describe('a step without an undo in a rejected Promise.all', () => {
   test('finishes its attempt although the function has returned', async () => {
     const order: Order = ({ step, soldOut }) => Promise.all([step('pay back', 900), soldOut(50)]).catch(String);
@@ -178,12 +213,11 @@ test('the compensation of a step that a shutdown has interrupted waits for its l
 
 test('a loser is compensated wherever the worker crashes', async () => {
   const define = defining((run, effect) => {
-    const { charge, cancel } = shopOf(run, effect);
-    return Promise.race([Promise.all([charge(), run.waitFor('packed')]), cancel()]);
+    const { charge, sleep } = shopOf(run, effect);
+    return Promise.race([Promise.all([charge(), run.waitFor('packed')]), sleep(500)]);
   });
   await checkCrashes({
     define,
-    ...CANCEL,
     check: ({ state, effects }) => state === 'SUCCEEDED' && effects.at(-1) === 'refund',
   });
 });

@@ -44,6 +44,8 @@ export class Compensations {
 
   /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
+  /** The earliest turn that has called a step whose compensation has started. A harmless step does not count. */
+  firstTurn: number = Infinity;
   /** The latest `cutOffMs` of the steps and children that have ended. */
   cutOffMs: number = -Infinity;
 
@@ -184,6 +186,7 @@ export class Compensations {
     this.#unwanted.delete(compensated);
     if (this.#compensated !== undefined) this.#omitted.delete(this.#compensated);
     this.#compensated = compensated;
+    if (!compensated.isHarmless) this.firstTurn = Math.min(this.firstTurn, compensated.calledInTurn);
     this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);
     this.#current.earlier = compensated.earlier;
     this.#current.cutOffMs = compensated.cutOffMs;

@@ -180,7 +180,8 @@ test('a journal that grows too long advises continueAsNew, then fails and is com
     }
   });
   const reason = expect.stringMatching(/more than 16000000 characters of JSON; call run.continueAsNew/);
-  expect(outcome).toEqual({ type: 'failed', reason, undo: { state: 'UNDONE' } });
+  const note = expect.stringContaining('step "page#10" and 310 more have no undo');
+  expect(outcome).toEqual({ type: 'failed', reason, note, undo: { state: 'UNDONE' } });
   expect([advisedAt, undo.mock.calls.length]).toEqual([80, 1]);
 });
 

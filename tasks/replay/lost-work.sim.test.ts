@@ -221,7 +221,7 @@ describe('a signal that is never read', () => {
     ['FAILED', 'after its timeout', [], (run) => run.waitFor('yes', { timeoutMs: 10 })],
     ['FAILED', 'after a deadline', [], (run) => Promise.race([run.waitFor('yes'), run.sleep('deadline', { ms: 10 })])],
     ['SUCCEEDED', 'twice', ['yes'], (run) => run.waitFor('yes', { timeoutMs: 10 })],
-    ['SUCCEEDED', 'after another answer', ['no'], either],
+    ['FAILED', 'after another answer', ['no'], either],
     [
       'SUCCEEDED',
       'twice after a reminder',

@@ -21,8 +21,8 @@ export class LostWork {
   readonly #unanswered: Operation[] = [];
   /** The names of the signals whose latest wait has timed out. */
   readonly #timedOut = new Set<string>();
-  /** The latest turn that has delivered a signal. */
-  #signalTurn = 0;
+  /** For each name, the latest turn that has delivered such a signal. */
+  readonly #signalTurns = new Map<string, number>();
 
   constructor(private readonly races: Races) {}
 
@@ -37,7 +37,7 @@ export class LostWork {
     if (signalName === undefined) return;
     if (outcome.value === undefined) return void this.#timedOut.add(signalName);
     this.#timedOut.delete(signalName);
-    this.#signalTurn = turnNumber;
+    this.#signalTurns.set(signalName, turnNumber);
     // Only a delivered signal can be swallowed. An abandoned wait has one only in a journal from an older release.
     if (readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
@@ -49,7 +49,7 @@ export class LostWork {
     const swallowed = new Set([...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : [])));
     for (const wait of this.#unanswered) {
       const { readers, outcome, signalName: name = '' } = wait;
-      if ((swallowed.has(wait) || !readers.isRead) && isSubmittedSignal(outcome.messageId ?? ''))
+      if (swallowed.has(wait) || (!readers.isRead && isSubmittedSignal(outcome.messageId ?? '')))
         return { name, why: 'swallowed' };
       if (readers.isStranded) return { name, why: 'stranded' };
       // A listener has set a variable, which ends with this execution.
@@ -60,12 +60,12 @@ export class LostWork {
 
   /**
    * The names of the signals that the function believes not to have come. Their latest wait has timed out, or is still
-   * open although no other signal has come in its place. Any other unread signal is a duplicate or a second answer.
+   * open because it has lost a race. Any other unread signal may be a duplicate.
    */
   missedSignals(open: ReadonlyMap<string, Operation>): ReadonlySet<string> {
     const names = new Set(this.#timedOut);
     for (const { signalName, calledInTurn } of open.values())
-      if (signalName !== undefined && calledInTurn >= this.#signalTurn) names.add(signalName);
+      if (signalName !== undefined && calledInTurn >= (this.#signalTurns.get(signalName) ?? 0)) names.add(signalName);
     return names;
   }
 

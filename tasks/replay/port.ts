@@ -76,7 +76,7 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly inboxReadMs: number;
   /**
    * Advances `inboxReadMs` to the time of this call. One read is in flight at a time. A rejection ends the execution.
-   * @param last If a message comes between this read and the run's success, the function is replayed instead.
+   * @param last If a message comes between this read and the run's end, the function is replayed instead.
    */
   readInbox(last?: LastRead): Promise<void>;
   /** Resolves when the write is durable. One append is in flight at a time. A rejection ends the execution. */
@@ -138,8 +138,13 @@ export type Outcome =
   /** `value` has not passed through the codec yet. */
   | { readonly type: 'returned'; readonly value: unknown }
   | { readonly type: 'continued'; readonly input: StoredValue }
-  /** The first line of `reason` is the message, and a stack trace may follow. The run must not be retried. */
-  | { readonly type: 'failed' | 'cancelled'; readonly reason: string; readonly undo?: Compensation }
+  /** The first line of `reason` is the message, and a stack trace may follow. `note` ends that line. The run must not be retried. */
+  | {
+      readonly type: 'failed' | 'cancelled';
+      readonly reason: string;
+      readonly note?: string;
+      readonly undo?: Compensation;
+    }
   /** Resume at `untilMs`, which is at most 366 days ahead, or when a message has a sequence above `seen`. */
   | {
       readonly type: 'suspended';

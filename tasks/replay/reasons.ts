@@ -1,4 +1,3 @@
-import { EFFECT_REMAINS } from '../../scheduler/model/index.js';
 import { formatFailure } from '../../service/executors/executor.js';
 import { thrownDetail, thrownText } from '../../service/process/user-code.js';
 import type { FunctionEnd, Operation } from './operation.js';
@@ -69,6 +68,10 @@ export function abandonedEffectReason(abandoned: Operation, later: Operation): s
   return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(later)} came later and may rely on it; await the first again to keep its effect, or give the second undo: 'harmless'`;
 }
 
+export function confirmedEffectReason(wait: Operation, abandoned: Operation): string {
+  return `${labelOf(wait)} took a signal that may be about ${labelOf(abandoned)}, which has lost a race and is compensated; await the step again to keep its effect, or throw an error to compensate it`;
+}
+
 export function droppedWorkReason(unfinished: readonly Operation[]): string {
   return `the function ended before ${listOf(unfinished, labelOf)} of a rejected Promise.all had finished; use Promise.allSettled() if you catch the error`;
 }
@@ -77,12 +80,16 @@ export function halfDoneReason(effect: Operation): string {
   return `the function ended, but ${labelOf(effect)} belongs to code that has lost a race or a Promise.all halfway, and was not compensated; throw an error to compensate the run, or race only the waits to keep its steps`;
 }
 
-export function staleSignalReason(wait: Operation, failure: Operation): string {
-  return `${labelOf(wait)} took a signal that may be about ${labelOf(failure)}, which has failed and is compensated; to settle a lost response, catch the error inside the step, and return that its outcome is unknown`;
+export function unansweredSignalReason(wait: Operation): string {
+  return `the function ended, but ${labelOf(wait)} took a signal in code that then lost a race or a Promise.all, and was stopped halfway; race only the wait, or throw an error to compensate the run`;
 }
 
-export function irreversibleNote(work: Operation): string {
-  return `${labelOf(work)} ${EFFECT_REMAINS}`;
+export function halfUndoneReason(abandoned: Operation, earlier: Operation): string {
+  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(earlier)} has lost too and stays in effect; await the first again to keep its effect, or give the second an undo`;
+}
+
+export function staleSignalReason(wait: Operation, failure: Operation): string {
+  return `${labelOf(wait)} took a signal that may be about ${labelOf(failure)}, which has failed and is compensated; to settle a lost response, catch the error inside the step, and return that its outcome is unknown`;
 }
 
 export function swallowedSignalReason(wait: Operation): string {

@@ -429,7 +429,7 @@ class Execution {
 
   get #status(): RunStatus {
     const unread = this.#function.unreadSignal(this.#open, this.#waits);
-    return { cancelReason: this.#waits.cancelReason, open: this.#open, compensations: this.#compensations, unread };
+    return { waits: this.#waits, open: this.#open, compensations: this.#compensations, unread };
   }
 
   #stopIfNeeded(): void {

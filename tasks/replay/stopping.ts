@@ -1,14 +1,15 @@
 import { assert } from '../../runtime/assert.js';
 import { isChildRunId, unreadSignalReason, type UnreadSignal } from '../../scheduler/durable/index.js';
-import { whyNotKept } from '../../scheduler/model/index.js';
+import { remainingEffectsNote, unreadSignalsNote, whyNotKept } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
-import type { Stopped } from '../../service/journal/records.js';
+import { labelOf, type Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
 import type { LastRead, Outcome } from './port.js';
-import { droppedWorkReason, failureReason, irreversibleNote, limitReason, staleFailureReason } from './reasons.js';
+import { droppedWorkReason, failureReason, limitReason, staleFailureReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
+import type { Waits } from './waits.js';
 
 /**
  * The decision to stop a run. `isMistake` marks an error in the function's code, such as a step that it never awaited,
@@ -26,7 +27,7 @@ export const STOP_MESSAGES = {
 const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
 
 export interface RunStatus {
-  readonly cancelReason: string | undefined;
+  readonly waits: Pick<Waits, 'cancelReason' | 'dropped'>;
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
@@ -51,10 +52,11 @@ export function stopOf(
   const { end, exceededLimit } = durable;
   const { retried, recordedFailure } = deliveries;
   const { compensations } = status;
+  const { cancelReason } = status.waits;
   // First the reasons to stop whatever the function does, then its mistakes, and last the ways in which it can end.
   if (compensations.isResumed) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
-  if ((end === undefined || compensations.owesUnwanted) && status.cancelReason !== undefined)
-    return { cause: 'cancelled', reason: status.cancelReason };
+  if ((end === undefined || compensations.owesUnwanted) && cancelReason !== undefined)
+    return { cause: 'cancelled', reason: cancelReason };
   if (compensations.hasFailed || (compensations.hasUncompensatedChild && end?.type !== 'threw'))
     return { cause: 'failed', reason: UNWANTED_EFFECT };
   const mistake = durable.mistake(status.open);
@@ -119,7 +121,7 @@ function whyUnstorable(value: unknown): string | undefined {
   return result.ok ? whyNotKept(result.value) : undefined;
 }
 
-/** The read of the inbox that must precede `outcome`: to find a late signal, or to tell a parent of the run's `undo`s. */
+/** The read of the inbox that must precede `outcome`: to find an unread signal, or to tell a parent of the run's `undo`s. */
 export function lastReadOf(
   durable: ReplayedFunction,
   outcome: Outcome,
@@ -127,11 +129,27 @@ export function lastReadOf(
   runId: string,
 ): LastRead | undefined {
   if (outcome.type === 'returned' && isChildRunId(runId) && durable.effects.keepsReversible) return { hasUndo: true };
-  return durable.missedSignals(open).size > 0 ? {} : undefined;
+  return 'reason' in outcome || durable.missedSignals(open).size > 0 ? {} : undefined;
 }
 
-/** How a run ends once it has no work and no compensation left. */
+/**
+ * How a run ends once it has no work and no compensation left. Unless it succeeds, it names the effects that remain, and
+ * the signals that no code will read.
+ */
 export function finalOutcome(
+  durable: ReplayedFunction,
+  stopped: Stopped | undefined,
+  status: RunStatus,
+  runId: string,
+): Outcome {
+  const outcome = bareOutcome(durable, stopped, status, runId);
+  if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
+  const remaining = durable.effects.remainingSince(status.compensations.firstTurn);
+  const note = remainingEffectsNote(remaining.map(labelOf)) + unreadSignalsNote(status.waits.dropped);
+  return note === '' ? outcome : { ...outcome, note };
+}
+
+function bareOutcome(
   durable: ReplayedFunction,
   stopped: Stopped | undefined,
   { compensations, unread }: RunStatus,
@@ -139,10 +157,6 @@ export function finalOutcome(
 ): Outcome {
   const { cause = 'finished', reason = '' } = stopped ?? {};
   const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
-  // The function has not chosen to stop here, so it may have shipped the order that the run has just refunded.
-  const kept = cause === 'cancelled' ? durable.effects.lastIrreversible : undefined;
-  const isSplit = kept?.previousEffect?.compensation !== undefined;
-  if (isSplit) return { type: 'cancelled', reason: `${reason}; ${irreversibleNote(kept)}`, ...(undo && { undo }) };
   // A parent assumes that a failed child has compensated its steps, unless the child says otherwise.
   if (stopped?.keepsEffects && compensations.owesAny && !hasFailed && isChildRunId(runId))
     return { type: 'failed', reason, undo: { state: 'UNDO_FAILED', reason: 'a retry compensates all its steps' } };

@@ -1,7 +1,7 @@
 import { required } from '../../runtime/assert.js';
 import { getOrInsert } from '../../runtime/collections/lists.js';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import { isPlainSignal, type InboxMessage } from '../../scheduler/durable/index.js';
+import { isPlainSignal, isRepeatableSignal, type InboxMessage } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 
 type MessageOf<Kind> = InboxMessage & { readonly body: { readonly kind: Kind } };
@@ -42,6 +42,7 @@ export class Waits {
   readonly #abandoned = new Set<Operation>();
   /** The sleeps, `waitFor` calls and children that `takeReady` has returned, until their outcomes are applied. */
   readonly #ending = new Set<Operation>();
+  #cancelSequence = 0;
   #nextTimerNumber = 0;
 
   get operations(): Iterable<Operation> {
@@ -90,6 +91,14 @@ export class Waits {
     return undefined;
   }
 
+  /** The names of the signals that are lost if the run ends now. A repeatable one starts the next run, unless it is cancelled. */
+  get dropped(): string[] {
+    const names = new Set<string>();
+    for (const { id, sequence, body } of this.#messages)
+      if (body.kind === 'signal' && (!isRepeatableSignal(id) || sequence < this.#cancelSequence)) names.add(body.name);
+    return [...names];
+  }
+
   /** Whether a sleep or a `waitFor` can end now, or is ending. It need not have started. */
   isDue(operation: Operation, nowMs: number): boolean {
     const { request, started } = operation;
@@ -111,8 +120,9 @@ export class Waits {
     if (this.#receivedIds.has(message.id)) return;
     this.#receivedIds.add(message.id);
     this.seen = Math.max(this.seen, message.sequence);
-    if (message.body.kind === 'cancel') this.cancelReason ??= message.body.reason;
-    else this.#messages.add(message as SignalMessage | ChildMessage);
+    if (message.body.kind !== 'cancel') return void this.#messages.add(message as SignalMessage | ChildMessage);
+    this.cancelReason ??= message.body.reason;
+    this.#cancelSequence = message.sequence;
   }
 
   add(operation: Operation, untilMs: number | undefined): void {

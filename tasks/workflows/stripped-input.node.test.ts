@@ -33,7 +33,12 @@ test.each(['SUCCEEDED', 'FAILED', 'CANCELLED'])('a workflow that ends as %s', as
   };
   const flow = scheduler
     .workflow(state, { schema })
-    .step('a', [], () => 1, state === 'FAILED' ? { undo: () => undefined } : {})
+    .step(
+      'a',
+      [],
+      () => 1,
+      state === 'FAILED' ? { undo: () => Promise.reject(new Error('down')), retry: { maxAttempts: 1 } } : {},
+    )
     .step('b', ['a'], second, { retry: { maxAttempts: 1 } })
     .step('c', ['b'], () => 3);
   const input = { id: 'order-17', at: new Date(0), password, card: { expires: new Date(1) } };

@@ -74,7 +74,7 @@ test('a step is compensated with its own result if a later step fails', async ()
     .step('pay', ['flight'], () => Promise.reject(new Error('no money')), { retry: { maxAttempts: 1 } });
   await scheduler.start();
   const run = await trip.submit({ to: 'Wien' });
-  await expect(run.result()).rejects.toThrow('step pay: no money; the completed steps were compensated');
+  await expect(run.result()).rejects.toThrow('step pay: no money; the steps with an undo were compensated');
   expect(undone).toEqual(['12A to Wien, not Wien']);
 });
 
@@ -90,7 +90,7 @@ test('a compensation has its own retry options if they are set', async () => {
     .step('book', ['pay'], () => Promise.reject(new Error('sold out')), { retry });
   await scheduler.start();
   await expect((await trip.submit(null)).result()).rejects.toThrow(
-    'step book: sold out; the completed steps were compensated',
+    'step book: sold out; the steps with an undo were compensated',
   );
   expect(refunds).toBe(3);
   expect(() => trip.step('mail', [], () => 1, { undoOptions: { retry } })).toThrow(
@@ -111,7 +111,7 @@ test('a compensation inherits unset options from its step, except heartbeatMs', 
     .step('pay', [], () => 1, { retry, heartbeatMs: 1_000, undo: refund, undoOptions })
     .step('book', ['pay'], () => Promise.reject(new Error('sold out')), { retry: { maxAttempts: 1 } });
   await scheduler.start();
-  await expect((await trip.submit(null)).result()).rejects.toThrow('the completed steps were compensated');
+  await expect((await trip.submit(null)).result()).rejects.toThrow('the steps with an undo were compensated');
   expect(refunds).toBe(7);
 });
 

@@ -338,7 +338,7 @@ describe.each([
     const first = await order.submit(null, { key: 'k' });
     await scheduler.advance('1s');
     await order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
-    await expect(first.result()).rejects.toThrow('which came from submitWithSignal');
+    await expect(first.result()).rejects.toThrow('which went to a waitFor that had lost a race');
     expect([await (await first.retry()).result(), calls]).toEqual(['ship 1', ['ship 1']]);
   });
 });

@@ -155,6 +155,27 @@ describe('a run that does not succeed', () => {
     ]);
   });
 
+  test.each(['durable', 'workflow'])(
+    'is stripped if its compensation fails, which can be resumed: %s',
+    async (kind) => {
+      const [{ scheduler }, undone] = [await startedScheduler(), [] as unknown[]];
+      const undo = (input: unknown) => undone.push(input) < 2 && fail('down');
+      const options = { schema, retry: once };
+      const charge = () => fail('lost');
+      const pay =
+        kind === 'durable'
+          ? scheduler.durable('pay', (input, run) => run.step('charge', charge, { undo: () => undo(input) }), options)
+          : scheduler.workflow('pay', { schema }).step('charge', [], charge, { undo, retry: once });
+      // The producer has no schema.
+      const producer = kind === 'durable' ? scheduler.task('pay') : Object.assign(pay, { schema: undefined });
+      const run = await producer.submit({ order: 1, password } as never);
+      await expect(run.result()).rejects.toThrow('down');
+      expect(await storedInputs(scheduler)).not.toContain(password);
+      await expect((await run.retry()).result()).rejects.toThrow('failed');
+      expect(undone).toEqual([{ order: 1 }, { order: 1 }]);
+    },
+  );
+
   test.each([{}, { input: { order: 1, password } }])('keeps its key and its output in retry(%o)', async (options) => {
     const { scheduler } = await startedScheduler();
     const seen: unknown[] = [];

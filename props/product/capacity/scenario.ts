@@ -17,7 +17,7 @@ const RUN_BYTES = 3 * VALUE_BYTES;
 const EXPECTED_ERRORS: Readonly<Record<string, RegExp>> = {
   oversized: /can never fit/,
   compensations: /cancelled/i,
-  sagas: /steps were compensated/,
+  sagas: /undo were compensated/,
 };
 
 function programOf(name: string): Program {

@@ -14,7 +14,14 @@ import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
-import { LONG_SIGNAL, messageIdOf, putMessage, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../store/inbox.js';
+import {
+  closeInbox,
+  LONG_SIGNAL,
+  messageIdOf,
+  putMessage,
+  REPEATABLE_SIGNAL,
+  REQUIRED_SIGNAL,
+} from '../../store/inbox.js';
 import { inboxKey, openKey, signalDedupeKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
@@ -39,6 +46,8 @@ const TINY_BYTES = 512;
 
 const NO_ROOM =
   "the cluster's store is full and accepts no large signals: retry when some runs have finished, or send a reference to the data";
+
+const CLOSED = 'the run has failed or was cancelled, and is being compensated';
 
 type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'isContinued' | 'signal' | 'submission'>;
 
@@ -233,11 +242,13 @@ function mayUseReserve({ store }: ApiState, line: SignalLine, request: SignalCon
 }
 
 /** Responds and returns true if the signal cannot be added to the inbox now. */
-function refuseIfNoRoom(context: ApiContext, state: ApiState, line: SignalLine, request: SignalContinuation): boolean {
+function refuseIfNeeded(context: ApiContext, state: ApiState, line: SignalLine, request: SignalContinuation): boolean {
   const { executionId, signal, reserveHolders } = request;
   const usesReserve = mayUseReserve(state, line, request);
   const why = whyNoRoom(state, line, signal);
-  if (reserveHolders !== undefined && !usesReserve) reject(context, request, NO_ROOM);
+  if (line.isClosed && !isRepeatable(request))
+    respond(context, request, { type: 'not-signalled', executionId, code: 'ended', reason: CLOSED });
+  else if (reserveHolders !== undefined && !usesReserve) reject(context, request, NO_ROOM);
   else if (why !== undefined) {
     const reason = `the run has ${why}; retry when it has received some`;
     respond(context, request, { type: 'not-signalled', executionId, code: 'inbox-full', reason });
@@ -251,13 +262,13 @@ function refuseIfNoRoom(context: ApiContext, state: ApiState, line: SignalLine, 
 
 function writeGroup(context: ApiContext, state: ApiState, executionId: string): void {
   const line = state.signalLines.get(executionId)!;
-  const { waiting, count, revision, isDurable } = line;
-  while (waiting[0] !== undefined && refuseIfNoRoom(context, state, line, waiting[0])) waiting.shift();
+  const { waiting, count, revision, isDurable, isClosed, createdMs } = line;
+  while (waiting[0] !== undefined && refuseIfNeeded(context, state, line, waiting[0])) waiting.shift();
   if (waiting.length === 0) return void state.signalLines.delete(executionId);
   const room = DURABLE_LIMITS.bufferedMessages - count;
   const atMs = clusterMs(context, state);
   const receipts: string[] = [];
-  const then = [putSignalRecord(executionId, isDurable, atMs)];
+  const then = [isClosed ? closeInbox({ executionId, createdMs }) : putSignalRecord(executionId, isDurable, atMs)];
   let bytes = 0;
   let size = 0;
   for (const [index, request] of waiting.slice(0, Math.min(room, batchLimit(context, GROUP_MAX))).entries()) {
@@ -277,7 +288,11 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
   }
   const open = openKey(executionId);
   const isCounted: Compare = { key: signalKey(executionId, ''), target: 'mod', operator: '<', operand: revision + 1 };
-  const reads = [open, ...receipts].map((key): Operation => ({ kind: 'get', key, keysOnly: key === open }));
+  const reads = [open, isCounted.key, ...receipts].map((key): Operation => ({
+    kind: 'get',
+    key,
+    keysOnly: key === open,
+  }));
   const transaction = {
     compare: [isPresent(open), isCounted, ...receipts.map(isAbsent)],
     then: [...then, ...countInbox(executionId)],
@@ -303,6 +318,7 @@ export function settleGroup(
     const { kind, results, revision } = settled;
     Object.assign(line, { ...countsIn(results.slice(-2)), revision });
     const found = kind === 'lost' ? results.slice(1, -2).flatMap((result) => foundIn(result) ?? []) : [];
+    line.isClosed ||= found.some((entry) => expiringKeyIn(entry)?.closedRunMs === line.createdMs);
     const again: SignalContinuation[] = [];
     for (const request of group) {
       const receipt = found.find(({ key }) => receiptsOf(request).includes(key));

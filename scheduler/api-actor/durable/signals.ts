@@ -31,7 +31,7 @@ import { keysAreFull } from '../../retention/key-space.js';
 import { expiringKeyIn } from '../../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
-import { expiringKey, KEYS, successorKey } from '../../store/keys.js';
+import { expiringKey, KEYS, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import { confirm, countInbox, countsIn, addsLongKey, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
@@ -127,6 +127,7 @@ function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinu
     ...keysToRead(request).map((key): Operation => ({ kind: 'get', key })),
     { kind: 'get', key: expiringKey(submission?.execution.executionId ?? executionId) },
     { kind: 'get', key: successorKey(executionId) },
+    { kind: 'get', key: signalKey(executionId, '') },
     ...countInbox(executionId),
     ...lookupOperations(executionId, place),
   ];
@@ -148,8 +149,8 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   const results = settled.results.slice(entries.length);
   const [requestReceipt, anyNameReceipt, keyReceipt, keysFull] = entries;
   const [ofRequest, ofKey] = [requestReceipt, anyNameReceipt ?? keyReceipt].map(expiringKeyIn);
-  const [holder, successor] = results.slice(0, 2).map((result) => expiringKeyIn(foundIn(result)));
-  const { open, done, execution: run, movedTo } = findRun(results.slice(4));
+  const [holder, successor, signalRecord] = results.slice(0, 3).map((result) => expiringKeyIn(foundIn(result)));
+  const { open, done, execution: run, movedTo } = findRun(results.slice(5));
   const receipt = ofRequest ?? (open && ofKey);
   if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
   if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
@@ -159,7 +160,14 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     const addressed: SignalContinuation = run.continued === undefined ? request : { ...request, isContinued: true };
     if (keysFull !== undefined && addsLongKey(addressed))
       return refuse(context, submission ?? request, keysAreFull(keysFull));
-    return storeSignal(context, state, addressed, { isDurable, ancestors, ...countsIn(results.slice(2, 4)), revision });
+    const inbox = { createdMs: run.createdMs, isClosed: signalRecord?.closedRunMs === run.createdMs };
+    return storeSignal(context, state, addressed, {
+      isDurable,
+      ancestors,
+      ...inbox,
+      ...countsIn(results.slice(3, 5)),
+      revision,
+    });
   }
   const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
   const own = submission?.execution;

@@ -75,7 +75,7 @@ export const journalCallType = t.variants({
   },
   /**
    * Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`.
-   * With `isLast`, a success counts only if no message comes after this read. Otherwise the run starts again.
+   * With `isLast`, the run's end counts only if no message comes after this read. Otherwise the run starts again.
    * `hasUndo` says that the run has steps with an `undo`, which its parent learns if it succeeds.
    */
   inbox: { ...callFields, after: t.int, wait: t.bool, isLast: t.optional(t.bool), hasUndo: t.optional(t.bool) },
@@ -98,6 +98,8 @@ export const journalCallType = t.variants({
         }),
       ),
     ),
+    /** The run is certain not to succeed, so it rejects signals from now on. */
+    closesInbox: t.optional(t.bool),
     /** The children to cancel. Each still sends its `child-ended` message. */
     cancel: t.optional(t.array(t.object({ step: t.string, taskId: t.string }))),
   },

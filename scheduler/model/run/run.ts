@@ -7,7 +7,7 @@ import { DEFAULT_LEASE_MS } from '../fields.js';
 import { isRemoteWorker } from '../worker-messages.js';
 import { isSnoozing } from './snooze.js';
 import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
-import { openRunsOf, shortened, type StepRun } from '../workflow/steps.js';
+import { isDone, openRunsOf, shortened, type StepRun } from '../workflow/steps.js';
 import { hasUndo, stepsIn, withoutFields } from '../workflow/sub-workflows.js';
 import { forbidsOverlap } from '../task.js';
 import { isAnyToUndo } from '../workflow/tree.js';
@@ -182,21 +182,21 @@ export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detai
   return isLeft || mustWait ? { ...run, undo: { state: 'UNDOING', outcome, detail } } : undefined;
 }
 
-function mayHaveHadEffect({ state, isUncertain }: StepRun): boolean {
-  return state === 'RUNNING' || state === 'SUCCEEDED' || isUncertain === true;
+function mayHaveHadEffect(step: StepRun): boolean {
+  return step.state === 'RUNNING' || isDone(step);
 }
 
 /**
  * Ends a run once its compensations have finished. The run keeps the outcome that caused them. `problem` is set if a
- * compensation failed. Even a cancelled run then fails, because somebody must reverse its effects.
+ * compensation failed. Even a cancelled run then fails, because somebody must reverse its effects. `note` ends the reason.
  */
-export function undone(run: RunRecord, atMs: number, problem: string | undefined): RunRecord {
+export function undone(run: RunRecord, atMs: number, problem: string | undefined, note: string): RunRecord {
   const { undo, ...rest } = run;
   assert(undo !== undefined, `${run.executionId} is not being compensated`);
   const runState = undo.outcome === 'cancelled' ? 'CANCELLED' : 'FAILED';
   if (!stepsIn(run.task).some(hasUndo)) return ended(rest, runState, undo.outcome, atMs, undo.detail);
   const state = problem === undefined ? 'UNDONE' : 'UNDO_FAILED';
-  const detail = `${undo.detail}; ${problem ?? 'the completed steps were compensated'}`;
+  const detail = `${undo.detail}; ${problem ?? 'the steps with an undo were compensated'}${note}`;
   const after: RunRecord = { ...run, undo: { ...undo, state } };
   return ended(after, problem === undefined ? runState : 'FAILED', undo.outcome, atMs, detail);
 }
@@ -219,8 +219,7 @@ function ended(run: RunRecord, state: RunState, outcome: AttemptOutcome, endedMs
   const { strippedFields: _ofEarlierAttempt, ...rest } = after;
   // A worker that reports an outcome also reports what its own schema strips, and that schema may be newer.
   const isReported = run.steps === undefined && outcome !== 'lost' && outcome !== 'cancelled';
-  // The retry of a failed compensation cannot be given an input, so it needs the whole one.
-  return isReported || run.undo?.state === 'UNDO_FAILED' ? rest : withoutStrippedFields(after);
+  return isReported ? rest : withoutStrippedFields(after);
 }
 
 function withoutStrippedFields(run: RunRecord): RunRecord {
@@ -280,5 +279,28 @@ export function lastOutcome(after: RunRecord): AttemptOutcome {
   return last.outcome;
 }
 
-/** Ends the reason of a cancelled run that has compensated a step, but could not compensate a later one. */
-export const EFFECT_REMAINS = 'has no undo, so any effect of it remains';
+/* The notes that end the reason of an unsuccessful run, and list what somebody may have to settle by hand. */
+
+const NAMED_MAX = 10;
+const NO_UNDO = 'no undo, so any effect of';
+const NOT_READ = '; it has not read ';
+
+/** @param labels The steps without an `undo` that followed a compensated step, such as `step ship`. */
+export function remainingEffectsNote(labels: readonly string[]): string {
+  if (labels.length === 0) return '';
+  const [verb, pronoun] = labels.length === 1 ? ['has', 'it'] : ['have', 'them'];
+  return `; ${listOf(labels)} ${verb} ${NO_UNDO} ${pronoun} remains`;
+}
+
+export function unreadSignalsNote(names: readonly string[]): string {
+  return names.length === 0 ? '' : NOT_READ + listOf(names.map((name) => `signal ${JSON.stringify(name)}`));
+}
+
+export function hasLooseEnds(reason: string): boolean {
+  return reason.includes(NO_UNDO) || reason.includes(NOT_READ);
+}
+
+function listOf(labels: readonly string[]): string {
+  const named = labels.slice(0, NAMED_MAX).join(', ');
+  return labels.length > NAMED_MAX ? `${named} and ${labels.length - NAMED_MAX} more` : named;
+}

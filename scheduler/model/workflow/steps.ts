@@ -112,13 +112,25 @@ export function isOpen({ state }: StepEnd): boolean {
   return state === 'PENDING' || state === 'RUNNING';
 }
 
+/** Whether a step has succeeded, or its outcome is unknown. It then needs its compensation. */
+export function isDone({ state, isUncertain }: StepEnd): boolean {
+  return state === 'SUCCEEDED' || isUncertain === true;
+}
+
 export function hasFailed({ state }: Pick<StepEnd, 'state'>): boolean {
   return state === 'FAILED' || state === 'CANCELLED';
 }
 
+/** The branches that have failed. Those that have only stopped early count if there are no others. */
+export function failuresAmong<B extends Branch>(branches: readonly B[]): readonly B[] {
+  const failed = branches.filter(hasFailed);
+  const causes = failed.filter(({ reason }) => !reason.endsWith(ENDED_BEFORE));
+  return causes.length > 0 ? causes : failed;
+}
+
 /** Describes the failed steps, if any. One failed step fails the workflow, regardless of later steps. */
 export function findFailure(steps: readonly StepRun[]): string | undefined {
-  const [first, ...others] = steps.filter(hasFailed);
+  const [first, ...others] = failuresAmong(steps);
   if (first === undefined) return undefined;
   return `step ${first.id}: ${first.reason}${others.length === 0 ? '' : `, and ${others.length} more`}`;
 }

@@ -51,3 +51,13 @@ export function isAnyToUndo(
     );
   });
 }
+
+/** All steps that depend on the given step, directly or indirectly. */
+export function laterThan(id: string, definitions: readonly Step[]): readonly Step[] {
+  const later = new Set([id]);
+  for (let size = 0; size < later.size;) {
+    size = later.size;
+    for (const step of definitions) if (step.after.some((earlier) => later.has(earlier))) later.add(step.id);
+  }
+  return definitions.filter((step) => step.id !== id && later.has(step.id));
+}

@@ -88,7 +88,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     let report = always;
     if (mayBeSignalled) report = unlessSignalIsRequired(after.executionId, always);
     else if (mayBeCancelled) report = unlessCancelled(after.executionId, always);
-    if (after.state === 'SUCCEEDED' && attempt.finalSequence !== undefined)
+    if (isTerminal(after.state) && attempt.finalSequence !== undefined)
       report = unlessMessageCame(after.executionId, attempt.finalSequence, report);
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
     if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
@@ -130,7 +130,7 @@ export function reportSettled(context: RunnerContext, state: RunnerState, id: At
     if (after.state === 'SUCCEEDED' && hasRequiredSignal(id.executionId, outcome.results))
       refused.after = withUnreadSignal(execution, after, context.random('retry-jitter'));
     // Only the function knows whether the new message matters, so it is replayed.
-    else if (after.state === 'SUCCEEDED' && hasMessage(id.executionId, outcome.results))
+    else if (refused.finalSequence !== undefined && hasMessage(id.executionId, outcome.results.slice(-1)))
       refused.after = requeued(execution, after.finishedMs);
     else if (after.state === 'FAILED' && hasCancellation(id.executionId, outcome.results))
       refused.after = withCancellation(after);

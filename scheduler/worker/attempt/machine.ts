@@ -343,8 +343,6 @@ function optionsForWorker({ clusterVersion }: BaseWorkerState, { task }: RunReco
 /** Replaces the input of a run that has ended. An open run, and a step for its workflow, note the stripped fields. */
 function withStrippedInput(after: RunRecord, { execution, strippedInput }: Attempt, assigns: boolean): RunRecord {
   if (strippedInput === undefined || formOf(strippedInput.types) !== undefined) return after;
-  // The retry of a failed compensation cannot be given an input, so it needs the whole one.
-  if (after.undo?.state === 'UNDO_FAILED') return after;
   const input = after.state === 'SUCCEEDED' ? withoutPlaceholders(strippedInput) : strippedInput;
   if (validateInput({ ...after.task, executor: functionCall('task', input) }) !== undefined) return after;
   if (!isTerminal(after.state))

@@ -8,14 +8,22 @@ import { withinLength } from '../../store/workflow-events.js';
 import { bytesOfElements } from '../record-space.js';
 import type { Scope } from '../scope.js';
 import { runOfStep, type Turn } from '../turn.js';
-import { ENDED_BEFORE, hasFailed, isOpen, WAITING, type ElementRun, type StepRun } from '../../model/workflow/steps.js';
+import {
+  ENDED_BEFORE,
+  failuresAmong,
+  hasFailed,
+  isOpen,
+  WAITING,
+  type ElementRun,
+  type StepRun,
+} from '../../model/workflow/steps.js';
 import { startSubRun, moveSubRun } from '../sub-runs.js';
 import { listOfResults } from '../../model/values/value-types.js';
 
 /*
  * Fan-out: a step that runs once per list element, per shard or per worker, with limited concurrency. It succeeds when
  * all its elements have succeeded. Once a list element has failed permanently, no other element starts. Shards and
- * workers all run regardless of failures.
+ * workers all run regardless of failures, except in a saga.
  */
 
 /**
@@ -59,7 +67,7 @@ export function moveElements(turn: Turn, scope: Scope, definition: Step, step: S
   const endsAll = (element: ElementRun): boolean => forEach !== undefined && hasFailed(element);
   const elements = withWorkers(turn, scope, definition, step.elements ?? []).map(moveOn);
   let running = elements.filter(({ state }) => state === 'RUNNING').length;
-  let isBroken = scope.isStopping || elements.some(endsAll);
+  let isBroken = scope.isStopping || scope.isDoomed || elements.some(endsAll);
   for (const [index, element] of elements.entries()) {
     if (isBroken || turn.started.isFull || running >= atOnce) break;
     if (element.state !== 'PENDING') continue;
@@ -107,9 +115,10 @@ function endElements({ room }: Turn, scope: Scope, definition: Step, step: StepR
   const { elements: last = [], ...bare } = step;
   const elements = last.map((element): ElementRun => (isOpen(element) ? { ...element, state: 'UNREACHED' } : element));
   const unfinished = { ...bare, elements };
-  const broken = elements.findIndex(hasFailed);
-  if (broken >= 0) {
-    const reason = `${nameOfElement(definition, elements, broken)}: ${elements[broken]?.reason ?? ''}`;
+  const [failure] = failuresAmong(elements);
+  if (failure !== undefined) {
+    const broken = elements.indexOf(failure);
+    const reason = `${nameOfElement(definition, elements, broken)}: ${failure.reason}`;
     const executionId = definition.executor.kind === 'workflow' ? '' : stepRunId(scope.id, String(broken + 1));
     return { ...unfinished, state: 'FAILED', reason, executionId };
   }

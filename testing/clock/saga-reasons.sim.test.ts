@@ -1,0 +1,158 @@
+import { describe, expect, test } from 'vitest';
+import { PermanentFailure, type DurableContext, type Run } from '../../tasks/index.js';
+import { delay, fail } from '../durable/trial.fixture.js';
+import { startedScheduler } from './test-scheduler.fixture.js';
+
+async function startedShop() {
+  const [{ scheduler }, ledger] = [await startedScheduler(), [] as string[]];
+  const act =
+    (name: string, ms = 0) =>
+    () =>
+      delay(ms).then(() => void ledger.push(name));
+  const charged = () => scheduler.workflow('order').step('charge', [], act('charge'), { undo: act('refund') });
+  return { scheduler, ledger, act, charged };
+}
+
+const reasonOf = (run: Run<unknown>): Promise<string> => run.result().then(() => 'succeeded', String);
+const lose = () => fail('no response');
+const decline = () => Promise.reject(new PermanentFailure('declined'));
+
+describe.each(['fails', 'is cancelled'])('a run that %s names the effects that remain', (end) => {
+  test('in a workflow', async () => {
+    const { scheduler, act, charged } = await startedShop();
+    const parcel = scheduler
+      .workflow('parcel')
+      .step('label', [], act('label'), { undo: act('void') })
+      .step('ship', ['label'], act('ship'));
+    const order = charged().step('look', [], act('look')).workflow('parcel', ['charge'], parcel);
+    const run = await order.step('mail', ['parcel'], lose).step('stats', ['mail'], act('stats')).submit(null);
+    if (end !== 'fails') await scheduler.advance(500).then(() => run.cancel());
+    expect(await reasonOf(run)).toMatch(
+      /; the steps with an undo were compensated; step parcel\+ship, step mail have no undo, so any effect of them remains$/,
+    );
+  });
+
+  test('in a durable function, however long its error is', async () => {
+    const { scheduler, act } = await startedShop();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('look', act('look'));
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      await run.step('ship', act('ship'));
+      await run.step('coupon', decline).catch(String);
+      await run.step('mail', () => fail('down '.repeat(100)));
+    });
+    const run = await order.submit(null);
+    if (end !== 'fails') await scheduler.advance(500).then(() => run.cancel());
+    expect(await reasonOf(run)).toMatch(/; step "ship", step "mail" have no undo, so any effect of them remains$/);
+  });
+});
+
+test('a cancelled run names a child whose steps only the undo of its call could reverse', async () => {
+  const { scheduler, act } = await startedShop();
+  const pay = scheduler.durable('pay', (_input: null, run) => run.step('charge', act('charge'), { undo: act('undo') }));
+  const order = scheduler.durable('order', (_input: null, run) =>
+    run.call('pay', pay, null).then(() => run.waitFor('go')),
+  );
+  const run = await order.submit(null);
+  await scheduler.advance(1_000).then(() => run.cancel());
+  expect(await reasonOf(run)).toContain('call "pay" has no undo');
+});
+
+describe('a workflow with a failed step', () => {
+  test('starts only its handlers if it has a compensation', async () => {
+    const { scheduler, ledger, act, charged } = await startedShop();
+    const twoSteps = (name: string) =>
+      scheduler
+        .workflow(name)
+        .step('first', [], act(`${name} 1`, 3_000))
+        .step('second', ['first'], act(`${name} 2`));
+    const receipt = scheduler.workflow('receipt').step('send', [], decline).step('file', [], act('file', 9_000));
+    const run = await charged()
+      .workflow('pack', ['charge'], twoSteps('pack'))
+      .step('items', [], () => [1, 2])
+      .each('pick', 'items', act('pick', 2_000), { concurrency: 1 })
+      .step('reserve', [], act('reserve', 1_000))
+      .step('ship', ['charge', 'reserve'], act('ship'))
+      .workflow('receipt', ['charge'], receipt)
+      .onFailure('alert', ['receipt'], act('alert'))
+      .step('page', ['alert'], act('page'))
+      .submit(null);
+    expect(await reasonOf(run)).toContain('failed: step receipt: step send: declined; ');
+    expect(ledger).toEqual(['charge', 'reserve', 'pick', 'pack 1', 'file', 'alert', 'page', 'refund']);
+  });
+
+  test('goes on with its other steps if it has none', async () => {
+    const { scheduler, ledger, act } = await startedShop();
+    const report = scheduler.workflow('report').step('a', [], decline).step('b', [], act('b', 1_000));
+    await reasonOf(await report.step('c', ['b'], act('c')).submit(null));
+    expect(ledger).toEqual(['b', 'c']);
+  });
+});
+
+describe('a signal', () => {
+  async function startedOrder(body: (run: DurableContext) => Promise<unknown>, dedupeWhileOpen = false) {
+    const { scheduler } = await startedShop();
+    const order = scheduler.durable('order', (_input: null, run) => body(run), { dedupeWhileOpen });
+    return { scheduler, order, run: await order.submit(null, { key: 'o1' }) };
+  }
+  const reserved = async (run: DurableContext) => {
+    await run.step('reserve', () => 1, { undo: () => delay(5_000) });
+    await run.sleep('pack', { ms: 9_000 });
+    return (await run.waitFor('paid', { timeoutMs: 0 })) ?? fail('not paid');
+  };
+
+  test.each([
+    ['paid', 'without reading a signal, "paid"'],
+    ['declined', 'succeeded'],
+  ])('%s that follows the winner of its race', async (name, reason) => {
+    const { scheduler, run } = await startedOrder(async (context) => {
+      for (let isOver = false; !isOver;)
+        isOver = await Promise.race(['paid', 'note', 'declined'].map((one) => context.waitFor<boolean>(one)));
+      await context.step('release', () => delay(5_000));
+    });
+    await run.signal('note', false);
+    await run.signal('declined', true);
+    await scheduler.advance(1_000).then(() => run.signal(name, true));
+    expect(await reasonOf(run)).toContain(reason);
+  });
+
+  test.each(['fails', 'is cancelled'])('is named or rejected by a run that %s', async (end) => {
+    const { scheduler, order, run } = await startedOrder(reserved);
+    await run.signal('coupon', 1, { key: 'e1' });
+    await scheduler.advance(end === 'fails' ? 9_000 : 1_000);
+    if (end !== 'fails') await run.cancel();
+    await scheduler.advance(1_000);
+    await expect(run.signal('paid', true)).rejects.toThrow('is being compensated');
+    const signal = { name: 'paid', payload: true };
+    await expect(order.submitWithSignal(null, signal, { key: 'o1' })).rejects.toThrow('is being compensated');
+    await run.signal('coupon', 1, { key: 'e1' });
+    expect(await reasonOf(run)).toMatch(/; it has not read signal "coupon"$/);
+  });
+
+  test('is named by a run that fails without a compensation', async () => {
+    const { scheduler, run } = await startedOrder((context) => context.step('ship', () => delay(5_000).then(decline)));
+    await scheduler.advance(1_000).then(() => run.signal('paid', true));
+    expect(await reasonOf(run)).toMatch(/declined; it has not read signal "paid"$/);
+  });
+
+  test.each([
+    ['wins its race', (run: DurableContext) => run.waitFor('paid')],
+    ['follows its deadline', (run: DurableContext) => run.sleep('slow', { ms: 500 })],
+  ])('that %s fails the run that compensates a charge', async (how, rival) => {
+    const { scheduler, run } = await startedOrder(async (context) => {
+      await Promise.race([context.step('charge', () => delay(9_000), { undo: () => undefined }), rival(context)]);
+      if (how !== 'wins its race') await context.waitFor('paid');
+    });
+    await scheduler.advance(1_000).then(() => run.signal('paid', true));
+    expect(await reasonOf(run)).toContain('waitFor "paid" took a signal that may be about step "charge"');
+  });
+
+  test('that can start the next run is neither named nor rejected', async () => {
+    const { scheduler, order, run } = await startedOrder(reserved, true);
+    await scheduler.advance(10_000);
+    await order.submitWithSignal(null, { name: 'paid', payload: 'late' }, { key: 'o1' });
+    expect(await reasonOf(run)).toMatch(/not paid$/);
+    await scheduler.advance(1_000);
+    expect(await (await order.submit(null, { key: 'o1' })).result()).toBe('late');
+  });
+});
