@@ -20,7 +20,7 @@ const FILES = {
     export class Probe { start() { setTimeout(() => this.check(), 50).unref(); } check() { verify(); } }`,
 };
 
-async function outcomeOf(client: string, servers: ServersDefinition['servers'] = { api: './api.cjs' }, seeds = 1) {
+async function findingsOf(client: string, servers: ServersDefinition['servers'] = { api: './api.cjs' }, seeds = 1) {
   const folder = writeProject({
     ...FILES,
     'client.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { expect, test } from 'vitest';
@@ -35,6 +35,11 @@ async function outcomeOf(client: string, servers: ServersDefinition['servers'] =
   const scenario = serversScenario(place, { servers, faults: 'none', client() {} });
   const { failure, findings = [], warnings = [] } = await explore(scenario, { seeds });
   const failed = findings.filter(({ isFailure }) => isFailure).map(({ name }) => name);
+  return { failure, failed, warnings };
+}
+
+async function outcomeOf(client: string, servers?: ServersDefinition['servers'], seeds?: number) {
+  const { failure, failed, warnings } = await findingsOf(client, servers, seeds);
   expect(failed.join()).toMatch(
     warnings.some((text) => WARNING.test(text)) ? /^(client\.test\.mjs|helpers\.ts):\d/ : /^$/,
   );
@@ -112,4 +117,9 @@ test.skipIf(!hasDatabases).each([
   [`await (await import('postgres')).default('postgres://postgres@db').listen('a', () => check())`, postgres],
 ])('a client is warned about the idle subscription in %s', async (client, database) => {
   expect(await outcomeOf(client, { db: database() })).toMatch(WARNING);
+});
+
+test('a client that sends nothing and runs none of its assertions fails', async () => {
+  expect((await findingsOf('for (const each of []) expect(each).toBe(1)')).failed).toEqual(['client at expect()']);
+  expect((await findingsOf("if (!(await fetch('http://api')).ok) expect(1).toBe(2)")).failed).toEqual([]);
 });

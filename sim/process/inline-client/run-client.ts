@@ -59,7 +59,8 @@ function pass(): void {
 
 try {
   const definition = await loadDefinition<ServersDefinition>();
-  leftover.start();
+  const hasExpect = /\bexpect\(/.test(String(definition.client));
+  leftover.start(hasExpect ? () => loadedAssertions() !== undefined : undefined);
   await definition.client(requests() as AsyncIterable<never>);
   requireWorkloadRead();
   const unawaited = loadedAssertions()?.promises ?? [];

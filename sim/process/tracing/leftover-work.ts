@@ -36,6 +36,10 @@ export class LeftoverWork implements WorkTracker {
   private readonly errors = new Map<string, string>();
   private exit: (() => void) | undefined;
   private returnedUs = Infinity;
+  private startUs = 0;
+  private hasExpected: (() => boolean) | undefined;
+  /** Whether the client's function returned without waiting for anything, and left no work behind. */
+  private wasIdle = false;
   private callbacks = 0;
   /** How many of the callbacks were immediates, which cost little. */
   private immediates = 0;
@@ -64,8 +68,13 @@ export class LeftoverWork implements WorkTracker {
     return this.exit !== undefined;
   }
 
-  /** Called just before the client's function. */
-  start(): void {
+  /**
+   * Called just before the client's function.
+   * @param hasExpected Set if that function contains `expect()`. Returns whether any has run.
+   */
+  start(hasExpected?: () => boolean): void {
+    this.hasExpected = hasExpected;
+    this.startUs = this.process.system.nowUs;
     this.work.callbacks.startClient();
   }
 
@@ -94,6 +103,7 @@ export class LeftoverWork implements WorkTracker {
     const { loop, system } = this.process;
     this.hasReturned = true;
     this.unawaitedRequests = new Set(this.requests.unansweredPlaces());
+    this.wasIdle = loop.referenced === 0 && system.nowUs === this.startUs;
     if (loop.referenced === 0) return exit();
     this.exit = exit;
     this.returnedUs = system.nowUs;
@@ -154,7 +164,9 @@ export class LeftoverWork implements WorkTracker {
   assertingCallbacks(): readonly AssertingCallback[] {
     this.pruneTimers();
     if (!this.hasReturned) return [];
-    return [...this.work.callbacks.list([...new Set(this.timerSources.values())]), ...this.work.assertingAwaits()];
+    const { work, hasExpected, wasIdle } = this;
+    const client = hasExpected === undefined ? [] : [{ place: 'expect()', hasRun: !wasIdle || hasExpected() }];
+    return [...work.callbacks.list([...new Set(this.timerSources.values())]), ...work.assertingAwaits(), ...client];
   }
 
   /**

@@ -164,7 +164,12 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
   test.each([
     ['a lost update', 'order/1', {}, /\+ items \(stock: 2.*\n +- items \(stock: 1[^]*on api-1 .* on api-2/],
     ['a row with the wrong parent', 'latestParent/1', {}, /Race on lines, orders/],
-    ['a stale cache', 'cachedStock restock', { env, replicas: 1 }, /^1 failure[^]*\+ stock \(value: 3/],
+    [
+      'a stale cache',
+      'cachedStock restock',
+      { env, replicas: 1 },
+      /^1 failure[^]* and SET stock [^]*\+ stock \(value: 3/,
+    ],
     ['a session that comes back', 'view signOut', { env, replicas: 1, setup: 'signIn' }, /view \+ signOut: no serial/],
     ['a race between jobs', 'enqueue/order/1', queue, /Race on items[^]*waits for the background work of the first/],
     ['a race after the response', 'later/order/1', {}, /Race on items/],

@@ -39,6 +39,7 @@ const LONG_WORD = /[\w-]{24,}/g;
 const SHORT_ID_LENGTH = 8;
 const BACKGROUND_NOTE =
   'In a serial order, the second operation waits for the background work of the first. If that work is slow, the requests need not overlap.';
+const MEMORY_NOTE = "No two statements conflict, so the requests may share state in a server's memory.";
 
 /** The first line of a finding, such as `pay + refund: no serial order leaves this in orders`. */
 export function summaryOf(suspect: Suspect): string {
@@ -83,7 +84,8 @@ export async function describeFinding(
   const suspect = isBetweenJobs ? { ...confirmed, overtaking: undefined } : confirmed;
   const places = placesOf(run, tables, shown);
   const hasBackground = isRace(run.trial) && shown.some((access) => isBackground(access, run));
-  const notes = [...notesOf(suspect), ...overlapNotes(suspect, hasBackground)];
+  const lacksConflict = isRace(run.trial) && places.length === 0 && (kind === 'data' || kind === 'response');
+  const notes = [...notesOf(suspect), ...overlapNotes(suspect, hasBackground), ...(lacksConflict ? [MEMORY_NOTE] : [])];
   const heading = headingOf(suspect);
   const explanation =
     kind === 'error' ? undefined : causeOf(suspect, headline(heading, places), [...notes, ...stored.notes], stored);

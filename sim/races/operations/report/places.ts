@@ -2,7 +2,7 @@
 // they are the SELECT and the other request's UPDATE that followed it. The held statement is not blamed, because the hold only
 // let these two meet.
 import { isBefore, REDIS_DATABASE, startOf, type Access } from '../../access/access.js';
-import { endsTransaction, readsWriteOf, sharedNames } from '../../access/conflicts.js';
+import { changesData, endsTransaction, readsWriteOf, sharedNames } from '../../access/conflicts.js';
 import { isRace, type TrialRun } from '../trials/trial.js';
 import { interruptedAccess, lineOf } from './statements.js';
 
@@ -36,7 +36,14 @@ function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): read
   const [best] = pairs.sort((a, b) => scoreOf(b) - scoreOf(a) || startOf(a.first).order - startOf(b.first).order);
   if (best === undefined) return [];
   const name = best.name === REDIS_DATABASE ? '' : best.name;
-  const places = [best.first, best.second].map((access) => {
+  // A cache entry goes stale through the write that follows the lookup.
+  const fill = statements.find(
+    (access) =>
+      access.work.id === best.first.work.id &&
+      isBefore(startOf(best.second), startOf(access)) &&
+      access.touches.some((touch) => touch.kind === 'key' && touch.name === name && changesData(touch)),
+  );
+  const places = [best.first, best.second, ...(fill === undefined ? [] : [fill])].map((access) => {
     const call = callOf(access);
     return placeOf(`${call === undefined ? verbOf(access) : `${call} on`} ${name}`.trim(), access);
   });

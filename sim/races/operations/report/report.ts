@@ -47,9 +47,9 @@ export function reportLines(result: SearchResult): readonly string[] {
   for (const { text, entries } of gaps.values()) lines.push('', text, `  ${acceptLine(entries)}`);
   for (const [heading, group] of groupBy(findings, ({ cause }) => cause)) lines.push(...groupLines(heading, group));
   if (warnings.size > 0) lines.push('', ...[...warnings].map((warning) => `Warning: ${warning}`));
-  if (result.coverage.size > 0) lines.push('', ...tableLines(result));
   if (findings.length + gaps.size === 0 && ![...result.coverage.keys()].some((name) => name.endsWith(' delayed')))
     lines.push('', 'Add faults: {} to also interrupt each operation and delay its replies.');
+  if (result.coverage.size > 0) lines.push('', ...tableLines(result));
   const example = findings.find(({ kind }) => kind !== 'error');
   if (example && operations.length > example.operations.length) lines.push('', rerunLine(example));
   return lines.map(printable);
