@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { parseSource } from '../../service/parsing/source-text.js';
@@ -8,6 +9,8 @@ import { readDefinitions } from '../task-files/read-definitions.js';
 import { DEFAULT_ROLL_BACK } from '../model/rollout.js';
 import { formatFault } from '../task-files/source.js';
 import { MAIL, Member } from '../api-actor/member.fixture.js';
+import { intercepted } from '../single-node.fixture.js';
+import { KEYS } from '../store/keys.js';
 import { intendedVersion } from './choice.js';
 import { newRolloutStatus, resumed, rolledBackByHand, rolledBackIn, VERSIONS_KEPT, withOutcome } from './status.js';
 
@@ -130,4 +133,23 @@ test('an attempt runs the version that it is recorded with', () => {
   expect(member.node.works).toMatchObject([{ input: { executor: { name: 'mail-v2' } } }]);
   const shown = member.ask('n1/scheduler', { type: 'show', executionId: 'mail=a' } as Message);
   expect(shown).toMatchObject({ execution: { versions: ['v2'] } });
+});
+
+test('an attempt is counted only once its report is stored, because a reclaimed one counts as a crash', () => {
+  let isCutOff = false;
+  const isReport = (message) => message.type === 'txn' && JSON.stringify(message).includes('SUCCEEDED');
+  const member = new Member(
+    1,
+    {},
+    intercepted(raftCoordinator, (message) => isCutOff && isReport(message)),
+  );
+  const versions = [{ name: 'v2', weight: 100, executor: MAIL.executor }];
+  member.send('a', { rollout: { name: MAIL.id, stable: 'v1', versions, rollBack: null } });
+  member.passMs(100, 5);
+  isCutOff = true;
+  member.endOldestWork();
+  expect(member.read(KEYS.rollouts)).toEqual([]);
+  isCutOff = false;
+  member.passMs(10_000, 50);
+  expect(member.read(KEYS.rollouts)).toMatchObject([{ version: 1 }]);
 });

@@ -200,7 +200,7 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
   finish(context: MachineContext<M>, state: S, attempt: A, after: RunRecord): void {
     assert(after.state !== 'RUNNING', 'a report must end the attempt');
     setPhase(state, attempt, 'reporting');
-    if (!isSnoozing(after)) reportOutcome(context, after, context.nowMs() - attempt.startedMs);
+    if (!isSnoozing(after) && after.task.rollout !== undefined) attempt.tookMs = context.nowMs() - attempt.startedMs;
     const stripped = withStrippedInput(after, attempt, state.options.assigns);
     const marked = attempt.hasCompensated === true ? { ...stripped, isKeptLonger: true } : stripped;
     attempt.after = withProgress(withJournalBytes(marked, attempt), attempt.progress);
@@ -230,9 +230,11 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     }
     // A resent write is also rejected if the original was applied and only its response was lost.
     const stored = outcome.kind === 'lost' ? this.source.findRun(outcome.results) : undefined;
-    if (outcome.kind === 'done') context.observe(reportStored(after, token, outcome.revision));
-    else if (stored && isSameEnd(stored.value, after)) context.observe(reportStored(after, token, stored.revision));
+    const written = outcome.kind === 'done' ? outcome : stored && isSameEnd(stored.value, after) ? stored : undefined;
+    if (written !== undefined) context.observe(reportStored(after, token, written.revision));
     else observe(context, { type: 'report-refused', executionId, attempt: number, token });
+    // If the report was refused, the dispatcher may already have counted this attempt as a crash.
+    if (written !== undefined && attempt.tookMs !== undefined) reportOutcome(context, after, attempt.tookMs);
     setPhase(state, attempt, 'over');
     return attempt;
   }

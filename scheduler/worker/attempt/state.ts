@@ -59,6 +59,8 @@ export interface Attempt {
   workId: number;
   /** The monotonic time at which the attempt started, or at which a prefetched attempt was queued. */
   startedMs: number;
+  /** How long an attempt of a rollout has run. It is counted once its report is stored. */
+  tookMs?: number;
   /** The task's timeout, or the time left until the run's deadline if that is shorter. */
   timeoutMs: number;
   /** The monotonic time at which the attempt was aborted. The phase stays `running` until the handler stops. */
