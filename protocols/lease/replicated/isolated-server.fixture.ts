@@ -53,6 +53,7 @@ export class IsolatedServer {
       { name: 'raft', definition: mockRaft, params: null },
       { name: LEASE_STORE_ACTOR, definition: replicatedLeaseServer, params },
     ]);
+    this.node.storage.sync();
   }
 
   get state(): ReplicaServer {

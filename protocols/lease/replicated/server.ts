@@ -13,6 +13,7 @@ import {
 } from '../../replicated-store/index.js';
 import type { Outcome } from '../../store/index.js';
 import { forgetIdleSessions, takeNext } from '../server/sessions.js';
+import { REPLICATED_CELL } from '../server/stored.js';
 import { handleNotice, handleSummary } from './applying.js';
 import { answer, memberAnswers, continuationOf, redirectToLeader } from './responses.js';
 import {
@@ -40,7 +41,7 @@ import {
 /**
  * A server of the replicated lease store. The server runs on the same node as a Raft actor and handles the same
  * requests as the single-node store. The leader proposes writes, reads wait for a quorum to confirm the leader, and
- * watches are served from the local replica. The server itself has no durable state.
+ * watches are served from the local replica. The server itself stores only `REPLICATED_CELL`.
  */
 export const replicatedLeaseServer: Actor<ReplicaServer, ServerMessage, Plain> = actor(serverMessages, {
   init: (params: Plain) => newReplicaServer({ ...replicaDefaults, ...(params as ReplicaOptions) }),
@@ -53,7 +54,10 @@ export const replicatedLeaseServer: Actor<ReplicaServer, ServerMessage, Plain> =
       );
     return newReplicaServer({ ...replicaDefaults, ...(params as ReplicaOptions) });
   },
-  start: (context) => context.send(raftAddress(context), { type: 'subscribe' }),
+  start(context) {
+    context.storage.put(REPLICATED_CELL, true);
+    context.send(raftAddress(context), { type: 'subscribe' });
+  },
   on: {
     'store-execute': onExecute,
     'store-read': onRead,

@@ -39,15 +39,18 @@ it.each(['replicatedLeaseCoordinator', 'raftCoordinator'])(
   },
 );
 
-it("the replicated store refuses a single store's data, instead of starting empty", async () => {
+it.each([
+  ['single', 'leaseCoordinator', 'replicatedLeaseCoordinator'],
+  ['replicated', 'replicatedLeaseCoordinator', 'leaseCoordinator'],
+])("the other kind of store refuses a %s store's data, instead of starting empty", async (kind, first, second) => {
   const { violation } = await run(
     `const isRestart = existsSync('started');
      writeFileSync('started', '', { flush: true });
-     await (await start(isRestart ? replicatedLeaseCoordinator : leaseCoordinator, ['n1'])).put('k', 1);
+     await (await start(isRestart ? ${second} : ${first}, ['n1'])).put('k', 1);
      if (!isRestart) process.exit(1);`,
     ['n1'],
   );
-  expect(violation).toContain('holds the data of a single lease store');
+  expect(violation).toContain(`holds the data of a ${kind} lease store`);
 });
 
 it.each([leaseCoordinator, replicatedLeaseCoordinator])('an unknown option is refused', (coordinator) => {

@@ -36,7 +36,7 @@ import {
   type LeaseServerOptions,
   type Replayed,
 } from './state.js';
-import { entryOfLogged, storeOfSnapshot, type LoggedEntry, type ServerSnapshot } from './stored.js';
+import { entryOfLogged, REPLICATED_CELL, storeOfSnapshot, type LoggedEntry, type ServerSnapshot } from './stored.js';
 
 /**
  * A single-node lease store with etcd's semantics (keys with revisions, transactions, leases and watches) and no
@@ -140,6 +140,12 @@ function serverOptions(params: Plain): LeaseServerOptions {
 }
 
 function recoverServer(durable: Durable, options: LeaseServerOptions): LeaseServer {
+  // An empty store would give out the same locks and fencing tokens again.
+  if (durable.cells.has(REPLICATED_CELL))
+    throw new Error(
+      'this node holds the data of a replicated lease store, which a single store cannot take over; ' +
+        'run it with replicatedLeaseCoordinator and its earlier `stores`, or start a new store on an empty data directory',
+    );
   const snapshot = durable.snapshot as ServerSnapshot | undefined;
   const store = snapshot === undefined ? emptyStore(options.limits) : storeOfSnapshot(snapshot);
   const replayFrom = (snapshot?.logIndex ?? 0) + 1;

@@ -8,6 +8,9 @@ import {
   type StoreImage,
 } from '../../store/index.js';
 
+/** A replicated store's server sets this cell, because a single store cannot see the data of the Raft actor. */
+export const REPLICATED_CELL = 'replicated';
+
 export type LoggedEntry = StoreEntry | (PackedTransaction & { readonly requestId: string });
 
 /** The store's state after the entry at `logIndex`. */
