@@ -91,7 +91,7 @@ function startStep({ context, state, machine }: RaftTurn): ((entry: LogEntry) =>
   return ({ command }) => {
     const nowMs = context.nowMs();
     const tookMs = Math.round(nowMs - previousMs);
-    if (tookMs > state.parameters.heartbeatMs) state.graceUntilMs = nowMs + tookMs;
+    if (tookMs > state.parameters.heartbeatMs) state.graceUntilMs = Math.max(state.graceUntilMs ?? 0, nowMs + tookMs);
     const name = tookMs < SLOW_COMMAND_MS ? undefined : steps.nameOf(command);
     if (name !== undefined) {
       const warning = `the command ${name} blocked this member for ${tookMs} ms, in which it served no requests; make it visit fewer objects`;

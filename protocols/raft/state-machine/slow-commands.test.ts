@@ -5,10 +5,10 @@ import { stateMachine } from './state-machine.js';
 
 /** A group of one whose log has `count` commands that are not committed yet. Each takes `commandMs`. */
 function groupWithCommands(count, commandMs) {
-  const group = {};
+  const group = { commandMs };
   const machine = stateMachine({
     init: () => ({ count: 0 }),
-    commands: { work: (state) => ((group.member.driven.nowUs += commandMs * 1000), ++state.count) },
+    commands: { work: (state) => ((group.member.driven.nowUs += group.commandMs * 1000), ++state.count) },
     queries: { count: (state) => state.count },
   });
   const member = (group.member = new MemberUnderTest(['n1'], undefined, {}, false, machine).lead([]));
@@ -60,6 +60,17 @@ it('a member warns of a command that blocks it for a second', () => {
   const { member } = groupWithCommands(1, 1200);
   member.sync();
   expect(member.driven.warnings).toEqual([expect.stringContaining('the command work blocked this member for 1200 ms')]);
+});
+
+it('a shorter command does not end the grace period of a longer one', () => {
+  const group = groupWithCommands(1, 5000);
+  const { member } = group;
+  member.sync();
+  const { graceUntilMs } = member.state;
+  group.commandMs = 200;
+  member.ask(100, { type: 'propose', requestId: 'short', command: { name: 'work' } });
+  member.sync();
+  expect([countOf(member), member.state.graceUntilMs]).toEqual([2, graceUntilMs]);
 });
 
 describe('a scan that outlasts the election timeout', () => {
