@@ -92,6 +92,9 @@ const peerMessages = {
   introduce: { disk: t.string },
   /** The reply to `introduce`: the disk id that the sender has durably recorded for the receiver. */
   introduced: { disk: t.string },
+  /** Asks the sender of `introduce` for its `members`. */
+  'get-founders': {},
+  founders: { members: t.array(t.string), disk: t.string },
   /**
    * The receiver has acknowledged entry `index` to the leader of `term`. It halts if its log lacks that entry.
    * `entryTerm` is the entry's term, unless the leader has compacted it.

@@ -79,7 +79,10 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       'install-snapshot': (context, state, message) => onInstallSnapshot(turnFor(context, state, message), message),
       'snapshot-received': (context, state, message) => onSnapshotReceived(turnOf(context, state), message),
       'append-rejected': (context, state, message) => onAppendRejected(turnFor(context, state, message), message),
-      introduce: (context, state, message) => onIntroduce(turnOf(context, state), message),
+      introduce: (context, state, { disk }) => onIntroduce(turnOf(context, state), disk),
+      'get-founders': (context, { parameters, identity }) =>
+        context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
+      founders: (context, state, { members, disk }) => onIntroduce(turnOf(context, state), disk, members),
       introduced: (context, state, message) => onIntroduced(turnOf(context, state), message),
       'you-accepted': (context, state, message) => onYouAccepted(turnOf(context, state), message),
       'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),

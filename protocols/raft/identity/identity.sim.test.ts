@@ -219,7 +219,7 @@ describe('a member that receives a disk id', () => {
     expect(member.sentTo('n4', 'introduced')).toEqual([]);
   });
 
-  it('confirms a node outside its configuration only while it campaigns', () => {
+  it('confirms a node outside its configuration only while it campaigns, and never as a founder', () => {
     const cells = { 'hard-state': { term: 1, votedFor: '' }, disk: { disk: 'own', isKnown: true } };
     const member = new BlankMember(FIVE, cells);
     member.from('n2', { type: 'append-entries', term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 0 });
@@ -227,6 +227,10 @@ describe('a member that receives a disk id', () => {
     expect(member.sentTo('n6', 'introduced')).toEqual([]);
     member.from('n2', { type: 'timeout-now', term: 1 });
     member.from('n6', { type: 'introduce', disk: 'new' });
+    expect([member.sentTo('n6', 'introduced'), member.sentTo('n6', 'get-founders').length]).toEqual([[], 1]);
+    member.from('n6', { type: 'founders', members: [...FIVE, 'n6'], disk: 'new' });
+    expect(member.sentTo('n6', 'introduced')).toEqual([]);
+    member.from('n6', { type: 'founders', members: FIVE, disk: 'new' });
     expect(member.sentTo('n6', 'introduced')).toEqual([{ type: 'introduced', disk: 'new' }]);
   });
 

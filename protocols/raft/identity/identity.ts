@@ -119,8 +119,9 @@ export function onIntroductionsDue(turn: RaftTurn): void {
 /**
  * Handles a peer's announcement of its disk id. Only the first id from each node is stored, and the reply always
  * contains the stored id. If the peer has lost its disk, the reply shows it the old id.
+ * @param founders The peer's `members`, if it has been asked for them.
  */
-export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>): void {
+export function onIntroduce(turn: RaftTurn, disk: string, founders?: readonly NodeId[]): void {
   const { context, state } = turn;
   const node = sendingMember(context, state);
   if (node === '' || disk.length > DISK_NAME_LENGTH_MAX) return;
@@ -132,7 +133,13 @@ export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>
   const { acquaintances } = state.identity;
   if (startedEmptyUnlike(state, node, disk)) return meetOrigin(turn, node);
   if (!acquaintances.has(node)) {
-    if (awaitsWitnesses(state) || !mayConfirm(state, node)) return;
+    if (awaitsWitnesses(state)) return;
+    // Only a member is confirmed, because new nodes with a longer `members` would found a second group. But a candidate
+    // may lack the entry that adds a voter whom the election needs. So it confirms a node that is not trying to found one.
+    if (!state.peers.includes(node) && !state.parameters.members.includes(node)) {
+      if (!isCampaigning(state) || founders?.includes(node)) return;
+      if (founders === undefined) return context.send(memberAddress(state, node), { type: 'get-founders' });
+    }
     if (isOfOtherOrigin(state, node, disk)) {
       return context.send(memberAddress(state, node), { type: 'introduced', disk: '' });
     }
@@ -145,13 +152,8 @@ export function onIntroduce(turn: RaftTurn, { disk }: RaftMessageOf<'introduce'>
   context.send(memberAddress(state, node), { type: 'introduced', disk: acquaintances.get(node) ?? disk });
 }
 
-/**
- * Only a member's disk is confirmed. Any other node may have been started with a longer `members`, and would then found a
- * second group. A candidate makes an exception, because it may lack the entry that adds a voter whom the election needs.
- */
-function mayConfirm({ parameters, peers, role, term }: RaftState, node: NodeId): boolean {
-  const isCampaigning = (role === 'pre-candidate' || role === 'candidate') && term > 0 && peers.length > 0;
-  return peers.includes(node) || parameters.members.includes(node) || isCampaigning;
+function isCampaigning({ peers, role, term }: RaftState): boolean {
+  return (role === 'pre-candidate' || role === 'candidate') && term > 0 && peers.length > 0;
 }
 
 /**

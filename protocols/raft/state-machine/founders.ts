@@ -13,14 +13,14 @@ import { sendingMember, type RaftTurn } from '../state.js';
 export function checkIntroduction(turn: RaftTurn, message: RaftMessageOf<'introduce'>): void {
   const { context, state } = turn;
   const peer = sendingMember(context, state);
-  if (state.identity.acquaintances.has(peer)) onIntroduce(turn, message);
+  if (state.identity.acquaintances.has(peer)) onIntroduce(turn, message.disk);
   else if (peer !== '') context.send(`${peer}/${state.actorPath}`, { type: 'get-founders' });
 }
 
 export function onFounders(turn: RaftTurn, members: readonly NodeId[], disk: string): void {
   const { context, state } = turn;
   const [theirs, ours] = [members, state.parameters.members].map((ids) => [...ids].sort().join(', '));
-  if (theirs === ours) return onIntroduce(turn, { type: 'introduce', disk });
+  if (theirs === ours) return onIntroduce(turn, disk, members);
   const peer = sendingMember(context, state);
   const remedy =
     'restart the node whose list is wrong with the right list; if it has led a group, delete its data directory first';

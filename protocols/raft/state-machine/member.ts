@@ -37,8 +37,6 @@ const upgradeMessages = messages('raft', {
   /** A leader asks a peer whether it runs this definition. Only a peer that does responds. */
   'confirm-definition': { signature: t.plain },
   'definition-confirmed': {},
-  'get-founders': {},
-  founders: { members: t.array(t.string), disk: t.string },
   /** A leader asks for the hash of the state after the entry `index`. */
   'hash-state': { index: t.int, seed: t.int },
   'state-hashed': { index: t.int, seed: t.int, hash: t.int, calls: t.array(t.string) },
@@ -98,8 +96,6 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
         if (peer !== '') announceVersion(turnOf(context, state), [peer]);
         checkIntroduction(turnOf(context, state), message);
       },
-      'get-founders': (context, { parameters, identity }) =>
-        context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
       founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
       'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, { index, seed }),
       'state-hashed'(context, state, { index, seed, hash, calls }) {
@@ -143,7 +139,7 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   }
   const { agreed } = replicaOfMember(state);
   if (agreed !== null) upgrade.first = null;
-  // Every proposal compares the two signatures, which takes no time once they are one object.
+  // Every proposal compares the two signatures, which is faster if they are the same object.
   if (plainEqual(agreed, own)) replicaOfMember(state).agreed = own;
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
