@@ -140,9 +140,9 @@ export interface RaftState {
 
   /** When the election timeout expires. */
   electionDueMs: number;
-  /** A slow command blocks all members, but not for equally long. Until this time, their silence means nothing. */
+  /** Until this time, a slow command may still block the other members, so their silence causes no election. */
   graceUntilMs?: number;
-  /** Leader: the last long command of whose commit the followers were told before it ran. */
+  /** Leader: the index of the last long command that it interrupted, in order to send the commit index first. */
   announcedIndex?: number;
   /** The monotonic time of the last message from a leader. Initially -Infinity. */
   leaderHeardMs: number;

@@ -28,7 +28,7 @@ export interface Identity {
 /** A member's term and commit index. The message that reports them leaves only once both are on its disk. */
 export type Watermark = {
   readonly disk: string;
-  /** A random id of the incarnation. Its number would repeat on a backup. */
+  /** A random id of the incarnation. The node's incarnation number would repeat on a backup. */
   readonly incarnation: string;
   readonly term: number;
   readonly index: number;

@@ -35,7 +35,7 @@ export function reportWatermarks(turn: RaftTurn): void {
   const { context, state, machine } = turn;
   const { watermarks } = state.identity;
   watermarks.nextAtMs = context.nowMs() + state.parameters.electionTimeoutMs.min;
-  // After a start, the entry that raised the version may not be applied yet. A peer's stored report shows it too.
+  // Reports start with cluster version 15. A stored report proves that version even before the log is applied again.
   if (watermarks.ofPeers.size === 0 && machine.hasVersion15?.(state.replica.machine) !== true) return;
   for (const peer of state.peers) reportTo(turn, peer);
 }

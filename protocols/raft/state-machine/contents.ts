@@ -91,7 +91,7 @@ export function bytesOf(view: ArrayBufferView): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
 }
 
-/** A subclass adds its private fields to the given object. They are invisible, and far cheaper than a WeakMap's entries. */
+/** Lets a subclass add private fields to an existing object, which is far cheaper than an entry in a WeakMap. */
 class Given {
   constructor(object: object) {
     return object;
@@ -124,7 +124,7 @@ export function lockOf(object: object): Lock | undefined {
   return Object.isSealed(object) ? 'Sealed' : 'Fixed';
 }
 
-/** V8 has many kinds of string, so it would look the method up for each value. */
+/** Calling the method on each value is slower, because V8 has many kinds of string. */
 const { isWellFormed } = String.prototype;
 
 /** A primitive that is not plain data becomes `[type, text]`. */

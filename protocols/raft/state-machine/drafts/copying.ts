@@ -96,8 +96,9 @@ const READ_ONLY_PROTOTYPES: Readonly<Record<string, object>> = Object.freeze(
 );
 
 /**
- * Freezes an object that only stood for an object of the state, because a later write to it would be lost. Its copies
- * are not frozen, so a module's constant can be stored again. A typed array cannot be frozen.
+ * Freezes an object that has been copied into the state, because a later write to the original would be lost. Its copies
+ * are not frozen, so a module's constant can be stored again. Nothing can protect a typed array, or the contents of a Map,
+ * Set or Date that the application has locked.
  */
 export function retire(object: object): void {
   if (ArrayBuffer.isView(object) || Retired.has(object)) return;

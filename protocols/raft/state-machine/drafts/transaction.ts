@@ -34,7 +34,7 @@ export class Transaction implements Views {
     private accessesLeft: number,
   ) {}
 
-  /** If so, the command's outcome means nothing, even if it caught the exception. */
+  /** Whether the command has used up its accesses. Its outcome must then be discarded, even if it caught the exception. */
   get wasInterrupted(): boolean {
     return this.accessesLeft < 0;
   }
@@ -150,7 +150,7 @@ export class Transaction implements Views {
   }
 }
 
-/** It calls no getter, because only the leader counts. */
+/** Calls no getter, because only the leader counts values, and a getter's side effect would make it differ. */
 function fieldValuesOf(object: object): readonly unknown[] {
   if (Array.isArray(object)) return object;
   return Object.keys(object).map((key): unknown => Object.getOwnPropertyDescriptor(object, key)?.value);
