@@ -84,7 +84,7 @@ const DEFAULT_PROPERTIES: Properties = Object.freeze(
   Object.defineProperty({ eventually: Object.freeze({ clientsFinish }) }, IS_DEFAULT, { value: true }),
 );
 
-const DEFAULT_DURATIONS = Object.freeze({ faultMs: 3_000, healMs: 30_000 });
+export const DEFAULT_DURATIONS = Object.freeze({ faultMs: 3_000, healMs: 30_000 });
 type Duration = keyof typeof DEFAULT_DURATIONS;
 /** The key of a list of the durations that the definition omitted. A spread copies it along with their defaults. */
 const OMITTED = Symbol.for('orrery.omittedDurations');

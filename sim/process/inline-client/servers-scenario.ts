@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { isArbitrary, type Arbitrary } from '../../arbitrary-workload.js';
-import { scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
+import { DEFAULT_DURATIONS, scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import { clientsFinish } from '../../properties/clients-finish.js';
 import type { Scenario } from '../../scenario.js';
@@ -64,7 +64,7 @@ export function serversScenario(place: TestPlace, definition: ServersDefinition)
   const { servers, client, properties, faults, faultMs, healMs, latencyMs, accept } = definition;
   if (typeof client !== 'function') throw new TypeError('client: expected a function, such as async () => { … }');
   if (definition.workload !== undefined && !isArbitrary(definition.workload)) throw new TypeError(EXPECTED_WORKLOAD);
-  const workload = definition.workload?.map(workItemsOf) ?? [];
+  const workload = definition.workload?.map((requests) => workItemsOf(requests, definition)) ?? [];
   const { name, programs, nodes } = serversCluster(place, servers, {
     client: new URL('./run-client.js', import.meta.url),
   });
@@ -80,9 +80,19 @@ export function serversScenario(place: TestPlace, definition: ServersDefinition)
   });
 }
 
-function workItemsOf(requests: readonly TimedRequest[]): readonly WorkItem[] {
+function workItemsOf(
+  requests: readonly TimedRequest[],
+  { faultMs = DEFAULT_DURATIONS.faultMs, healMs = DEFAULT_DURATIONS.healMs }: ServersDefinition,
+): readonly WorkItem[] {
   if (!Array.isArray(requests) || requests.some((request?: TimedRequest) => typeof request?.atMs !== 'number'))
     throw new TypeError(EXPECTED_WORKLOAD);
+  // A correct client would still be waiting for a later request, or for its response, when the run ends.
+  const latestMs = faultMs + healMs / 2;
+  const late = requests.find(({ atMs }: TimedRequest) => atMs > latestMs) as TimedRequest | undefined;
+  if (late !== undefined)
+    throw new RangeError(
+      `workload: atMs is ${late.atMs}, but at most ${latestMs} leaves the client time to finish; raise faultMs`,
+    );
   const to = `${CLIENT}/${PROCESS_ACTOR}`;
   return requests.map((request: TimedRequest) => ({
     atMs: request.atMs,

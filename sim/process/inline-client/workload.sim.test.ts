@@ -33,6 +33,11 @@ test('a client that ignores its workload fails', async () => {
   expect(violation).toContain('returned without reading its workload');
 });
 
+test('a request after the end of the run is refused, instead of blaming the client that waits for it', async () => {
+  const scenario = scenarioOf('for await (const request of requests);', fc.constant([{ atMs: 40_000 }]));
+  await expect(Promise.try(() => simulate(scenario))).rejects.toThrow('atMs is 40000, but at most 18000');
+});
+
 test.each([[[{ atMs: 0 }]], [fc.constant([1])], [fc.nat()]])('an unsuitable workload is refused (%#)', (workload) =>
   expect(Promise.try(() => simulate(scenarioOf('', workload)))).rejects.toThrow('requests that have a time'),
 );
