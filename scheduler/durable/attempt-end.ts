@@ -41,7 +41,7 @@ const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_R
 
 type WhyUnread = 'late' | 'swallowed' | 'stranded' | 'continued';
 const WHY_UNREAD: Readonly<Record<WhyUnread, string>> = Object.freeze({
-  late: 'whose wait had timed out or lost a race (to ignore it, call waitFor with timeoutMs: 0 before returning)',
+  late: 'whose wait had timed out or lost a race (to ignore it, poll last)',
   swallowed: 'which went to a waitFor that had lost a race, or that nothing awaited',
   stranded: 'which went to a Promise.all that never resolved',
   continued: 'which only a listener took before continueAsNew (poll with timeoutMs: 0 instead)',
