@@ -222,7 +222,7 @@ export class TcpTransport implements Network, AcceptorRules {
     if (!this.#links.has(node)) {
       return refusal(
         'unknown-peer',
-        `${node} is not among the peers of ${this.options.identity.node}; add it under "peers"`,
+        `${node} is not among the peers of ${this.options.identity.node}; add it under "peers", or call addMember(id, address) if it joins a stateMachine`,
       );
     }
     const newest = this.#newestIncarnation.get(node) ?? 0;
