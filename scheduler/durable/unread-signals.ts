@@ -46,7 +46,10 @@ export function nextAction(
     const isCancelled = run?.state === 'CANCELLED' && createRevision < (foundIn(cancel!)?.createRevision ?? Infinity);
     if (submission === undefined || isCancelled) return { kind: 'resubmit', key };
     const submissionId = resubmissionId(hashOf(key));
-    return { kind: 'resubmit', key, request: { type: 'submit', submissionId, keepsSchedule: true, ...submission } };
+    // A producer need not know that the function is durable. Without the mark, a lost first attempt could fail the new run.
+    const task = run?.task.durable === true ? { ...submission.task, durable: true } : submission.task;
+    const request = { type: 'submit', submissionId, keepsSchedule: true, task, signal: submission.signal } as const;
+    return { kind: 'resubmit', key, request };
   }
   const entries = entriesIn(inbox);
   const names = entries
