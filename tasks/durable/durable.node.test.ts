@@ -172,7 +172,8 @@ test("the task's retry is the default of its steps, and a failed run is not retr
   const order = scheduler.durable('order', durable, { retry: { maxAttempts: 2, initialMs: 1 } });
   const failed = once(scheduler, 'failed');
   await scheduler.start();
-  const reason = 'step "charge": declined; then the compensation of "reserve" failed: no such seat';
+  const reason =
+    'step "charge": declined; then the compensation of "reserve" failed: no such seat; step "charge" has no undo, so any effect of it remains';
   await expect((await order.submit(null)).result()).rejects.toThrow(reason);
   expect(await failed).toMatchObject([{ attempt: 1, error: { message: reason } }]);
   expect([charge.mock.calls.length, release.mock.calls.length]).toEqual([2, 1]);

@@ -117,7 +117,9 @@ it('shows a failed compensation, and a retry resumes it after the cause is fixed
   await client.ask({ verb: 'submit', submissionId: 'one', task: task! });
   await reaches('trip=one', 'FAILED');
   const shown = await orrery('show', 'trip=one');
-  expect(shown.stdout).toMatch(/^trip=one {2}FAILED, compensation failed\n.*undo of book failed: exit code 1\n/);
+  expect(shown.stdout).toMatch(
+    /^trip=one {2}FAILED, compensation failed\n.*undo of book failed: exit code 1; step pay has no undo, .* remains\n/,
+  );
   expect(shown.stdout).toMatch(/\nbook\tSUCCEEDED\tFAILED\t.*\texit code 1\n/);
   expect(shown.stderr).toContain('to resume compensation after fixing the cause: orrery workflow retry trip=one');
   writeFileSync(join(folder, 'key'), '');
