@@ -37,7 +37,9 @@ test.runIf(isInstalled)('an inline client has the matchers of vitest 4', async (
     expect(2).toBeEven();
     assert.isTrue(true);
     expect([1]).toEqual([expect.toBeOneOf([1, 2])]);
-    assert.isFalse('matchSnapshot' in expect(1), 'the matchers of vitest 5 were loaded from a parent folder');`;
+    const one = expect(1);
+    assert.isFalse('matchSnapshot' in one, 'the matchers of vitest 5 were loaded from a parent folder');
+    one.toBe(1);`;
   expect(await violationOf(client)).toBeUndefined();
 });
 

@@ -185,7 +185,7 @@ async function cancelledSaga(scheduler: Scheduler): Promise<void> {
   expect('the cancellation of a compensating workflow', await run.cancel(), false);
   asked.open();
   expect('the end of a cancelled saga', await endOf(run), 'CANCELLED');
-  ledger.expectCalls('a slow -slow? -a');
+  ledger.expectCalls('a slow -slow -a');
 }
 
 /** A nested workflow fails at its deadline, or when its next retry would come after the deadline of its parent. */
