@@ -128,7 +128,7 @@ describe('a loser that has gone on after a step with an undo', () => {
     const [{ scheduler }, ledger] = [await startedScheduler(), [] as string[]];
     let throws = false;
     const order = scheduler.durable('order', async (_input: null, run) => {
-      await cancelled(shopOf(run, (name) => void ledger.push(name)));
+      await cancelled(shopOf(run, (name) => ledger.push(name) > 0));
       if (throws) fail('cancelled');
     });
     const run = await order.submit(null);
@@ -145,7 +145,7 @@ describe('a loser that has gone on after a step with an undo', () => {
   test('fails a parent that catches the failure of its child', async () => {
     const { scheduler } = await startedScheduler();
     const child = scheduler.durable('bill', (_input: null, run) => {
-      const shop = shopOf(run, () => undefined);
+      const shop = shopOf(run, () => true);
       return Promise.race([bill(shop), shop.sleep(500)]);
     });
     const parent = scheduler.durable('parent', (_input: null, run) => run.call('bill', child, null).catch(String));
