@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { RunRecord } from '../../scheduler/model/index.js';
-import { findBrowser, launchChromium } from '../debugger/chromium.fixture.js';
+import { findBrowser, launchChromium, reload } from '../debugger/chromium.fixture.js';
 import { DashboardNode, logIn } from './dashboard-node.fixture.js';
 import { locatorsFor } from './page-locators.fixture.js';
 import { DAY_MS } from './page/format.js';
@@ -98,7 +98,8 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await page.getByRole('combobox', { name: 'Time' }).selectOption('Last 7 days');
     await page.getByLabel('Error', { exact: true }).fill('bank: <img');
     await listed().toEqual(['payroll']);
-    await page.reload();
+    await page.waitForURL(/bank/);
+    await reload(page);
     await listed().toEqual(['payroll']);
     expect(await page.getByLabel('Error', { exact: true }).inputValue()).toBe('bank: <img');
     await page.getByLabel('Task name').fill('nothing');

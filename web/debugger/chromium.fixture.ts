@@ -34,6 +34,11 @@ export async function openFile(page: Page, file: string, link = ''): Promise<voi
   await settled(page);
 }
 
+/** Reloads from inside the page. `page.reload()` asks the browser, which may not have heard of the page's latest URL yet. */
+export async function reload(page: Page): Promise<void> {
+  await Promise.all([page.waitForEvent('load'), page.evaluate('void setTimeout(() => location.reload())')]);
+}
+
 /**
  * Waits until the debugger shows the selected step. If the fault plan was edited, this includes waiting for the new
  * simulation.

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { runHere } from '../../cli/command-line.fixture.js';
 import { UserProject } from '../../cli/user-project.fixture.js';
 import { readArtifact } from '../../sim/artifact/artifact.js';
-import { findBrowser, launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
+import { findBrowser, launchChromium, newPage, openFile, reload, settled } from './chromium.fixture.js';
 import { writeTransfersPage } from '../../cli/transfers-page.fixture.js';
 
 const program = findBrowser();
@@ -184,12 +184,15 @@ describe.skipIf(program === undefined)('the debugger, opened from disk', () => {
     await page.getByLabel(/^moved/).uncheck();
     const unchecked = () => textOf('.choices label:has(input:not(:checked))');
     const hidden = await unchecked();
-    await page.reload();
+    await reload(page);
     expect(await unchecked()).toBe(hidden);
     expect(await page.inputValue('[type=search]')).toBe('withdraw');
     await page.waitForSelector(`[role=search] :text("${count}")`);
+    const step = await textOf('[aria-label=Step] h2');
     await page.goBack();
-    await page.reload();
+    // `goBack()` resolves before the page has handled it.
+    await expect.poll(() => textOf('[aria-label=Step] h2')).not.toBe(step);
+    await reload(page);
     expect(await unchecked()).toBe(hidden);
   });
 
