@@ -8,16 +8,16 @@ export function printComparison(output: Output, comparison: summary.Results): vo
   const { bold, dim } = output.colours;
   const heads = ['', ...figures.map(({ coordinator }) => coordinator)];
   const runs = summary.runsPerCell(comparison);
+  const isRanked = summary.isRanked(comparison);
   const outages = situations.map((result) => [
     SITUATIONS[result.situation].label,
     ...result.coordinators.map(summary.outageCell),
-    summary.rankingCell(result),
+    ...(isRanked ? [summary.rankingCell(result)] : []),
   ]);
   output.print(`${bold('Time without service')}: the median (and range) of ${runs}`);
-  printTable(output, [...heads, 'shortest first'], outages);
-  if (outages.flat().some((cell) => cell.endsWith('*'))) output.print(dim(summary.STAR_NOTE));
-  const storeNote = summary.storeNote(figures);
-  if (storeNote !== undefined) output.print(dim(storeNote));
+  printTable(output, isRanked ? [...heads, 'shortest first'] : heads, outages);
+  for (const note of [summary.starNote(comparison), summary.storeNote(figures)])
+    if (note !== undefined) output.print(dim(note));
   const harm = situations.map(({ situation, coordinators }) => [
     SITUATIONS[situation].label,
     ...coordinators.map(({ samples }) => summary.harmCell(samples)),

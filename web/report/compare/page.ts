@@ -10,6 +10,10 @@ import { axisEndMs, percent, TIMELINE_LEGEND, timelinePicture } from './timeline
 const TITLE = 'Orrery: coordinators under the same faults';
 /** The first situations show their pictures without a click. */
 const OPEN_SITUATIONS = 2;
+const RANGE_LEGEND = [
+  ['median', 'median'],
+  ['range', 'shortest to longest run'],
+] as const;
 
 /** Renders the coordinator comparison as a self-contained HTML page. */
 export function comparisonPage(comparison: Comparison): string {
@@ -68,13 +72,15 @@ function legend(items: readonly (readonly [string, string])[]): string {
 
 function outageTables(comparison: Comparison): string {
   const { situations, figures } = comparison;
+  const isRanked = summary.isRanked(comparison);
+  const hasRanges = situations.some(({ coordinators }) => coordinators.some(({ samples }) => samples.length > 1));
   const longestMs = Math.max(1, ...situations.flatMap((one) => one.coordinators.map((each) => outageAt(each, 100))));
   const rows = situations.map((result) =>
     row(SITUATIONS[result.situation].label, [
       ...result.coordinators.map((one) =>
         element('td', { class: one.coordinator }, escapeText(summary.outageCell(one)), outageBar(one, longestMs)),
       ),
-      cell(summary.rankingCell(result), 'order'),
+      isRanked ? cell(summary.rankingCell(result), 'order') : '',
     ]),
   );
   const standstills = situations.map(({ situation, coordinators }) =>
@@ -88,17 +94,14 @@ function outageTables(comparison: Comparison): string {
     'An outage is a time in which one of them is more than 0.7 s late. Each simulation, or run, counts with its longest outage. ' +
     `Each cell has ${summary.runsPerCell(comparison)}. "none" means that no run had an outage, and "-" that the situation does not apply.`;
   const ranking =
-    `"<" means that the medians differ by 0.5 s or more, and that the ranges from the 25th to the 75th percentile do not overlap. It needs ${RANKED_FROM_RUNS} runs. ` +
+    '"<" means that the medians differ by 0.5 s or more, and that the ranges from the 25th to the 75th percentile do not overlap. ' +
     '"=" means no clear difference. Random faults differ from seed to seed, so they are not ranked.';
   return [
     text(method),
-    legend([
-      ['median', 'median'],
-      ['range', 'shortest to longest run'],
-    ]),
-    table(figures, rows, '<th class="order">shortest first</th>'),
-    text(summary.STAR_NOTE, 'quiet'),
-    text(ranking, 'quiet'),
+    hasRanges ? legend(RANGE_LEGEND) : '',
+    table(figures, rows, isRanked ? '<th class="order">shortest first</th>' : ''),
+    text(summary.starNote(comparison), 'quiet'),
+    text(isRanked ? ranking : `A ranking needs two coordinators and ${RANKED_FROM_RUNS} seeds.`, 'quiet'),
     `<details open><summary>The same for submitted tasks only, if you use no schedules</summary>${table(figures, standstills)}</details>`,
   ].join('');
 }
@@ -148,6 +151,7 @@ function tradeOffs(figures: readonly CoordinatorFigures[]): string {
 function timelines({ situations }: Comparison): string {
   const intro =
     'Time starts at the first fault. The rows n1 to n3 are the members, and the last two rows are the probes. ' +
+    'A gap in a probe is shaded only if it is an outage, so a gap of about a second is not. ' +
     'Two leaders do harm only on gossip, because the other coordinators reject the writes of the old one.';
   return text(intro) + situations.map((result, index) => situationPictures(result, index < OPEN_SITUATIONS)).join('');
 }

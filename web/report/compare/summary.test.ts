@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Comparison, CoordinatorFigures, CoordinatorName, Sample, SituationResult } from '../comparison.js';
+import type { CoordinatorFigures, CoordinatorName, Sample, SituationResult } from '../comparison.js';
 import { comparisonPage } from './page.js';
 import { answersOf, durationCell, rankingCell, slowestOf } from './summary.js';
 
@@ -30,6 +30,20 @@ function leaderDies(raftMs: readonly number[], leaseMs: readonly number[]): Situ
 function figures(coordinator: CoordinatorName, fields: Partial<CoordinatorFigures> = {}): CoordinatorFigures {
   const rest = { scenario: '', consistency: '', effectOnce: '', seeds: 3, failedSeeds: [], simulatedMs: 0, wallMs: 0 };
   return { ...NOTHING, ...rest, coordinator, ...fields };
+}
+
+function pageOf(situation: SituationResult): string {
+  return comparisonPage({
+    tasksFile: '<script>',
+    firstSeed: 1,
+    lastSeed: 3,
+    situations: [situation],
+    figures: [figures('raft'), figures('lease')],
+    worst: [],
+    placements: [],
+    nodeVersion: '',
+    zoneDataVersion: '',
+  });
 }
 
 describe('the summary of a comparison', () => {
@@ -67,8 +81,8 @@ describe('the summary of a comparison', () => {
     ] as const;
     const situations = [{ situation: 'leader-dies', coordinators }] as const;
     const [safest, fastest] = answersOf({ figures: [figures('raft'), figures('lease')], situations });
-    expect(safest?.evidence).toContain('raft and lease tie, so the design decides');
-    expect(fastest?.evidence).toContain('submitted tasks stopped for 2.0 s on raft and never on lease');
+    expect(safest?.evidence).toContain('do not tell raft and lease apart, so the design decides');
+    expect(fastest?.evidence).toContain('submitted tasks stopped for 2.0 s on raft, and nowhere else');
   });
 
   it('lets measured harm decide which is safest, and the design only if the harm is equal', () => {
@@ -88,22 +102,19 @@ describe('the summary of a comparison', () => {
   });
 
   it("draws the run at the end of the table's range, with a legend, and escapes the name of the file", () => {
-    const comparison: Comparison = {
-      tasksFile: '<script>',
-      firstSeed: 1,
-      lastSeed: 3,
-      situations: [leaderDies([1000, 5000, 1200], [2000, 2500, 3000])],
-      figures: [figures('raft'), figures('lease')],
-      worst: [],
-      placements: [],
-      nodeVersion: '',
-      zoneDataVersion: '',
-    };
-    const page = comparisonPage(comparison);
+    const page = pageOf(leaderDies([1000, 5000, 1200], [2000, 2500, 3000]));
     expect(page).toContain('1.2 s (1.0-5.0)');
     // The axis runs from -2 s to 10 s.
     expect(page).toMatch(/seed 2: 5\.0 s without service.*?<rect x="16\.67%" width="41\.67%"[^>]*"outage"/);
     expect(page).toContain('longest time without service</li>');
     expect(page).not.toContain('<script>');
+  });
+
+  it('shows a ranking and ranges only if the runs can carry them', () => {
+    const [one, three] = [leaderDies([1000], [2000]), leaderDies([900, 1000, 1100], [2000, 2100, 2200])].map(pageOf);
+    for (const words of ['>shortest first', 'shortest to longest run', 'means that the medians differ']) {
+      expect(one).not.toContain(words);
+      expect(three).toContain(words);
+    }
   });
 });

@@ -43,12 +43,20 @@ export function slowestOf(samples: readonly Sample[]): Sample | undefined {
   return slowest.sort((a, b) => b.standstillMs - a.standstillMs)[0];
 }
 
-/** Adds the star of `STAR_NOTE`. */
-export function outageCell({ samples }: CoordinatorSamples): string {
+export function outageCell(one: CoordinatorSamples): string {
+  return `${durationCell(one.samples.map(({ outageMs }) => outageMs))}${isStarred(one) ? ' *' : ''}`;
+}
+
+/** Whether at least three in four outages stopped only schedules. */
+function isStarred({ samples }: CoordinatorSamples): boolean {
   const outages = samples.filter(({ outageMs }) => outageMs > 0);
   const ofSchedules = outages.filter(({ standstillMs }) => standstillMs === 0);
-  const isStarred = outages.length > 0 && ofSchedules.length >= 0.75 * outages.length;
-  return `${durationCell(samples.map(({ outageMs }) => outageMs))}${isStarred ? ' *' : ''}`;
+  return outages.length > 0 && ofSchedules.length >= 0.75 * outages.length;
+}
+
+/** Whether any situation has enough runs and coordinators for a ranking. */
+export function isRanked({ situations }: Results): boolean {
+  return situations.some((result) => rankingOf(result).length > 0);
 }
 
 export function rankingCell(result: SituationResult): string {
@@ -100,7 +108,12 @@ export function runsPerCell({ situations }: Pick<Comparison, 'situations'>): str
   return `${least === most ? '' : `${least} to `}${counted(most, 'run')}`;
 }
 
-export const STAR_NOTE = '* Only schedules stopped, and submitted tasks kept starting, in 75% of the outages or more.';
+/** Explains the star of `outageCell`, if a cell has one. */
+export function starNote({ situations }: Results): string | undefined {
+  const hasStar = situations.some(({ coordinators }) => coordinators.some(isStarred));
+  return hasStar ? '* Submitted tasks mostly kept starting, and only schedules stopped.' : undefined;
+}
+
 export const FENCING_NOTE =
   '"Run twice" leaves out the retry of an interrupted attempt, which every coordinator makes. "Repeats fenced" counts the second effects that were refused.';
 
@@ -141,7 +154,7 @@ function safest(figures: readonly CoordinatorFigures[]): Answer {
   const evidence = [
     ...(harmless.length > 0 ? [`${namesOf(harmless)} lost no task and completed none twice`] : []),
     ...figures.filter((one) => hasHarm([one])).map(harmClause),
-    ...(best.length < tied.length ? [`${namesOf(tied)} tie, so the design decides`] : []),
+    ...(best.length < tied.length ? [`these runs do not tell ${namesOf(tied)} apart, so the design decides`] : []),
   ];
   return {
     question: 'Safest',
@@ -168,16 +181,19 @@ function fastest(result: SituationResult): Answer {
   return {
     question: 'Fastest to recover from a dead leader',
     answer: first === undefined || second === undefined ? unranked : LIST.format(first),
-    evidence: `full service was back after ${LIST.format(times)}; submitted tasks stopped ${LIST.format(sorted.map(standstillClause))}`,
+    evidence: `full service was back after ${LIST.format(times)}; submitted tasks ${standstills(sorted)}`,
     reasons: sorted.map(({ coordinator }) => `${coordinator} ${COORDINATORS[coordinator].recovery}`),
   };
 }
 
-function standstillClause({ coordinator, samples }: CoordinatorSamples): string {
-  const stopsMs = samples.map(({ standstillMs }) => standstillMs).filter((stopMs) => stopMs > 0);
-  if (stopsMs.length === 0) return `never on ${coordinator}`;
-  const share = stopsMs.length < samples.length ? ` (in ${stopsMs.length} of ${samples.length} runs)` : '';
-  return `for ${seconds(median(stopsMs) ?? 0)} on ${coordinator}${share}`;
+function standstills(coordinators: readonly CoordinatorSamples[]): string {
+  const stops = coordinators.flatMap(({ coordinator, samples }) => {
+    const stopsMs = samples.map(({ standstillMs }) => standstillMs).filter((stopMs) => stopMs > 0);
+    const share = stopsMs.length < samples.length ? ` (in ${stopsMs.length} of ${samples.length} runs)` : '';
+    return stopsMs.length === 0 ? [] : [`${seconds(median(stopsMs) ?? 0)} on ${coordinator}${share}`];
+  });
+  if (stops.length === 0) return 'never stopped';
+  return `stopped for ${LIST.format(stops)}${stops.length < coordinators.length ? ', and nowhere else' : ''}`;
 }
 
 function namesOf(figures: readonly CoordinatorFigures[]): string {
