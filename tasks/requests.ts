@@ -71,11 +71,11 @@ export interface RetryRunOptions {
   /** Starts from the top with new idempotency keys, so the effects of the old run can happen again. */
   readonly fresh?: boolean;
   /**
-   * The steps of a durable run or a workflow that count as undone. They run again with new keys. A refusal may also ask
+   * The steps of a durable run or a workflow that count as undone. Their effects happen again, with new keys. A refusal may also ask
    * for a signal's name, `same:signals` or `same:values`.
    */
   readonly repeat?: readonly string[];
-  /** Confirms that the effects of the steps that are not in `repeat` still stand. `repeat` needs this if there are any. */
+  /** Overrides a refusal: the effects of the steps outside `repeat` still stand, so they keep their results or keys. */
   readonly keepOthers?: boolean;
   /** Rejects a retry that would start from the top, such as one with a different input. */
   readonly fromFailedStep?: boolean;

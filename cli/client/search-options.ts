@@ -75,8 +75,8 @@ export function addRetryOptions(command: Command): Command {
     .option('--fresh', 'start from the top with new idempotency keys, so that effects happen again')
     .option(
       '--repeat <step>',
-      'count this step as undone, and run it again with a new key (repeatable)',
+      'count this step as undone, and repeat its effect with a new key (repeatable)',
       (step: string, earlier: string[] = []) => [...earlier, step],
     )
-    .option('--keep-others', 'with --repeat: confirm that the effects of the other steps still stand');
+    .option('--keep-others', 'override a refusal: steps outside --repeat keep their results or keys');
 }

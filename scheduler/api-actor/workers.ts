@@ -27,7 +27,7 @@ import { LIMITS } from '../model/limits.js';
 import { namespaceOf } from '../model/namespaces/names.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
 import { fannedStepOf } from '../model/workflow/fan-out.js';
-import { allSteps, stepsIn } from '../model/workflow/sub-workflows.js';
+import { allSteps, graphIdOf, stepsIn } from '../model/workflow/sub-workflows.js';
 import { jsonLength } from '../model/values/value-types.js';
 import { DECLARED_MAX, type RequestOf } from '../requests/messages.js';
 import { put } from '../store/operations.js';
@@ -92,6 +92,18 @@ export function validateDeclaredKind(state: ApiState, task: TaskDefinition): str
   if (executor.kind !== 'function') return undefined;
   const asWorkflow = { ...executor, name: executor.name + WORKFLOW_SUFFIX };
   return declaredFor(state, namespaceOf(task.id), asWorkflow) && notAHandler(executor.name);
+}
+
+/** Rejects a stored workflow definition whose steps would pause, because the workers have declared other graphs. */
+export function validateDeclaredGraph(state: ApiState, task: TaskDefinition): string | undefined {
+  const executor = allSteps(stepsIn(task)).find((step) => step.executor.kind === 'function')?.executor;
+  if (executor?.kind !== 'function') return undefined;
+  const asWorkflow = { ...executor, name: executor.name.slice(0, executor.name.indexOf(WORKFLOW_SUFFIX) + 1) };
+  const graphIds = declaredFor(state, namespaceOf(task.id), asWorkflow)?.attributes?.['graphIds']?.split(' ');
+  const graphId = graphIdOf(stepsIn(task));
+  return graphIds === undefined || graphIds.includes(graphId)
+    ? undefined
+    : `a deploy has changed the workflow's steps. If the new handlers do all that this run needs, add "${graphId}" to acceptedGraphs and retry; the added steps do not run. Otherwise submit a new run with another key, which repeats every effect`;
 }
 
 /** Rejects a schedule or a workflow that would call a handler without the order that the handler has declared. */

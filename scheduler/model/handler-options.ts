@@ -55,7 +55,7 @@ export const OF_SUBMISSION = Object.freeze<OptionName[]>([...OF_KEY, 'orderKey']
 /** They name other work, and can hold its secrets. They are never declared, and never sent to a worker. */
 export const OF_OTHER_WORK = Object.freeze<OptionName[]>(['onFailure', 'rollout']);
 
-/** A workflow is declared like a handler without options, under its name and this suffix. */
+/** A workflow is declared under its name and this suffix. Its only option, `attributes.graphIds`, lists the graphs that it runs. */
 export const WORKFLOW_SUFFIX = '+';
 
 export function notAHandler(name: string): string {

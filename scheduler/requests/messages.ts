@@ -183,7 +183,7 @@ export const schedulerRequests = messages('scheduler-request', {
     fresh: t.optional(t.bool),
     /** The steps that count as undone, and so run again with new keys. */
     repeat: t.optional(t.array(t.string)),
-    /** Confirms that the steps in `repeat` have reversed none of the others. */
+    /** Confirms that the effects of the steps outside `repeat` still stand, so that they keep their keys. */
     keepOthers: t.optional(t.bool),
     /** Refuses a retry that would start afresh. */
     fromFailedStep: t.optional(t.bool),

@@ -16,10 +16,14 @@ import { isSameExceptRemoved } from '../model/workflow/sub-workflows.js';
 /*
  * A retry resumes a failed compensation, continues the run, or starts afresh. Its plan says what becomes of each step.
  * A step either keeps its result or key, or must have left no effect. Any other step is an obstacle, and refuses the
- * retry until the operator names it in `repeat`.
+ * retry until the operator confirms it with `keepOthers`, or declares it undone in `repeat`.
  */
 
-type RetryRequest = RequestOf<'retry-run'>;
+export type RetryRequest = RequestOf<'retry-run'>;
+
+/** The remedies in a refusal say what they do to the keys. */
+export const KEEP_OTHERS = 'pass `keepOthers` (--keep-others) to go on with the same keys';
+export const OR_FRESH = 'pass `fresh`, which repeats every effect with new keys';
 
 /** The definition that the retry runs with. */
 export function correctedTask(run: RunRecord, request: RetryRequest): TaskDefinition {
@@ -62,7 +66,8 @@ function validateChanges(run: RunRecord, { task = run.task, input }: RetryReques
   if (task.id !== run.task.id || (run.task.executor.kind === 'workflow') !== (task.executor.kind === 'workflow'))
     return `the definition of ${task.id} must have the same id and kind (task or workflow) as the run's task, ${run.task.id}`;
   if (input === undefined) return undefined;
-  if (task.executor.kind !== 'function') return 'only a function takes an input; pass a corrected definition instead';
+  if (task.executor.kind !== 'function')
+    return 'only a function takes a new input; omit it, or submit a new run, which repeats every effect with new keys';
   const version = task.rollout?.versions.find(
     ({ executor }) => executor.kind !== 'function' || executor.input !== null,
   );
@@ -77,13 +82,13 @@ function validateOptions(run: RunRecord, request: RetryRequest): string | undefi
       ? `\`fresh\` or a new input starts from the top, so there is no failed step to continue from; omit \`${repeat ? 'repeat' : 'fromFailedStep'}\``
       : undefined;
   if (repeat !== undefined && !isWorkflow && run.task.durable !== true)
-    return 'only a durable function or a workflow has steps to repeat; pass `fresh` for a new idempotency key';
+    return 'only a durable function or a workflow has steps to repeat; omit `repeat`, or pass `fresh` to repeat its effect with a new key';
   if (resumesCompensation(run))
     return fresh === true || input !== undefined || repeat !== undefined || (fromFailedStep === true && !isWorkflow)
       ? 'a retry only resumes the compensation of this run; retry it without options, and then retry the new run'
       : undefined;
   return run.task.durable === true && task !== undefined
-    ? 'its recorded results belong to its definition, so that cannot change; omit the definition, or pass `fresh`'
+    ? `its recorded results belong to its definition, so that cannot change; omit the definition, or ${OR_FRESH}`
     : undefined;
 }
 
@@ -156,18 +161,17 @@ export const SAME_VALUES = 'same:values';
 export const SAME_SIGNALS = 'same:signals';
 
 const LATE = 'came after the failure or after a compensated step';
-const NAME_THEM =
-  'check the effects. Then name in `repeat` (--repeat) the steps to run again with new keys, including any earlier step that they have reversed';
+const NEW_KEY =
+  'Check the effects. If they should happen again with new keys, name those steps in `repeat` (--repeat), and any earlier step that they have reversed';
 const SEND_AGAIN = 'Name each such signal in repeat, and send it again to the new run if it still applies';
 const OBSTACLES = {
-  effect: `${LATE}, and may have had an effect that was not undone; ${NAME_THEM}`,
+  effect: `${LATE}, and may have had an effect that was not undone. Check the effects. If one has reversed an earlier step, as a refund does, name both in \`repeat\` (--repeat): both then happen again, with new keys. If a step will do the same work as before, pass \`keepOthers\` (--keep-others): it is then called again with the same key`,
+  newKey: `may have had an effect that was not undone, and cannot keep its key. ${NEW_KEY}`,
+  durableStep: `would start a durable function again from the top. ${NEW_KEY}`,
   signal: `${LATE}, and a signal from that time may be about work that was undone. ${SEND_AGAIN}. It can have the same key`,
   earlySignal: `came before work that was undone, and that may have reversed what a signal reports, such as a payment. To wait for a signal again, name it in repeat. If the others still apply, add "${SAME_SIGNALS}" to repeat`,
   omittedSignal: `did not fit in the archive. ${SEND_AGAIN}`,
-  draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. Otherwise name these in repeat, which runs them again with a new value and new keys`,
-  repeatedEffect: `may have had an effect that was not undone, and would be repeated; ${NAME_THEM}`,
-  sharedKey: `would lose an idempotency key, because all steps without an undo get new keys together; ${NAME_THEM}`,
-  durableStep: `would start a durable function again from the top; ${NAME_THEM}`,
+  draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. ${NEW_KEY}`,
 };
 export type Obstacle = keyof typeof OBSTACLES;
 
@@ -187,18 +191,34 @@ export function nameOf({ path }: Pick<PlannedStep, 'path'>): string {
   return path.join(' > ');
 }
 
-/** Checks the plan of any kind of run. */
-export function whyRefused(steps: readonly PlannedStep[], request: RetryRequest): string | undefined {
+/**
+ * Checks the plan of any kind of run. It gives all reasons together, because `keepOthers` answers several.
+ * @param doubts The reasons that concern the whole run, and that `keepOthers` overrides.
+ */
+export function whyRefused(
+  steps: readonly PlannedStep[],
+  request: RetryRequest,
+  doubts: readonly string[] = [],
+): string | undefined {
+  const unknown = namedSteps(request).filter((name) => !steps.some((step) => isWithin(nameOf(step), [name])));
+  if (unknown.length > 0)
+    return `repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`;
   const reasons = [...Map.groupBy(steps, ({ obstacle }) => obstacle)].flatMap(([obstacle, some]) =>
     obstacle === undefined ? [] : `${listOf(some.map(nameOf))} ${OBSTACLES[obstacle]}`,
   );
-  if (reasons.length > 0) return reasons.join('. ');
-  // A step in `repeat` may have been a refund, and only the operator can tell.
   const reliedOn = steps.filter(({ isReliedOn }) => isReliedOn === true).map(nameOf);
-  if (namedSteps(request).length === 0 || reliedOn.length === 0 || request.keepOthers === true) return undefined;
-  return `the retry would rely on ${listOf(reliedOn)}, but a repeated step may have reversed such an effect, as a refund does. Add each reversed step to \`repeat\`. If the others still stand, pass \`keepOthers\` (--keep-others)`;
+  const repeatsWork = steps.some((step) => step.kind !== 'signal' && isWithin(nameOf(step), namedSteps(request)));
+  const mayBeReversed = `the retry would rely on ${listOf(reliedOn)}, but a repeated step may have reversed such an effect, as a refund does. Add each reversed step to \`repeat\`. If the others still stand, ${KEEP_OTHERS}`;
+  if (request.keepOthers !== true)
+    reasons.push(...doubts, ...(repeatsWork && reliedOn.length > 0 ? [mayBeReversed] : []));
+  return reasons.length === 0 ? undefined : reasons.join('. Also, ');
 }
 
-export function namedSteps({ repeat = [] }: RetryRequest): string[] {
+export function namedSteps({ repeat = [] }: Pick<RetryRequest, 'repeat'>): string[] {
   return repeat.filter((name) => name !== SAME_VALUES && name !== SAME_SIGNALS);
+}
+
+/** The name of a sub-workflow or a fan-out covers all its parts. */
+export function isWithin(path: string, names: readonly string[]): boolean {
+  return names.some((name) => `${path}+`.startsWith(`${name}+`));
 }

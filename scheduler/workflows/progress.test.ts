@@ -141,14 +141,13 @@ test('a run ends at its deadline even if steps are running', () => {
 /** The keys that the retry starts with, or its refusal. */
 function keysOfRetry(...given: Parameters<typeof planWorkflow>) {
   const plan = planWorkflow(...given);
-  if (typeof plan === 'string') return plan;
   return whyRefused(plan.steps, { executionId: '', submissionId: '' }) ?? { retryOf: plan.start.retryOf };
 }
 
 test('a retry is refused if its definition may have renamed a step that may have had its effect', () => {
   const keysAfter = (end: StepEnd, ids: readonly string[], repeat?: readonly string[]) => {
     const failed = { ...runOf([step('charge')]), steps: [{ ...notStarted('charge'), ...end }] };
-    return keysOfRetry(failed, runOf(ids.map((id) => step(id))).task, repeat);
+    return keysOfRetry(failed, runOf(ids.map((id) => step(id))).task, repeat && { repeat });
   };
   const uncertain = { ...FAILED, isUncertain: true };
   for (const end of [uncertain, DONE]) expect(keysAfter(end, ['pay'])).toContain('"charge" may have had an effect');
@@ -160,7 +159,11 @@ test('a retry is refused if its definition gives another input to a step that ma
   const paying = (input: number | null) =>
     runOf([{ ...step('charge'), executor: { kind: 'function', name: 'pay', input } }]);
   const keysAfter = (end: StepEnd, repeat?: readonly string[]) =>
-    keysOfRetry({ ...paying(5), steps: [{ ...notStarted('charge'), ...end }] }, paying(null).task, repeat);
+    keysOfRetry(
+      { ...paying(5), steps: [{ ...notStarted('charge'), ...end }] },
+      paying(null).task,
+      repeat && { repeat },
+    );
   const uncertain = { ...FAILED, isUncertain: true };
   expect(keysAfter(uncertain)).toContain('"charge" may have had an effect');
   expect([keysAfter(uncertain, ['charge']), keysAfter(FAILED)]).toEqual([{}, {}]);

@@ -13,7 +13,7 @@ import {
 } from '../model/workflow/steps.js';
 import { definitionsBelow } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
-import { hasSameInput, type PlannedStep } from '../retries/index.js';
+import { hasSameInput, isWithin, type PlannedStep, type RetryRequest } from '../retries/index.js';
 import { hasOwnKey } from './turn.js';
 
 /**
@@ -28,7 +28,7 @@ export function stepsToRetry(task: TaskDefinition, before: readonly StepRun[], e
 function withUndoneSteps(before: readonly StepRun[], repeat: readonly string[]): readonly StepRun[] {
   const mark = <Part extends Branch & Pick<StepRun, 'elements'>>(part: Part, path: string): Part => {
     const holdsNamed = repeat.some((name) => name.startsWith(`${path}+`));
-    if (!holdsNamed && !isNamed(path, repeat)) return part;
+    if (!holdsNamed && !isWithin(path, repeat)) return part;
     const { steps, elements } = part;
     return {
       ...part,
@@ -110,84 +110,58 @@ function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 's
  * `hasOwnKey`, it uses its id in the run that `RunRecord.retryOf` names.
  */
 
-/** A step or element that started in the old run, and runs again in the retry. */
-interface RepeatedStep {
+/** A step or element that started in the old run. */
+interface OldStep {
   /** The step's run id without the workflow's, such as `shops+2+load`. */
   readonly path: string;
-  /** It depends on a step that runs again, or its list has changed. So it may get other data than before. */
-  readonly isAfterCut: boolean;
+  /** Its definition in the retry. Absent if it does not run again. */
+  readonly definition?: Step;
   /** It may have had an effect, and was not undone. */
   readonly mayHaveEffect: boolean;
+  /** It depends on a step that runs again, so it may get other data than before. */
+  readonly isAfterCut?: boolean;
   /** It was undone, or has a new input. */
-  readonly isNewWork: boolean;
-  /** Its definition in the retry. */
-  readonly definition: Step;
+  readonly isNewWork?: boolean;
+  /** Not even `keepOthers` can keep its key. */
+  readonly losesKey?: boolean;
 }
 
 export interface WorkflowPlan {
   /** `functionStep` is set for an unnamed function that runs again. Only its own run says whether it is durable. */
-  readonly steps: readonly (PlannedStep & { readonly functionStep?: Pick<RepeatedStep, 'path' | 'isNewWork'> })[];
+  readonly steps: readonly (PlannedStep & { readonly functionStep?: OldStep })[];
   /** The fields that the new run starts with. */
   readonly start: Pick<RunRecord, 'steps' | 'retryOf'>;
 }
 
-/** Returns a reason if `repeat` is invalid. */
 export function planWorkflow(
   { task: earlier, steps: before = [], executionId, retryOf = executionId }: RunRecord,
   task: TaskDefinition,
-  repeat: readonly string[] = [],
-): WorkflowPlan | string {
+  { repeat = [], keepOthers }: Pick<RetryRequest, 'repeat' | 'keepOthers'> = {},
+): WorkflowPlan {
   const marked = withUndoneSteps(before, repeat);
   const level = { earlier: stepsIn(earlier), definitions: stepsIn(task), next: stepsToRetry(task, marked, earlier) };
-  const repeated = repeatedAmong(marked, { ...level, prefix: '', isAfterCut: false });
-  const unknown = repeat.find((name) => !repeated.some(({ path }) => isNamed(path, [name])));
-  if (unknown !== undefined)
-    return `repeat: ${unknown} is not a step that has run, or its fan-out no longer lists its elements`;
-  const needsNewKey = ({ isAfterCut, isNewWork, definition, path }: RepeatedStep): boolean =>
-    isAfterCut || isNewWork || hasOwnKey(definition) || isNamed(path, repeat);
-  const changesKeys = repeated.some((step) => !hasOwnKey(step.definition) && needsNewKey(step));
-  const effects = new Set(effectsIn({ steps: before }, repeat));
-  const kept = [...effects.difference(new Set(repeated.map(({ path }) => path)))];
-  const again = repeated.map((step): WorkflowPlan['steps'][number] => {
-    const { path, mayHaveEffect, definition } = step;
-    const planned = { path: [path], kind: 'step' as const, isReliedOn: effects.has(path) };
-    if (isNamed(path, repeat)) return { ...planned, action: 'repeat-with-new-key' };
-    const unnamed = { ...planned, ...(definition.executor.kind === 'function' && { functionStep: step }) };
-    return needsNewKey(step)
-      ? { ...unnamed, action: 'repeat-with-new-key', obstacle: mayHaveEffect ? 'repeatedEffect' : undefined }
-      : { ...unnamed, action: 'repeat', obstacle: changesKeys ? 'sharedKey' : undefined };
-  });
-  return {
-    steps: [
-      ...kept.map((path): PlannedStep => ({ path: [path], kind: 'step', action: 'keep', isReliedOn: true })),
-      ...again,
-    ],
-    start: { ...(!changesKeys && { retryOf }), steps: level.next },
-  };
-}
-
-/** The name of a sub-workflow or a fan-out covers all its parts. */
-function isNamed(path: string, names: readonly string[]): boolean {
-  return names.some((name) => `${path}+`.startsWith(`${name}+`));
-}
-
-/** The paths of the steps and elements that may have had an effect, were not undone, and are not in `repeat`. */
-function effectsIn(
-  branch: Pick<StepRun, 'steps' | 'elements'> & Partial<Branch>,
-  repeat: readonly string[],
-  path = '',
-): readonly string[] {
-  const { steps, elements, state, undo, isUncertain } = branch;
-  if (isNamed(path, repeat)) return [];
-  const below = (part: Branch, name: string | number): readonly string[] =>
-    effectsIn(part, repeat, path === '' ? `${name}` : `${path}+${name}`);
-  const mayHaveEffect =
-    (state === 'SUCCEEDED' || state === 'RUNNING' || isUncertain === true) && undo?.state !== 'SUCCEEDED';
-  return (
-    elements?.flatMap((element, index) => below(element, index + 1)) ??
-    steps?.flatMap((step) => below(step, step.id)) ??
-    (mayHaveEffect ? [path] : [])
+  const old = oldStepsAmong(marked, { ...level, prefix: '', isAfterCut: false }).map((step) =>
+    step.definition && isWithin(step.path, repeat) ? { ...step, isNewWork: true, mayHaveEffect: false } : step,
   );
+  // These steps keep their keys or get new ones together. A step after the cut gets one unless another needs its own.
+  const sharing = old.filter(({ definition }) => definition !== undefined && !hasOwnKey(definition));
+  const needsKeys = sharing.some(({ mayHaveEffect }) => mayHaveEffect);
+  const changesKeys = sharing.some(({ isNewWork, isAfterCut }) => isNewWork === true || (isAfterCut && !needsKeys));
+  const confirmed = new Set(sharing.filter((step) => step.mayHaveEffect && step.isAfterCut).map(({ path }) => path));
+  const steps = old.flatMap((step): WorkflowPlan['steps'] => {
+    const { path, definition, mayHaveEffect, isAfterCut, losesKey } = step;
+    const planned = { path: [path], kind: 'step' as const, isReliedOn: mayHaveEffect };
+    if (definition === undefined) return mayHaveEffect ? [{ ...planned, action: 'keep' }] : [];
+    const isFunction = definition.executor.kind === 'function' && !isWithin(path, repeat);
+    const again = { ...planned, ...(isFunction && { functionStep: step }) };
+    if (changesKeys || hasOwnKey(definition) || (losesKey && mayHaveEffect))
+      return [{ ...again, action: 'repeat-with-new-key', obstacle: mayHaveEffect ? 'newKey' : undefined }];
+    return [
+      { ...again, action: 'repeat', obstacle: isAfterCut && mayHaveEffect && !keepOthers ? 'effect' : undefined },
+    ];
+  });
+  const next = level.next.map((step) => (confirmed.has(step.id) ? { ...step, isUncertain: true } : step));
+  return { steps, start: { ...(!changesKeys && { retryOf }), steps: next } };
 }
 
 /** The steps of one workflow or sub-workflow: their old and new definitions, and their initial states in the retry. */
@@ -199,7 +173,7 @@ interface Level {
   readonly isAfterCut: boolean;
 }
 
-function repeatedAmong(steps: readonly StepRun[], level: Level): readonly RepeatedStep[] {
+function oldStepsAmong(steps: readonly StepRun[], level: Level): readonly OldStep[] {
   const isKept = (id: string): boolean => level.next.some((step) => step.id === id && !isOpen(step));
   const hasNewStep = level.definitions.some(({ id }) => !level.earlier.some((was) => was.id === id));
   return steps.flatMap((step) => {
@@ -207,35 +181,43 @@ function repeatedAmong(steps: readonly StepRun[], level: Level): readonly Repeat
     // A new step may be a missing one under another name, and so with another key.
     const mayBeRenamed = now === undefined && hasNewStep;
     const definition = mayBeRenamed ? was : now;
-    if (was === undefined || definition === undefined || isKept(step.id)) return [];
-    const isAfterCut =
-      level.isAfterCut || mayBeRenamed || !definition.after.every(isKept) || !hasSameShape(definition, was);
-    const repeatedIn = (branch: Branch, next: Branch | undefined, path: string): readonly RepeatedStep[] => {
+    const path = level.prefix + step.id;
+    if (was === undefined || definition === undefined || isKept(step.id))
+      return { path, mayHaveEffect: isDone(step) && step.state !== 'SKIPPED' };
+    const isChanged = mayBeRenamed || !hasSameShape(definition, was);
+    const isAfterCut = level.isAfterCut || isChanged || !definition.after.every(isKept);
+    const oldStepsIn = (branch: Branch, next: Branch | undefined, own: string): readonly OldStep[] => {
       const { steps: below } = branch;
-      if (next !== undefined && !isOpen(next)) return [];
+      const hasRun = branch.state === 'RUNNING' || branch.state === 'SUCCEEDED';
+      if (next !== undefined && !isOpen(next)) return [{ path: own, mayHaveEffect: hasRun }];
       if (below !== undefined && definition.executor.kind === 'workflow') {
         const [earlier, definitions] = [definitionsBelow(was, below), definitionsBelow(definition, below)];
-        return repeatedAmong(below, { earlier, definitions, next: next?.steps ?? [], prefix: `${path}+`, isAfterCut });
+        return oldStepsAmong(below, { earlier, definitions, next: next?.steps ?? [], prefix: `${own}+`, isAfterCut });
       }
-      const hasRun = branch.state === 'RUNNING' || branch.state === 'SUCCEEDED';
-      if (!hasRun && !hasFailed(branch)) return [];
+      if (!hasRun && !hasFailed(branch) && branch.isUncertain !== true) return [];
       const isUndone = branch.undo?.state === 'SUCCEEDED';
       const mayHaveEffect = !isUndone && (hasRun || branch.isUncertain === true || hasLostElements(was, branch));
       if (mayBeRenamed && !mayHaveEffect) return [];
-      return [{ path, isAfterCut, mayHaveEffect, isNewWork: isUndone || !hasSameInput(was, definition), definition }];
+      const isNewWork = isUndone || !hasSameInput(was, definition);
+      // A sub-workflow or fan-out after the cut starts empty, and would forget that a part has used its key.
+      const losesKey = isAfterCut && (isChanged || own !== step.id || isFannedOut(was));
+      return [{ path: own, definition, mayHaveEffect, isAfterCut, isNewWork, losesKey }];
     };
     const next = level.next.find(({ id }) => id === step.id);
-    const path = level.prefix + step.id;
     return (
       step.elements?.flatMap((element, index) =>
-        repeatedIn(element, next?.elements?.[index], `${path}+${index + 1}`),
-      ) ?? repeatedIn(step, next, path)
+        oldStepsIn(element, next?.elements?.[index], `${path}+${index + 1}`),
+      ) ?? oldStepsIn(step, next, path)
     );
   });
 }
 
+function isFannedOut({ forEach, shards, broadcast }: Step): boolean {
+  return (forEach ?? shards ?? broadcast) !== undefined;
+}
+
 /** A stored fan-out may lack its elements. Some of them may have succeeded. */
-function hasLostElements({ forEach, shards, broadcast }: Step, branch: Branch): boolean {
+function hasLostElements(definition: Step, branch: Branch): boolean {
   const hasStarted = branch.state === 'CANCELLED' || ('executionId' in branch && branch.executionId !== '');
-  return (forEach ?? shards ?? broadcast) !== undefined && 'id' in branch && hasStarted;
+  return isFannedOut(definition) && 'id' in branch && hasStarted;
 }

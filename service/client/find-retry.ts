@@ -28,7 +28,7 @@ const PAGE_RUNS = 100;
 
 /**
  * A later run with the same key was submitted for the same work, and has its own idempotency keys. So it takes the place
- * of a retry. Resolves with the reason to refuse a retry without `fresh`. Call this inside `orFailure`.
+ * of a retry. Resolves with the reason to doubt a retry. Call this inside `orFailure`.
  */
 export async function whySuperseded(ask: AskScheduler, run: RunRecord): Promise<string | undefined> {
   const { task, executionId, createdMs, resumes } = run;
@@ -45,10 +45,7 @@ export async function whySuperseded(ask: AskScheduler, run: RunRecord): Promise<
   };
   const reasonAmong = (runs: readonly RunRecord[]): string | undefined => {
     const later = runs.find(supersedes);
-    return (
-      later &&
-      `the later run ${later.executionId} has the same key, so it may do or have done this work; check that run, and pass \`fresh\` or send a lost signal again with a new key`
-    );
+    return later && `the later run ${later.executionId} has the same key, so it may do or have done this work`;
   };
   if (!hasReusableKey(task)) {
     const holder = await find(dedupedRunId(task.id, task.dedupeKey));
@@ -60,8 +57,7 @@ export async function whySuperseded(ask: AskScheduler, run: RunRecord): Promise<
     const { open, done, next, gaps } = resultOrThrow(await ask({ ...query, ...(before && { before }) })) as Listed;
     const reason = reasonAmong([...open, ...done]);
     if (reason !== undefined) return reason;
-    if (gaps !== undefined)
-      return 'the archive lacks some later runs, and one may have had the same key; check its effects, and pass `fresh`';
+    if (gaps !== undefined) return 'the archive lacks some later runs, and one may have had the same key';
     before = next;
   } while (before !== undefined);
   return undefined;

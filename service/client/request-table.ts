@@ -326,7 +326,11 @@ export const REQUESTS = Object.freeze({
     kind: 'read',
     scope: { executionId: 'id' },
     isPaged: true,
-    fields: ({ z, shortText }) => ({ executionId: shortText, repeat: z.array(z.string()).optional() }),
+    fields: ({ z, shortText }) => ({
+      executionId: shortText,
+      repeat: z.array(z.string()).optional(),
+      keepOthers: z.boolean().optional(),
+    }),
   },
   status: { role: 'monitor', kind: 'read', scope: {}, fields: () => ({}) },
   diagnose: { role: 'monitor', kind: 'read', scope: {}, fields: () => ({}) },

@@ -7,7 +7,10 @@ import {
   freshRetryId,
   freshSubmissionId,
   lacksInput,
+  hasUsedKey,
+  KEEP_OTHERS,
   listOf,
+  OR_FRESH,
   resumesCompensation,
   startsAfresh,
   whyInvalid,
@@ -39,6 +42,8 @@ type SendRetry = (request: RetryRequest) => Promise<SchedulerReply>;
 
 interface Plan {
   readonly steps: readonly PlannedStep[];
+  /** See `whyRefused`. */
+  readonly doubts?: readonly string[];
   /** The request that creates the retry. */
   readonly request: RetryRequest;
   /** Stores the journals that a durable run starts with. */
@@ -79,8 +84,7 @@ export function previewRetry(
   const steps = async (): Promise<readonly PlannedStep[] | string> => {
     const run = await runFinder(ask)(request.executionId);
     if (run === null || isRememberedKey(run)) return 'there is no such run, or its history has been deleted';
-    // The operator reads the preview to decide about `keepOthers`.
-    const plan = await planOf(ask, send, run, { ...request, keepOthers: true });
+    const plan = await planOf(ask, send, run, request);
     return 'executionId' in plan ? `it was already retried as ${plan.executionId}` : plan.steps;
   };
   return orFailure(() => steps().catch(reasonOf).then(previewOf));
@@ -101,24 +105,25 @@ async function planOf(
   const superseded = request.fresh === true ? undefined : await whySuperseded(ask, run);
   const earlier = await earlierRetry(ask, run, request);
   if (earlier !== null) return earlier;
-  refuseIf(superseded);
-  if (hasNewInput && run.task.durable === true) {
-    const left = await new RetryJournals(ask, stepRetryId(run), request).leftBy(run);
-    if (left.length > 0)
-      throw new Refusal(
-        `a new input starts from the top, which may repeat or drop ${listOf(left)}; check the effects and pass \`fresh\` as well, or retry without the input`,
-      );
+  if (isAfresh) {
+    refuseIf(superseded && `${superseded}; check that run, or ${OR_FRESH}`);
+    const hasJournal = hasNewInput && run.task.durable === true;
+    const left = hasJournal ? (await new RetryJournals(ask, stepRetryId(run), request).plan(run)).effects : [];
+    if (left.length > 0) throw new Refusal(`a new input would repeat or drop ${listOf(left)}; omit it, or ${OR_FRESH}`);
+    const submissionId = freshSubmissionId(run);
+    return { steps: wholeRun(run, 'repeat-with-new-key'), request: { ...request, submissionId } };
   }
-  if (isAfresh)
-    return {
-      steps: wholeRun(run, 'repeat-with-new-key'),
-      request: { ...request, submissionId: freshSubmissionId(run) },
-    };
-  const plan =
+  const plan: Plan =
     run.task.durable === true
       ? await planDurable(ask, send, request)
       : { steps: await stepsOf(ask, run, request), request };
-  refuseIf(whyRefused(plan.steps, request));
+  const doubts = [...(plan.doubts ?? [])];
+  if (superseded !== undefined) doubts.push(`${superseded}. If that was other work, ${KEEP_OTHERS}`);
+  // Like a step in a `catch` block, the task may be an alert or a refund.
+  const hasReacted = run.state === 'FAILED' && run.task.onFailure?.executor.kind === 'function';
+  if (hasReacted && plan.steps.some((step) => step.isReliedOn))
+    doubts.push(`its onFailure task may have reversed an effect. If it has not, ${KEEP_OTHERS}. Or ${OR_FRESH}`);
+  refuseIf(whyRefused(plan.steps, request, doubts));
   return plan;
 }
 
@@ -132,15 +137,14 @@ async function planDurable(ask: AskScheduler, send: SendRetry, request: RetryReq
   const plan = resumesCompensation(run)
     ? { steps: wholeRun(run, 'continue'), journals: [await journals.resumed(run)] as const }
     : await journals.plan(run);
-  return { steps: plan.steps, request: { ...request, hasJournal: true }, prepare: () => journals.write(plan.journals) };
+  return { ...plan, request: { ...request, hasJournal: true }, prepare: () => journals.write(plan.journals) };
 }
 
 /** The plan of a plain run or a workflow. */
 async function stepsOf(ask: AskScheduler, run: RunRecord, request: RetryRequest): Promise<readonly PlannedStep[]> {
   if (resumesCompensation(run)) return wholeRun(run, 'continue');
   if (run.task.executor.kind !== 'workflow') return wholeRun(run, 'repeat');
-  const plan = planWorkflow(run, correctedTask(run, request), request.repeat);
-  if (typeof plan === 'string') throw new Refusal(plan);
+  const plan = planWorkflow(run, correctedTask(run, request), request);
   // A durable function that is a step would start with an empty journal, and repeat its own steps. That is safe only
   // for new work, and only if the function's own compensation has not failed.
   return mapInBatches(plan.steps, async ({ functionStep, ...step }): Promise<PlannedStep> => {
@@ -153,7 +157,8 @@ async function stepsOf(ask: AskScheduler, run: RunRecord, request: RetryRequest)
 
 /** A plan that treats the run, or its compensation, as one step. */
 function wholeRun(run: RunRecord, action: PlannedStep['action']): PlannedStep[] {
-  return [{ path: [run.task.id], kind: resumesCompensation(run) ? 'undo' : 'step', action }];
+  const isReliedOn = action === 'repeat' && hasUsedKey(run);
+  return [{ path: [run.task.id], kind: resumesCompensation(run) ? 'undo' : 'step', action, isReliedOn }];
 }
 
 /** A run has at most one retry, because that retry may have undone or repeated its work. */
@@ -178,11 +183,11 @@ function whyNoNewInput(run: RunRecord, request: RetryRequest): string | undefine
   const task = correctedTask(run, request);
   // A definitions file seldom has the input that an application has submitted.
   if (request.input === undefined && lacksInput(task))
-    return 'the definition has no input, but the run had one; add that input, or pass fresh';
+    return `the definition has no input, but the run had one; add that input, or ${OR_FRESH}`;
   // The stored input has its schema's defaults, unlike the caller's original one.
   const [before, now] = [withExpandedInput(run.task).executor, withExpandedInput(task).executor];
   return before.kind === 'function' && now.kind === 'function' && haveSameValues(before.input, now.input)
-    ? 'the input only adds or omits fields, so it may be the same work; omit it, or pass fresh'
+    ? `the input only adds or omits fields, so it may be the same work; omit it, or ${OR_FRESH}`
     : undefined;
 }
 

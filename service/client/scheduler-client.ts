@@ -103,7 +103,7 @@ export class SchedulerClient {
   /** Says what a retry would do, and changes nothing. */
   async previewRetry(
     executionId: string,
-    options: Pick<RetryRequest, 'repeat' | 'fresh' | 'fromFailedStep'>,
+    options: Pick<RetryRequest, 'repeat' | 'keepOthers' | 'fresh' | 'fromFailedStep'>,
   ): Promise<RetryPreview | RequestFailure> {
     const { previewRetry } = await import('./retries.js');
     const request = { type: 'retry-run', executionId, submissionId: 'preview', ...options } as const;

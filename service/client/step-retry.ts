@@ -17,26 +17,28 @@ import {
 } from '../../scheduler/model/index.js';
 import {
   hasUsedKey,
+  KEEP_OTHERS,
   listOf,
   namedSteps,
   nameOf,
+  OR_FRESH,
   resumedCompensationId,
-  SAME_SIGNALS,
-  SAME_VALUES,
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
-import { inAppends, isFailure, isWork, type Earlier, type JournalRecord, type Unread } from '../journal/records.js';
-import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import {
-  signalKeysOf,
-  unreadSignals,
-  withInbox,
-  type RetriedJournal,
-  type StoredJournal,
-} from '../journal/retried-signals.js';
+  inAppends,
+  isFailure,
+  isWork,
+  type Earlier,
+  type JournalRecord,
+  type Stopped,
+  type Unread,
+} from '../journal/records.js';
+import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
+import { signalKeysOf, unreadSignals, type RetriedJournal } from '../journal/retried-signals.js';
 import { mapInBatches } from './map-in-batches.js';
 import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
 
@@ -52,63 +54,80 @@ export function reasonOf(error: unknown): string {
   throw error;
 }
 
-type Journal = RetriedJournal & {
-  readonly failed: RunRecord;
-  readonly nextId: string;
-  readonly messages: readonly InboxMessage[];
-};
-
 /** The retry of a run, and of the durable children that continue with it. */
 interface Plan {
   /** A parent precedes its children. */
-  readonly journals: readonly [Journal, ...Journal[]];
+  readonly journals: readonly [RetriedJournal, ...RetriedJournal[]];
   readonly steps: readonly PlannedStep[];
+  /** See `whyRefused`. */
+  readonly doubts: readonly string[];
   readonly hasUndone: boolean;
-  /** The ids of the calls that may have had an effect, and were not undone. */
+  /** The names of the effects that a start from the top would repeat, and of the signals that it would drop. */
   readonly effects: readonly string[];
-  /** See `failedRunOf`. */
-  readonly mayLackSteps: boolean;
 }
 
-/** A child that did not succeed. It has the `link` that it runs again with, or a `refusal` if it cannot. */
-interface Child {
-  readonly link?: NonNullable<Earlier['child']>;
-  readonly refusal?: string;
-  /** Set if it is durable. It then continues from its own cut. */
-  readonly plan?: Plan | undefined;
-  readonly hasEffectLeft: boolean;
-}
+/** A child that may run again with its `link`, unless it has a `refusal`. Only a durable one has a whole plan. */
+type Child = Partial<Plan> & Pick<Plan, 'effects'> & { readonly link?: Call['child']; readonly refusal?: string };
 
 /** Only `write` changes anything. Call the methods inside `orFailure`. They throw `Refusal`. */
 export class RetryJournals {
-  readonly #repeat: ReadonlySet<string>;
-
   constructor(
     private readonly ask: AskScheduler,
     private readonly retryId: string,
     private readonly request: RetryRequest,
-  ) {
-    this.#repeat = new Set(request.repeat);
-  }
+  ) {}
 
-  async plan(run: RunRecord): Promise<Pick<Plan, 'journals' | 'steps'>> {
-    const plan = await this.#plan(run, this.retryId, []);
-    const unknown = [...new Set(namedSteps(this.request)).difference(new Set(plan.steps.map(nameOf)))];
-    if (unknown.length > 0)
-      throw new Refusal(`repeat names ${listOf(unknown)}, but the retry has no such step; a dry run lists them`);
-    await this.#requireSameRetry(plan.journals[0]);
-    return plan;
-  }
-
-  /** The effects that a start from the top would repeat, and the signals that it would drop. */
-  async leftBy(run: RunRecord): Promise<readonly string[]> {
-    const { journals, steps, effects, mayLackSteps } = await this.#plan(run, this.retryId, []);
-    const unread = journals[0].messages.flatMap(({ body }) => (body.kind === 'signal' ? `unread:${body.name}` : []));
-    const stale = steps.filter(({ kind, obstacle }) => kind === 'signal' && obstacle !== undefined).map(nameOf);
-    return [...new Set([...effects, ...unread, ...stale, ...(mayLackSteps ? ['an interrupted step'] : [])])];
+  /** @param parents The ids of the calls that lead to `run`. */
+  async plan(run: RunRecord, nextId = this.retryId, parents: readonly string[] = []): Promise<Plan> {
+    const { repeat = [], keepOthers } = this.request;
+    const { old, unread } = await this.#read(run);
+    const isNamed = (id: string): boolean => repeat.includes(nameOf({ path: [...parents, id] }));
+    const { doubts, onlyReplays, mayLackSteps, ...read } = failedRunOf(run, old, namedSteps(this.request).length > 0);
+    const calls = read.calls.map((call): Call => (isNamed(call.id) ? { isUndone: 'named', ...call } : call));
+    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
+    const childOf = (call: Call): Promise<Child> =>
+      this.#child(call, before.get(call.id), nextId, [...parents, call.id]);
+    const unfinished = calls.filter(({ id, child, outcome }) => child && !isNamed(id) && (!outcome || outcome.error));
+    const children = new Map(await mapInBatches(unfinished, async (call) => [call.id, await childOf(call)] as const));
+    const cut = cutOf({ ...read, calls }, this.request, onlyReplays ? undefined : children);
+    const planned = await mapInBatches([...calls.entries()], async ([index, call]) => {
+      const next = cut.steps[index] as Earlier;
+      const child = next.child && !next.outcome ? (children.get(call.id) ?? (await childOf(call))) : undefined;
+      if (child?.refusal !== undefined) throw new Refusal(child.refusal);
+      const step = { path: [...parents, call.id], kind: call.kind, obstacle: cut.effects.get(call.id) };
+      const own: PlannedStep = child?.steps
+        ? { ...step, action: 'continue' }
+        : { ...step, action: actionOf(call, next), isReliedOn: isWork(call) && next.hadNoEffect !== true };
+      const steps = wasMade(call) || mayHaveEffect(call) ? [own, ...(child?.steps ?? [])] : [];
+      return { ...child, next: child?.link ? { ...next, child: child.link } : next, steps };
+    });
+    const choices = parents.length > 0 ? [] : [...new Set(repeat)].sort().concat(keepOthers ? 'keepOthers' : []);
+    const records = retriedJournal(old, scopeOf(run), { ...cut, steps: planned.map(({ next }) => next) }, choices);
+    if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
+    const undone = calls.filter((call) => isWork(call) && call.isUndone);
+    const { messages, stale } = unreadSignals(run, unread, undone);
+    const waits = [...new Map(stale.map((one) => [unreadName(one), one]))].map(([id, { isOmitted }]): PlannedStep => {
+      const obstacle = isOmitted ? 'omittedSignal' : 'signal';
+      return { path: [...parents, id], kind: 'signal', action: 'wait', ...(!isNamed(id) && { obstacle }) };
+    });
+    return {
+      journals: [
+        { failed: run, nextId, old, records, messages, stale },
+        ...planned.flatMap((one) => one.journals ?? []),
+      ],
+      steps: [...planned.flatMap(({ steps }) => steps), ...waits],
+      doubts: [...doubts, ...planned.flatMap((one) => one.doubts ?? [])],
+      hasUndone: undone.length > 0 || (!onlyReplays && children.values().some(({ hasUndone }) => hasUndone)),
+      effects: [
+        ...cut.effects.keys(),
+        ...new Set(unread.flatMap((one) => unreadName(one) || [])),
+        ...(mayLackSteps ? ['an interrupted step'] : []),
+      ],
+    };
   }
 
   async write(journals: Plan['journals']): Promise<void> {
+    await this.#requireSameRetry(journals[0]);
     // The first append is never overwritten, so it decides which request may write the rest.
     await this.#copy(this.retryId, { records: inAppends(journals[0].records)[0] ?? [] });
     await this.#requireSameRetry(journals[0]);
@@ -116,7 +135,7 @@ export class RetryJournals {
   }
 
   /** The journal of the run that resumes a failed compensation. */
-  async resumed(run: RunRecord): Promise<Journal> {
+  async resumed(run: RunRecord): Promise<RetriedJournal> {
     const { executionId, state, undo, resumes, finishedMs } = run;
     const source = (undo === undefined && resumes) || run;
     const { old } = await this.#read(source);
@@ -135,102 +154,38 @@ export class RetryJournals {
   }
 
   /** Another request may be writing its journals, or may have failed to create its run. They must not be mixed. */
-  async #requireSameRetry(journal: Journal): Promise<void> {
+  async #requireSameRetry(journal: RetriedJournal): Promise<void> {
     const { records } = await this.#send({ type: 'read-journal', executionId: this.retryId }, 'journal');
     const stored = (records as readonly JournalRecord[]).find((record) => record.type === 'retried');
     if (stored === undefined || journal.records.some((own) => own.type === 'retried' && plainEqual(stored, own)))
       return;
     throw new Refusal(
-      `an earlier request has prepared a retry that repeats ${listOf(stored.repeat ?? []) || 'no named step'}; ask for that retry, or wait an hour`,
+      `an earlier request has prepared a retry with ${listOf(stored.repeat ?? []) || 'no options'}; ask for that retry, or wait an hour`,
     );
-  }
-
-  async #plan(run: RunRecord, nextId: string, parents: readonly string[]): Promise<Plan> {
-    const { old, unread } = await this.#read(run);
-    const failed = failedRunOf(run, old, namedSteps(this.request).length > 0);
-    const isNamed = ({ id }: Pick<Call, 'id'>): boolean => this.#repeat.has(nameOf({ path: [...parents, id] }));
-    const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
-    const children = new Map<string, Child>();
-    await mapInBatches(failed.calls, async (call) => {
-      const { id, child, outcome } = call;
-      if (child === undefined || isNamed(call) || (outcome && !outcome.error)) return;
-      children.set(id, await this.#child({ ...call, child }, before.get(id), nextId, [...parents, id]));
-    });
-    const undone = failed.calls.filter((call) => isWork(call) && (call.isUndone ?? isNamed(call)));
-    const partlyUndone = new Set(
-      children.keys().filter((id) => children.get(id)?.plan?.hasUndone && !failed.onlyReplays),
-    );
-    const named = new Set(failed.calls.filter(isNamed).map(({ id }) => id));
-    const [keepsValues, keepsSignals] = [this.#repeat.has(SAME_VALUES), this.#repeat.has(SAME_SIGNALS)];
-    const cut = cutOf(failed, { named, partlyUndone, keepsValues, keepsSignals });
-    const continuing = new Map<string, Plan>();
-    const earlier = cut.steps.map((step): Earlier => {
-      const { link, plan, refusal } = (step.child && !step.outcome && children.get(step.id)) || {};
-      if (refusal !== undefined) throw new Refusal(refusal);
-      if (plan !== undefined) continuing.set(step.id, plan);
-      return link === undefined ? step : { ...step, child: link };
-    });
-    const repeat = parents.length === 0 ? [...this.#repeat].toSorted() : [];
-    const records = retriedJournal(old, scopeOf(run), { ...cut, steps: earlier }, repeat);
-    if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
-    const { messages, stale } = unreadSignals(run, unread, undone);
-    const hasEffectLeft = (call: Call): boolean => children.get(call.id)?.hasEffectLeft ?? mayHaveEffect(call);
-    const obstacles = new Map(cut.obstacles.filter(hasEffectLeft).map(({ id, cause }) => [id, cause]));
-    const steps = failed.calls.flatMap((call, index): PlannedStep[] => {
-      const [next, plan] = [earlier[index], continuing.get(call.id)];
-      const step = { path: [...parents, call.id], kind: call.kind, obstacle: obstacles.get(call.id) };
-      if (plan !== undefined) return [{ ...step, action: 'continue' }, ...plan.steps];
-      const isReliedOn = isWork(call) && next?.hadNoEffect !== true;
-      return wasMade(call) || mayHaveEffect(call) ? [{ ...step, action: actionOf(call, next), isReliedOn }] : [];
-    });
-    for (const [id, cause] of new Map(stale.values().map(({ name, obstacle }) => [name, obstacle])))
-      steps.push({
-        path: [...parents, id],
-        kind: 'signal',
-        action: 'wait',
-        obstacle: isNamed({ id }) ? undefined : cause,
-      });
-    const journal = { failed: run, nextId, old, records, messages, staleIds: [...stale.keys()] };
-    return {
-      journals: [journal, ...continuing.values().flatMap((plan) => plan.journals)],
-      steps,
-      hasUndone: undone.length > 0 || partlyUndone.size > 0,
-      effects: failed.calls
-        .filter((call) => !call.isUndone && !isNamed(call) && hasEffectLeft(call))
-        .map(({ id }) => id),
-      mayLackSteps: failed.mayLackSteps,
-    };
   }
 
   /** @param previous The child that the same call had in an earlier run. */
-  async #child(
-    call: Call & Required<Pick<Call, 'child'>>,
-    previous: Call['child'],
-    parentId: string,
-    path: readonly string[],
-  ): Promise<Child> {
-    const { runId, taskId } = call.child;
+  async #child(call: Call, previous: Call['child'], parentId: string, path: string[]): Promise<Child> {
+    const { runId = '', taskId = '' } = call.child ?? {};
     const first = await this.#find(runId);
     // A call's `undo` does not replace the compensations of its child, which could still undo the work of a retry.
     const run = await this.#compensated(first);
-    const refused = (refusal: string): Child => ({ refusal, hasEffectLeft: true });
+    const refused = (refusal: string): Child => ({ refusal, effects: [call.id] });
     if (first === null || run === null) return refused(lost(runId).message);
     if (first.continued !== undefined)
       return refused(
-        `its child ${runId} has continued as new; to start that child again with new keys, name ${listOf([nameOf({ path: [...path] })])} in repeat`,
+        `its child ${runId} has continued as new; to repeat all its effects with new keys, name ${listOf([nameOf({ path })])} in repeat`,
       );
     const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
     const link = { runId, taskId, ...keys };
     if (run.task.durable === true) {
-      const plan = await this.#plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
-      return typeof plan === 'string'
-        ? refused(plan)
-        : { link: { ...link, wasDurable: true }, plan, hasEffectLeft: plan.mayLackSteps || plan.effects.length > 0 };
+      const plan = await this.plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
+      return typeof plan === 'string' ? refused(plan) : { ...plan, link: { ...link, wasDurable: true } };
     }
     // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
     const isFirst = previous === undefined || previous.runId === runId;
     const source = isFirst ? { link } : await this.#child({ ...call, child: previous }, undefined, parentId, path);
-    return { ...source, hasEffectLeft: !call.hadNoEffect && hasUsedKey(run) };
+    return { ...source, effects: !call.hadNoEffect && hasUsedKey(run) ? [call.id] : [] };
   }
 
   /** Follows the retries of a child's failed compensation. */
@@ -259,7 +214,8 @@ export class RetryJournals {
     return (await this.#send({ type: 'show', executionId }, 'shown')).execution;
   }
 
-  async #read({ executionId, createdMs }: Pick<RunRecord, 'executionId' | 'createdMs'>): Promise<StoredJournal> {
+  async #read(run: Pick<RunRecord, 'executionId' | 'createdMs'>): Promise<{ old: JournalRecord[]; unread: Unread[] }> {
+    const { executionId, createdMs } = run;
     // The inbox comes first. If the run leaves the store meanwhile, the archive's journal has its unread signals.
     const inbox = await this.#inbox(executionId);
     const pages: AnswerOf<'journal'>['records'][] = [];
@@ -272,25 +228,25 @@ export class RetryJournals {
       cursor = page.next;
     } while (cursor !== undefined);
     if ((await this.#find(executionId))?.createdMs !== createdMs) throw lost(executionId);
-    const records = pages.flat();
-    if (records.every((one) => typeof one === 'object' && one !== null && 'type' in one))
-      return withInbox(records as (JournalRecord | Unread)[], inbox);
-    throw new Refusal(
-      `the journal of ${executionId} was not written by orrery/tasks; pass fresh to start again with new keys`,
-    );
+    if (!pages.flat().every((one) => typeof one === 'object' && one !== null && 'type' in one))
+      throw new Refusal(`the journal of ${executionId} was not written by orrery/tasks; you can only ${OR_FRESH}`);
+    const records = pages.flat() as (JournalRecord | Unread)[];
+    // The store can keep an inbox longer than its journal, so a message may be in both.
+    const unread = new Map(records.filter((one) => one.type === 'unread').map((one) => [one.message.id, one]));
+    for (const message of inbox) unread.set(message.id, { type: 'unread', message });
+    return { old: records.filter((one) => one.type !== 'unread'), unread: [...unread.values()] };
   }
 
   /** Writes the journal, the unread signals and the signal keys of one run. */
-  async #write(journal: Journal): Promise<void> {
-    const { failed, nextId, records, messages } = journal;
+  async #write(journal: RetriedJournal): Promise<void> {
+    const { nextId, records, messages } = journal;
     let at = 0;
     for (const part of inAppends(records)) {
       await this.#copy(nextId, { at, records: part });
       at += part.length;
     }
     for (const message of messages) await this.#copy(nextId, { messages: [message] });
-    const unreadIds = messages.map(({ id }) => id);
-    for (const keys of signalKeysOf(failed, journal, unreadIds)) await this.#copy(nextId, keys);
+    for (const keys of signalKeysOf(journal)) await this.#copy(nextId, keys);
   }
 
   async #copy(executionId: string, part: Partial<Extract<SchedulerRequest, { type: 'copy-journal' }>>): Promise<void> {
@@ -315,7 +271,7 @@ function failedRunOf(
   run: RunRecord,
   old: readonly JournalRecord[],
   repeatsSteps: boolean,
-): FailedRun & { readonly onlyReplays: boolean; readonly mayLackSteps: boolean } {
+): FailedRun & Pick<Plan, 'doubts'> & { readonly onlyReplays: boolean; readonly mayLackSteps: boolean } {
   const { executionId, journalBytes = 0, retryOf, continued, state, history } = run;
   if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
     throw lost(executionId);
@@ -324,21 +280,25 @@ function failedRunOf(
   const hasFailed = last?.outcome === 'failed' && (state === 'FAILED' || last.endedMs === run.finishedMs);
   const hasThrown = hasFailed && !hasUnreadSignal(run);
   const failed = readFailedRun(old, hasThrown);
-  if (mayBeHalfUndone(run, old, failed.calls, hasThrown))
-    throw new Refusal(
-      `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown; check them, and pass fresh`,
+  const stop = old.find((record) => record.type === 'stopped');
+  const isHalfUndone = mayBeHalfUndone(run, stop, failed.calls, hasThrown);
+  const doubts = [];
+  if (isHalfUndone)
+    doubts.push(
+      `${executionId} may have been ended while it aborted or compensated its steps, so its effects are unknown. Name each reversed step in \`repeat\`, and ${KEEP_OTHERS}`,
     );
-  const hasStopped = old.some((record) => record.type === 'stopped' && record.cause !== 'finished');
-  const mayLackSteps = hasStarted(run) && last?.outcome !== 'failed' && !hasStopped;
+  if (hasUnreadSignal(run)) doubts.push(`${executionId} has not read a signal. Handle it, and ${KEEP_OTHERS}`);
+  const mayLackSteps =
+    isHalfUndone || (hasStarted(run) && last?.outcome !== 'failed' && (stop?.cause ?? 'finished') === 'finished');
   const onlyReplays = hasUnreadSignal(run) && !repeatsSteps;
-  if (!onlyReplays) return { ...failed, onlyReplays, mayLackSteps };
+  if (!onlyReplays) return { ...failed, doubts, onlyReplays, mayLackSteps };
   // It has done without the steps that were compensated. So their outcomes are kept, and owe no second compensation.
   const calls = failed.calls.map(({ isUndone, ...call }): Call => {
     if (!isUndone || call.outcome === undefined) return call;
     const { owesUndo: _owesUndo, ...outcome } = call.outcome;
     return { ...call, outcome };
   });
-  return { ...failed, calls, caughtTurn: Infinity, onlyReplays, mayLackSteps };
+  return { ...failed, calls, caughtTurn: Infinity, doubts, onlyReplays, mayLackSteps };
 }
 
 function inputRecordsOf({ task: { executor } }: RunRecord, records: readonly JournalRecord[]): JournalRecord[] {
@@ -347,37 +307,37 @@ function inputRecordsOf({ task: { executor } }: RunRecord, records: readonly Jou
   return inputChanges(records, input).length === 0 ? [inputRecord(input)] : [];
 }
 
-function actionOf({ kind, undone }: Call, next: Earlier | undefined): PlannedStep['action'] {
-  if (next?.outcome !== undefined) return isFailure(next.outcome) ? 'keep-failure' : 'keep';
+/** Empty for a cancellation. */
+function unreadName({ message: { body } }: Unread): string {
+  return body.kind === 'signal' ? `unread:${body.name}` : '';
+}
+
+function actionOf({ kind, undone }: Call, next: Earlier): PlannedStep['action'] {
+  if (next.outcome !== undefined) return isFailure(next.outcome) ? 'keep-failure' : 'keep';
   if (kind === 'sleep' || kind === 'signal') return 'wait';
-  return next?.undone === undone ? 'repeat' : 'repeat-with-new-key';
+  return next.undone === undone ? 'repeat' : 'repeat-with-new-key';
 }
 
 /** Whether a forced cancellation may have ended the run after it had begun to compensate. */
 function mayBeHalfUndone(
-  { undo, history, state }: RunRecord,
-  records: readonly JournalRecord[],
+  run: RunRecord,
+  stop: Stopped | undefined,
   calls: readonly Call[],
   hasThrown: boolean,
 ): boolean {
-  const stop = records.find((record) => record.type === 'stopped');
-  if (stop?.cause === 'finished' && stop.owesUndo === true && state === 'CANCELLED' && undo === undefined) return true;
-  // A step of this run that has failed in doubt is compensated while its function goes on.
+  if (stop?.cause === 'failed' && !hasThrown) return true;
+  if (run.undo !== undefined || stop?.keepsEffects === true) return false;
+  const owing = calls.filter(
+    ({ outcome, startedMs, isUndone }) => outcome?.owesUndo && startedMs !== undefined && !isUndone,
+  );
+  // While its function goes on, a run compensates the steps that have failed in doubt. Then come the losers of races.
   if (stop === undefined || stop.cause === 'finished')
-    return calls.some(
-      ({ outcome, startedMs, isUndone }) => outcome?.error && outcome.owesUndo && startedMs !== undefined && !isUndone,
-    );
-  if (stop.cause === 'failed' && !hasThrown) return true;
-  if (undo !== undefined || stop.keepsEffects === true) return false;
+    return owing.some(({ outcome }) => outcome?.error) || (stop?.owesUndo === true && run.state === 'CANCELLED');
   // A stored journal may not say which steps have an `undo`. Any step may then have one, unless the run ended by itself.
-  const last = history.at(-1);
+  const last = run.history.at(-1);
   const mayBeForced = last?.outcome !== 'cancelled' || last.detail.startsWith(CANCELLED_BY_REQUEST);
-  const isUnknown = stop.cause === 'cancelled' && stop.owesUndo === undefined && mayBeForced;
-  const mayOwe = (record: JournalRecord): boolean => {
-    if (!('step' in record) || record.kind === 'sleep' || record.kind === 'signal') return false;
-    return isUnknown || record.kind === 'undo' || 'owesUndo' in record;
-  };
-  return stop.owesUndo === true || records.some(mayOwe);
+  if (stop.cause === 'cancelled' && stop.owesUndo === undefined && mayBeForced) return calls.some(isWork);
+  return stop.owesUndo === true || owing.length > 0;
 }
 
 function lost(runId: string): Refusal {

@@ -33,7 +33,7 @@ export class ControlVerbs {
   ask(request: ControlRequestBody & { readonly id?: unknown }): Promise<ControlReply> {
     if (request.verb === 'submit') return this.#submit(request);
     if (request.verb === 'change-matching') return this.#changeMatching(request);
-    if (request.verb === 'preview-retry') return this.#previewRetry(request.executionId, request.repeat);
+    if (request.verb === 'preview-retry') return this.#previewRetry(request);
     if (request.verb === 'logs') return this.readLogs(request);
     if (request.verb === 'tokens' || request.verb === 'create-token' || request.verb === 'revoke-token')
       return this.#manageTokens(request);
@@ -82,8 +82,10 @@ export class ControlVerbs {
     return 'ok' in page ? page : { ok: true, result: { type: 'matching-changed', ...page } };
   }
 
-  async #previewRetry(runId: string, repeat: readonly string[] | undefined): Promise<ControlReply> {
-    const preview = await this.scheduler.previewRetry(runId, { ...(repeat && { repeat }) });
+  async #previewRetry(request: Extract<ControlRequestBody, { verb: 'preview-retry' }>): Promise<ControlReply> {
+    const { executionId, repeat, keepOthers } = request;
+    const options = { ...(repeat && { repeat }), ...(keepOthers && { keepOthers }) };
+    const preview = await this.scheduler.previewRetry(executionId, options);
     return 'ok' in preview ? preview : { ok: true, result: { type: 'retry-preview', ...preview } };
   }
 

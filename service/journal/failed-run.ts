@@ -14,7 +14,8 @@ export function drawnKeyOf(key: string): { method: string; turn: number; count: 
 export type Call = Omit<Earlier, 'type' | 'hadNoEffect'> & {
   /** Whether nothing can have happened under its current idempotency key. */
   readonly hadNoEffect: boolean;
-  readonly isUndone?: true;
+  /** `named` if the operator says so, and not the journal. */
+  readonly isUndone?: true | 'named';
   /** The time of its first record. Absent if only an earlier run has made the call. */
   readonly startedMs?: number;
   /** The turn in which the function made the call, if the journal says. */

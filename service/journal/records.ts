@@ -110,7 +110,7 @@ export type Retried = {
   readonly scope: string;
   /** The number of outcomes that the earlier runs have recorded. */
   readonly turns: number;
-  /** The steps that the operator has named. */
+  /** The steps that the operator has named, and `keepOthers` if it was passed. */
   readonly repeat?: readonly string[];
   /** Only in stored journals. The `hadNoEffect` of its `Earlier` records may be outdated. */
   readonly isChecked?: true;
@@ -133,7 +133,7 @@ export type Earlier = {
   readonly isOwed?: true;
   /** As `Ended.after`, for a call from before the cut. */
   readonly after?: string;
-  /** Only in stored journals: the call kept its key although it came after the failure. */
+  /** The call has kept its key although it came after the cut. */
   readonly late?: Plain;
   /** The value of `shouldContinueAsNew` in this turn. */
   readonly isLong?: true;

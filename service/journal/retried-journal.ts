@@ -1,5 +1,11 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
-import type { Obstacle } from '../../scheduler/retries/index.js';
+import {
+  namedSteps,
+  SAME_SIGNALS,
+  SAME_VALUES,
+  type Obstacle,
+  type RetryRequest,
+} from '../../scheduler/retries/index.js';
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
 
@@ -7,6 +13,7 @@ import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './record
  * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
  * back to the cut: the first outcome that it changes. That is the failure that ended the run, or the first step that
  * was undone. Calls from before the cut keep their keys. The others get new keys, and so must have left no effect.
+ * Only the operator can say that one of them is the same work as before. It then keeps its key.
  *
  * After the function has caught a failure or given up on the loser of a race, any call may be a refund. Concurrent work
  * does not know of it, and must not go on in a retry. So the cut then also precedes the effects that began while other
@@ -25,83 +32,86 @@ export interface Cut {
   readonly startsOver: boolean;
   /** What the retry knows about each call of the failed run, in the same order. */
   readonly steps: readonly Earlier[];
-  /** The calls that forbid the retry. */
-  readonly obstacles: readonly (Call & { readonly cause: Obstacle })[];
+  /** Maps the id of each call that may have left an effect to the reason why it forbids the retry, if it does. */
+  readonly effects: ReadonlyMap<string, Obstacle | undefined>;
 }
 
-export interface CutOptions {
-  /** The ids of the calls that the operator wants to repeat. They count as undone. */
-  readonly named?: ReadonlySet<string>;
-  /** The ids of the children that have undone some of their own steps. */
-  readonly partlyUndone?: ReadonlySet<string>;
-  /** The operator has confirmed that undone work needs no new random value, if kept work may have used the old one. */
-  readonly keepsValues?: boolean;
-  /** The operator has confirmed that undone work has not reversed what the earlier signals report. */
-  readonly keepsSignals?: boolean;
-}
+/** Maps the id of each child that did not succeed to what its own steps have done. */
+type Children = ReadonlyMap<string, { readonly hasUndone?: boolean; readonly effects: readonly string[] }>;
 
-export function cutOf(run: FailedRun, { named, partlyUndone, keepsValues, keepsSignals }: CutOptions = {}): Cut {
+export function cutOf(
+  run: FailedRun,
+  request: Pick<RetryRequest, 'repeat' | 'keepOthers'> = {},
+  children: Children = new Map(),
+): Cut {
   const { calls, failed, failureTurn, caughtTurn } = run;
-  const isUndone = (call: Call): boolean => call.isUndone === true || named?.has(call.id) === true;
-  const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isUndone).map((call) => call.turn)));
+  const { repeat = [], keepOthers = false } = request;
+  const stands = (call: Call): boolean => !call.isUndone && mayHaveEffect(call);
+  const changedTurn = Math.min(failureTurn, firstOf(calls.map((call) => call.isUndone && call.turn)));
   const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
-  const concurrent = new Set(calls.filter(precedes(calls, changedTurn))).difference(
-    new Set(calls.filter(precedes(calls, concurrentTurn))),
+  const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
+  const concurrent = calls.filter((call) => precedesChange(call) && !precedesJoin(call));
+  const mayHaveReversed = concurrent.some((call) => call.isUndone !== true && mayHaveEffect(call));
+  const [turn, precedesOutcome] = mayHaveReversed ? [concurrentTurn, precedesJoin] : [changedTurn, precedesChange];
+  const undoneUntil = lastOf(
+    calls.filter((call) => isWork(call) && (call.isUndone ?? children.get(call.id)?.hasUndone)),
   );
-  const mayHaveReversed = concurrent.values().some((call) => !call.isUndone && mayHaveEffect(call));
-  const turn = mayHaveReversed ? concurrentTurn : changedTurn;
-  const precedesOutcome = precedes(calls, turn);
-  const calledBy = (call: Call): number => call.calledIn ?? (call.turn ?? Infinity) - 1;
-  const lastOf = (some: readonly Call[]): number => some.reduce((last, call) => Math.max(last, calledBy(call)), -1);
-  const undoneUntil = lastOf(calls.filter((call) => isWork(call) && (isUndone(call) || partlyUndone?.has(call.id))));
-  const standing = calls.filter((call) => precedesOutcome(call) && !isUndone(call) && mayHaveEffect(call));
-  const keptUntil = keepsValues ? lastOf(standing) : -1;
+  const standing = calls.filter((call) => stands(call) && (keepOthers || precedesOutcome(call)));
+  const keptUntil = repeat.includes(SAME_VALUES) ? lastOf(standing) : -1;
   const drawTurn = firstOf(run.drawTurns.filter((own) => own > keptUntil && own <= undoneUntil && own < turn));
-  const isBefore = (call: Call): boolean =>
-    precedesOutcome(call) && (drawTurn === Infinity || calledBy(call) < drawTurn);
+  const followsDraw = (call: Call): boolean => drawTurn !== Infinity && calledBy(call) >= drawTurn;
+  const isBefore = (call: Call): boolean => precedesOutcome(call) && !followsDraw(call);
   const isKept = (call: Call): boolean => {
     const { outcome, turn: ownTurn = Infinity } = call;
-    if (outcome === undefined || failed.has(call.id) || isUndone(call) || !isBefore(call)) return false;
+    if (outcome === undefined || failed.has(call.id) || call.isUndone || !isBefore(call)) return false;
     return ownTurn < turn || (isWork(call) && outcome.error === undefined);
   };
+  // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
+  const undoneFrom = firstOf(calls.filter((call) => isWork(call) && call.isUndone).map((call) => call.calledIn));
+  const precedesFailure = precedes(calls, Math.min(failureTurn, caughtTurn));
+  const obstacleOf = (call: Call): Obstacle | undefined => {
+    if (followsDraw(call) && (precedesOutcome(call) || (keepOthers && isWork(call)))) return 'draw';
+    if (call.kind === 'signal') {
+      if (!isKept(call) || (call.turn ?? 0) > undoneFrom) return 'signal';
+      return undoneUntil >= 0 && !repeat.includes(SAME_SIGNALS) ? 'earlySignal' : undefined;
+    }
+    if (isBefore(call)) return undefined;
+    if (!keepOthers) return 'effect';
+    // With its old key, the refund of a named charge would be ignored the next time.
+    const mayBeRefund = namedSteps(request).length > 0 && !precedesFailure(call);
+    return mayBeRefund || run.drawTurns.some((own) => own >= turn && own <= calledBy(call)) ? 'newKey' : undefined;
+  };
+  const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
+  const effects = new Map(left.map((call) => [call.id, obstacleOf(call)]));
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call.turn, index + 1]));
   const lastKeptId = kept.findLast((call) => (call.turn ?? 0) < turn)?.id ?? '';
   const steps = calls.map((call): Earlier => {
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, kind, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
-    if (!isBefore(call)) return unused;
+    const same = { type: 'earlier', id, kind, ...(undone && { undone }), ...(child && { child }) } as const;
+    if (!isBefore(call)) return keepOthers && effects.has(id) && isWork(call) ? { ...same, late: true } : unused;
     const after = call.after ?? ((call.turn ?? Infinity) < turn || !wasMade(call) ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
-    if (isUndone(call)) return { ...unused, ...origin };
-    const marks = {
-      ...origin,
-      ...(undone && { undone }),
-      ...(child && { child }),
-      ...(hadNoEffect && { hadNoEffect }),
-    };
-    const same = { type: 'earlier', id, kind, ...marks } as const;
+    if (call.isUndone) return { ...unused, ...origin };
+    const step = { ...same, ...origin, ...(hadNoEffect && { hadNoEffect }) };
     const keptTurn = isKept(call) ? keptTurns.get(call.turn) : undefined;
-    if (outcome !== undefined && keptTurn !== undefined)
-      return { ...same, turn: keptTurn, outcome, ...(isLong && { isLong }) };
-    return kind !== 'signal' && mayHaveEffect(call) ? { ...same, isOwed: true } : same;
-  });
-  // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
-  const undoneFrom = firstOf(calls.filter((call) => isWork(call) && isUndone(call)).map((call) => call.calledIn));
-  const causeOf = (call: Call): Obstacle | undefined => {
-    if (precedesOutcome(call) && !isBefore(call)) return 'draw';
-    if (call.kind !== 'signal') return isBefore(call) ? undefined : 'effect';
-    if (!isKept(call) || (call.turn ?? 0) > undoneFrom) return 'signal';
-    return undoneUntil >= 0 && !keepsSignals ? 'earlySignal' : undefined;
-  };
-  const obstacles = calls.flatMap((call) => {
-    const cause = !isUndone(call) && mayHaveEffect(call) && causeOf(call);
-    return cause ? { ...call, cause } : [];
+    if (outcome && keptTurn) return { ...step, turn: keptTurn, outcome, ...(isLong && { isLong }) };
+    return kind !== 'signal' && mayHaveEffect(call) ? { ...step, isOwed: true } : step;
   });
   const drawn = [...run.renumbered].filter(([, own]) => own < Math.min(turn, drawTurn));
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
-  const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed);
-  return { replayed, startsOver, steps, obstacles };
+  const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed && !step.late);
+  return { replayed, startsOver, steps, effects };
+}
+
+/** The last turn in which the function may have made the call. */
+function calledBy({ calledIn, turn = Infinity }: Call): number {
+  return calledIn ?? turn - 1;
+}
+
+function lastOf(calls: readonly Call[]): number {
+  return calls.reduce((last, call) => Math.max(last, calledBy(call)), -1);
 }
 
 /** Returns a test for the calls that the function made before it got the outcome of the turn `cut`. */

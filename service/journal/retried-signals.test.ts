@@ -12,12 +12,20 @@ const [PAID, APPROVED, UNREAD] = ['a', 'b', 'c'].map((digit) => digit.repeat(32)
 
 test('a retry gets the keys of its signals from their messages, which the archive has too', () => {
   const records = [...taken('paid', `1-0${PAID}`), ...taken('ping', '1-0no-key')];
-  expect(signalKeysOf(failed, { old: records, records }, [`2-0${UNREAD}`])).toEqual([{ signalKeys: [PAID, UNREAD] }]);
+  const unread = {
+    id: `2-0${UNREAD}`,
+    sequence: 1,
+    atMs: 1,
+    body: { kind: 'signal', name: 'paid', payload: true },
+  } as const;
+  expect(signalKeysOf({ failed, nextId: 'r', old: records, records, messages: [unread] })).toEqual([
+    { signalKeys: [PAID, UNREAD] },
+  ]);
 });
 
 test('if a kept record does not name its message, the keys in the store are copied, except for repeated waits', () => {
   const records = taken('paid');
   const old = [...records, ...taken('approved', `1-0${APPROVED}`)];
   const copy = { signalKeysOf: { runId: failed.executionId, except: [APPROVED] } };
-  expect(signalKeysOf(failed, { old, records }, [])).toEqual([copy]);
+  expect(signalKeysOf({ failed, nextId: 'r', old, records, messages: [] })).toEqual([copy]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readFailedRun } from '../../service/journal/failed-run.js';
 import { NEWER_FORMAT, type Ended, type JournalRecord } from '../../service/journal/records.js';
-import { cutOf, retriedJournal } from '../../service/journal/retried-journal.js';
+import { cutOf, retriedJournal, type Cut } from '../../service/journal/retried-journal.js';
 import type { DurableContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
 
@@ -10,6 +10,10 @@ const STOPPED = { type: 'stopped', atMs: 9, cause: 'failed', reason: '', handled
 
 function ended(step: string, startedMs: number, atMs: number, fields: Partial<Ended> = { value: step }): Ended {
   return { type: 'ended', kind: 'step', step, startedMs, atMs, ...fields };
+}
+
+function obstaclesOf({ effects }: Cut): string[] {
+  return [...effects.keys().filter((id) => effects.get(id) !== undefined)];
 }
 
 /** Runs the steps from a prepared journal, one group after the other. Returns the keys of those that are called. */
@@ -42,7 +46,7 @@ test.each([
 test('a stored journal without origins keeps the keys of the steps that started before its failure', async () => {
   const records = [ended('charge', 1, 2), ended('ship', 3, 6, DOWN), ended('mail', 3, 7), STOPPED];
   const cut = cutOf(readFailedRun(records, true));
-  expect(cut.obstacles).toEqual([]);
+  expect(obstaclesOf(cut)).toEqual([]);
   expect(await keysOf(retriedJournal(records, 'a.1.0', cut, []), ['charge'], ['ship', 'mail'])).toEqual(['a.1.0+ship']);
 });
 
@@ -53,5 +57,5 @@ test.each([
   ['threw PermanentFailure later', { error: { name: 'PermanentFailure', message: '' }, attempts: 2 }, ['refund']],
 ])('in a stored journal, a later step that %s is judged by what it may have done', (_how, outcome, expected) => {
   const records = [ended('ship', 3, 6, DOWN), ended('refund', 6, 7, outcome), STOPPED];
-  expect(cutOf(readFailedRun(records, true)).obstacles.map(({ id }) => id)).toEqual(expected);
+  expect(obstaclesOf(cutOf(readFailedRun(records, true)))).toEqual(expected);
 });

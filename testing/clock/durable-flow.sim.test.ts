@@ -47,7 +47,7 @@ describe('a signal', () => {
     const late = await add(item);
     await expect(late.result()).rejects.toThrow('without reading a signal from submitWithSignal');
     expect(carts).toEqual([['from mug', 'mug']]);
-    await late.retry({ fromFailedStep: true }).catch(() => undefined);
+    await late.retry({ keepOthers: true }).catch(() => undefined);
     await scheduler.advance('1m');
     expect(carts).toHaveLength(1);
   });
@@ -57,7 +57,7 @@ describe('a signal', () => {
     await scheduler.advance(5_500);
     await cart.signal('c', 'add', 'pen');
     await expect(first.result()).rejects.toThrow('without reading a signal, "add"');
-    await (await first.retry()).result();
+    await (await first.retry({ keepOthers: true })).result();
     expect(carts).toEqual([['from mug', 'mug']]);
   });
 
@@ -66,7 +66,7 @@ describe('a signal', () => {
     const deaf = scheduler.durable('deaf', () => 'done', options);
     const run = await deaf.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
     await expect(run.result()).rejects.toThrow('without reading a signal from submitWithSignal');
-    expect(await (await run.retry()).result()).toBe('done');
+    expect(await (await run.retry({ keepOthers: true })).result()).toBe('done');
   });
 
   test('keeps its place among the signals of submitWithSignal, and the run that reads them all succeeds', async () => {

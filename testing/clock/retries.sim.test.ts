@@ -58,7 +58,7 @@ describe('the retry of a plain run', () => {
     const task = scheduler.handle('charge', (_, context) => call('charge', context), { ...ONCE, schema });
     const first = await task.submit({ cents: 1 });
     await callsOf(first);
-    await expect(first.retry({ input: { cents: 1 } })).rejects.toThrow('omit it, or pass fresh');
+    await expect(first.retry({ input: { cents: 1 } })).rejects.toThrow('omit it, or pass `fresh`');
     expect(await callsOf(first.retry({ input: { cents: 1 }, fresh: true }))).toEqual(['charge 2']);
   });
 
@@ -186,8 +186,8 @@ describe('the retry of a workflow', () => {
       .step('ship', ['charge'], step('ship'));
     const first = await saga.submit(null);
     await callsOf(first);
-    await expect(first.retry()).rejects.toThrow('"charge" may have had an effect that was not undone');
-    await expect(first.retry({ repeat: ['charge', 'chrage'] })).rejects.toThrow('chrage is not a step');
+    await expect(first.retry()).rejects.toThrow(/"charge" came after .* not undone/);
+    await expect(first.retry({ repeat: ['charge', 'chrage'] })).rejects.toThrow('repeat names "chrage"');
     expect(await callsOf(first.retry({ repeat: ['charge'] }))).toEqual([
       'reserve 2',
       'charge 2',
@@ -227,8 +227,8 @@ describe('the retry of a workflow', () => {
       .step('ship', ['mail'], step('ship'));
     const first = await order.submit(null);
     await callsOf(first);
-    await expect(first.retry({ repeat: ['pay+2'] })).rejects.toThrow('no longer lists its elements');
-    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow('"mail" may have had an effect');
+    await expect(first.retry({ repeat: ['pay+2'] })).rejects.toThrow('repeat names "pay+2"');
+    await expect(first.retry({ repeat: ['pay'] })).rejects.toThrow(/"mail" .*may have had an effect/);
     expect(await callsOf(first.retry({ repeat: ['pay', 'mail'], keepOthers: true }))).toEqual([
       'ann 2',
       'bob 2',

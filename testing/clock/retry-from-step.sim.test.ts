@@ -88,7 +88,7 @@ test('a request does not mix its journal with that of an earlier request that re
   const other = await order.submit(null, { key: 'k', delayMs: DAY_MS });
   await expect(first.retry({ repeat: ['a'] })).rejects.toThrow('its key now belongs to');
   await other.cancel();
-  await expect(first.retry()).rejects.toThrow('has prepared a retry that repeats "a"');
+  await expect(first.retry()).rejects.toThrow('has prepared a retry with "a"');
   expect(await (await first.retry({ repeat: ['a'] })).result()).toBe('b 2');
 });
 

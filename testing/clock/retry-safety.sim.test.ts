@@ -10,7 +10,7 @@ test('of two simultaneous retries that repeat other steps, one is refused, and t
   const first = await scheduler.durable('outer', (_input: null, run) => run.call('c', inner, null)).submit(null);
   await first.result().catch(() => down.clear());
   const [plain, other] = await Promise.allSettled([first.retry(), first.retry({ repeat: ['c > a'] })]);
-  expect(other).toMatchObject({ reason: { message: expect.stringContaining('repeats no named step') } });
+  expect(other).toMatchObject({ reason: { message: expect.stringContaining('a retry with no options') } });
   await (plain as PromiseFulfilledResult<Run<unknown>>).value.result();
   expect(calls.slice(2)).toEqual(['b 1']);
 });
@@ -214,8 +214,9 @@ test('the retry of a run that did not read a repeated signal succeeds, and repea
   const deliver = () => order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'o1' });
   const first = await deliver();
   await deliver();
-  await expect(first.result()).rejects.toThrow('retry the run, which then succeeds');
-  expect(await (await first.retry()).result()).toBe('ship 1');
+  await expect(first.result()).rejects.toThrow('which then succeeds');
+  await expect(first.retry()).rejects.toThrow('has not read a signal');
+  expect(await (await first.retry({ keepOthers: true })).result()).toBe('ship 1');
   expect(calls).toEqual(['card 1', 'invoice 1', 'ship 1']);
 });
 
@@ -339,7 +340,7 @@ describe.each([
     await scheduler.advance('1s');
     await order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
     await expect(first.result()).rejects.toThrow('which went to a waitFor that had lost a race');
-    expect([await (await first.retry()).result(), calls]).toEqual(['ship 1', ['ship 1']]);
+    expect([await (await first.retry({ keepOthers: true })).result(), calls]).toEqual(['ship 1', ['ship 1']]);
   });
 });
 

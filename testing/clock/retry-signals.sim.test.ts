@@ -89,8 +89,8 @@ test.each(['before', 'after'])(
     const first = await order.submit(null);
     await scheduler.advance('1s');
     await first.signal('cancel');
-    await expect(first.result()).rejects.toThrow('retry the run, which then succeeds');
-    await (await first.retry()).result();
+    await expect(first.result()).rejects.toThrow('which then succeeds');
+    await (await first.retry({ keepOthers: true })).result();
     expect(calls).toEqual(['charge 1', 'refund 1']);
   },
 );

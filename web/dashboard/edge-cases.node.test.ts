@@ -176,15 +176,14 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await expect.poll(() => effects['fresh']).toEqual(['charge', 'ship', 'charge', 'ship']);
   });
 
-  it('shows why a retry is refused, until the operator names the steps to repeat', async () => {
+  it('shows why a retry is refused, until the operator confirms the effects', async () => {
     await failOrder('refused');
     await open('runs/order=refused');
     await press('Retry from failed step');
     await text(note('This retry would be refused')).toContain('"apologise"');
     expect(await page.locator('dialog [type=submit]').isDisabled()).toBe(true);
-    await page.getByLabel('Steps to repeat').fill('apologise');
-    await text(dialog()).toMatch(/charge\s+kept/);
-    await page.getByLabel('The effects of the other steps still stand').check();
+    await page.getByLabel('No effect was reversed').check();
+    await text(dialog()).toMatch(/apologise\s+runs again with the same key/);
     await confirm();
     await expect.poll(() => effects['refused']).toEqual(['charge', 'ship', 'apologise', 'ship']);
   });

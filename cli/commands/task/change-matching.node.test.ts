@@ -71,7 +71,7 @@ it('a dry run has the plan and the refusal of a workflow', async () => {
   const refused = { code: 1, stderr: expect.stringContaining('"alert" may have had an effect') };
   for (const target of [[run.id], ['--task', 'flow']])
     expect(await task('retry', ...target, '--dry-run')).toMatchObject(refused);
-  expect((await task('retry', run.id, '--dry-run', '--repeat', 'alert')).stdout).toMatch(
+  expect((await task('retry', run.id, '--dry-run', '--repeat', 'alert', '--keep-others')).stdout).toMatch(
     /charge\s+step\s+kept\nship.*the same key\nalert.*a new key/,
   );
   expect(await run.retriedBy()).toBeUndefined();

@@ -13,7 +13,7 @@ export function previewRetry(runId: string, flags: RetryFlags): Promise<ExitCode
     );
   }
   return withNode(flags, async (client, output) => {
-    const preview = await fetchPreview(client, runId, flags.repeat);
+    const preview = await fetchPreview(client, runId, flags);
     if (flags.json === true) output.print(JSON.stringify(preview, null, 2));
     else if (preview.refusal === null) output.print(renderPreview(output, preview));
     else output.note(`${runId} would not be retried: ${stripControls(preview.refusal)}`);
@@ -21,8 +21,13 @@ export function previewRetry(runId: string, flags: RetryFlags): Promise<ExitCode
   });
 }
 
-async function fetchPreview(client: NodeClient, executionId: string, repeat?: string[]): Promise<RetryPreview> {
-  const result = await client.ask({ verb: 'preview-retry', executionId, ...(repeat && { repeat }) });
+async function fetchPreview(client: NodeClient, executionId: string, flags?: RetryFlags): Promise<RetryPreview> {
+  const result = await client.ask({
+    verb: 'preview-retry',
+    executionId,
+    repeat: flags?.repeat,
+    keepOthers: flags?.keepOthers,
+  });
   const { type: _type, ...preview } = result as Result<'retry-preview'>;
   return preview;
 }

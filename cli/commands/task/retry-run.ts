@@ -40,7 +40,7 @@ export async function retryRun(runId: string, { with: file, input, ...flags }: R
     }
     if (kept.length > 0)
       output.note(
-        `these steps changed in the file, but already succeeded and will not run again: ${kept.join(', ')}. To rerun them, submit the task again.`,
+        `these steps changed in the file, but already succeeded and will not run again: ${kept.join(', ')}. To repeat every step and its effect, submit the task again.`,
       );
     return EXIT.fine;
   });

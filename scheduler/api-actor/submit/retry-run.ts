@@ -26,6 +26,7 @@ import type { ApiContext, ApiState } from '../state.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, rejectSubmission, respond } from '../../requests/responses.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
+import { validateDeclaredGraph } from '../workers.js';
 import { validateSubmissionId } from './create.js';
 import type { RetryContinuation } from '../continuations.js';
 import { createManualRun } from './capacity.js';
@@ -62,7 +63,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const task = correctedTask(run, query);
   const isFresh = startsAfresh(run, query);
   const reason =
-    whyInvalid(run, query) ?? findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar);
+    whyInvalid(run, query) ??
+    findDefinitionFault({ ...task, schedule: { kind: 'now' } }, context.calendar) ??
+    (resumesCompensation(run) ? undefined : validateDeclaredGraph(state, task));
   if (reason !== undefined) return refuse(reason);
   const nextId = isFresh ? submittedRunId(task.id, submissionId) : (resumedCompensationId(run) ?? stepRetryId(run));
   if (run.task.durable === true && !isFresh && query.hasJournal !== true)
@@ -102,8 +105,8 @@ function continuing(next: RunRecord, run: RunRecord, query: RequestOf<'retry-run
       return `step ${left} still has to be compensated, but the definition of ${task.id} no longer has an undo for it`;
     return { ...next, retryOf, steps: stepsToUndo(steps), undo: { ...undo, state: 'UNDOING' } };
   }
-  const plan = planWorkflow(run, next.task, query.repeat);
-  return typeof plan === 'string' ? plan : (whyRefused(plan.steps, query) ?? { ...next, ...plan.start });
+  const plan = planWorkflow(run, next.task, query);
+  return whyRefused(plan.steps, query) ?? { ...next, ...plan.start };
 }
 
 /** The replay that finds the compensations needs the same function and input as the failed run. */

@@ -120,11 +120,14 @@ export function durableRoutes(
         name: 'previewRetry',
         summary: 'List what a retry would keep, and what would run again',
         role: FOLLOWS_RUNS,
-        query: retryQuery.pick({ repeat: true }),
+        query: retryQuery.pick({ repeat: true, keepOthers: true }),
         response: retryPreviewResponse,
-        async handle({ named: { id = '' } }, { repeat }) {
+        async handle({ named: { id = '' } }, { repeat, keepOthers }) {
           const names = stepNamesIn(repeat);
-          const preview = await client().previewRetry(id, { ...(names && { repeat: names }) });
+          const preview = await client().previewRetry(id, {
+            ...(names && { repeat: names }),
+            ...(keepOthers && { keepOthers }),
+          });
           return 'ok' in preview ? failureReply(preview) : jsonReply(preview);
         },
       }),

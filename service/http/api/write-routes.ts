@@ -46,11 +46,11 @@ export const retryQuery = z.strictObject({
     .string()
     .refine((text) => stepNamesIn(text) !== undefined, 'use a JSON array of step names, such as ["notify"]')
     .optional()
-    .describe('A JSON array of the steps that count as undone, and so run again with new keys.'),
+    .describe('A JSON array of the steps that count as undone, and so have their effects again, with new keys.'),
   keepOthers: z
     .stringbool()
     .default(false)
-    .describe('Confirms that the effects of the steps outside `repeat` still stand.'),
+    .describe('Confirms that the effects of the steps outside `repeat` still stand. They keep their results or keys.'),
   fromFailedStep: z.stringbool().default(false).describe('Refuses a retry that would start from the top.'),
 });
 

@@ -106,18 +106,19 @@ export class Calls {
    * Returns the id of the new run. A retry can be refused because the failed run left signals unread, and the error
    * then names them as `unread:…`. No generated wait needs those signals, so a second try lists them in `repeat`.
    * It does the same with `same:values`, because no generated step takes a random value as its key, and with
-   * `same:signals`, because a generated `undo` reverses only its own step.
+   * `same:signals`, because a generated `undo` reverses only its own step. A generated `onFailure` task only alerts.
    */
-  async retry(runId: string, fromFailedStep: boolean, repeat: string[] = []): Promise<string> {
-    const options = { fromFailedStep, ...(repeat.length > 0 && { repeat, keepOthers: true }) };
+  async retry(runId: string, fromFailedStep: boolean, repeat: string[] = [], keepOthers = false): Promise<string> {
+    const options = { fromFailedStep, repeat, keepOthers };
     try {
       return (await this.client.run(runId).retry(options)).id;
     } catch (error) {
       // An override can move the cut, and so lead to another refusal.
       const named = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g) ?? [];
       const all = [...new Set([...repeat, ...named])];
-      if (all.length === repeat.length) throw error;
-      return this.retry(runId, fromFailedStep, all);
+      const confirms = !keepOthers && /its onFailure task|has not read a signal/.test(String(error));
+      if (all.length === repeat.length && !confirms) throw error;
+      return this.retry(runId, fromFailedStep, all, keepOthers || confirms);
     }
   }
 

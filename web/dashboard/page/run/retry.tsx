@@ -1,11 +1,10 @@
 import { RotateCcw, SkipBack, Undo2 } from 'lucide-preact';
 import type { VNode } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { RETRY_ACTION_LABELS, type RetryPreview } from '../../../../service/client/retry-preview.js';
 import { currentData, path, post, useApi } from '../api/client.js';
 import type { ShownRun } from '../api/queries.js';
 import { Action, useRefusal, type Outcome } from '../components/action.js';
-import { TYPING_PAUSE_MS } from '../components/filters.js';
 import { Loaded, Notice } from '../components/layout.js';
 import { REPEAT_WARNING, type Accepted } from '../components/run-actions.js';
 import { plural } from '../format.js';
@@ -33,11 +32,7 @@ export function RetryActions({ run }: Props): VNode | null {
     if (accepted.isDuplicate) return { message: `${executionId} had already been retried as this run.` };
     return { message: `Retried ${executionId} as this run.` };
   };
-  const resume = (form: FormData): Promise<Outcome> =>
-    retry({
-      repeat: repeatOf(String(form.get('repeat') ?? '')),
-      keepOthers: form.has('keepOthers') ? 'true' : undefined,
-    });
+  const resume = (form: FormData): Promise<Outcome> => retry(form.has('keepOthers') ? { keepOthers: 'true' } : {});
   if (undo === undefined ? resumes !== undefined : undo.state === 'UNDO_FAILED')
     return <Action label="Resume compensation" icon={Undo2} perform={resume} />;
   if (parent !== undefined) return null;
@@ -68,49 +63,28 @@ export function RetryActions({ run }: Props): VNode | null {
   );
 }
 
-/** Turns one step name per line into the `repeat` field of a request. */
-function repeatOf(lines: string): string | undefined {
-  const names = lines.split('\n').flatMap((line) => line.trim() || []);
-  return names.length === 0 ? undefined : JSON.stringify(names);
-}
-
-function RepeatField({ onInput }: { readonly onInput: (lines: string) => void }): VNode {
-  return (
-    <>
-      <label class="field">
-        Steps to repeat (one per line)
-        <textarea name="repeat" rows={2} spellcheck={false} onInput={(event) => onInput(event.currentTarget.value)} />
-      </label>
-      <p class="muted">
-        To override a refusal, check the effects of the steps that it names, and enter them without quotes. They run
-        again with new keys, so their effects repeat. Also enter any step that they have reversed, such as a refunded
-        charge.
-      </p>
-      <label>
-        <input type="checkbox" name="keepOthers" /> The effects of the other steps still stand
-      </label>
-    </>
-  );
-}
-
 /** Lists what the retry keeps and what runs again, or says why it would be refused. */
 function RetryPlan({ run: { executionId } }: Props): VNode {
-  const [typed, setTyped] = useState<string>();
-  const [previewed, setPreviewed] = useState<string>();
-  useEffect(() => {
-    const timer = setTimeout(() => setPreviewed(typed), TYPING_PAUSE_MS);
-    return () => clearTimeout(timer);
-  }, [typed]);
+  const [keepOthers, setKeepOthers] = useState<string>();
   const query = useApi<RetryPreview>(
     path`tasks/${executionId}/retry-preview`,
-    { repeat: repeatOf(previewed ?? '') },
+    { keepOthers },
     { everyMs: (preview) => preview === undefined && 3_000 },
   );
-  useRefusal(typed !== previewed || currentData(query)?.refusal !== null);
+  useRefusal(currentData(query)?.refusal !== null);
   return (
     <>
       <Loaded query={query}>{(preview) => <Preview preview={preview} />}</Loaded>
-      {(typed !== undefined || typeof query.data?.refusal === 'string') && <RepeatField onInput={setTyped} />}
+      {(keepOthers !== undefined || query.data?.refusal?.includes('keepOthers')) && (
+        <label>
+          <input
+            type="checkbox"
+            name="keepOthers"
+            onChange={(event) => setKeepOthers(`${event.currentTarget.checked}`)}
+          />{' '}
+          No effect was reversed, except by a compensation. Keep the keys of the other steps.
+        </label>
+      )}
     </>
   );
 }
