@@ -96,7 +96,7 @@ const READ_ONLY_PROTOTYPES: Readonly<Record<string, object>> = Object.freeze(
 );
 
 /**
- * Freezes an object that has been copied into the state, because a later write to the original would be lost. Its copies
+ * Freezes an object that has been copied into the state, because a later write to the original is a mistake. Its copies
  * are not frozen, so a module's constant can be stored again. Nothing can protect a typed array, or the contents of a Map,
  * Set or Date that the application has locked.
  */
