@@ -10,7 +10,7 @@ import { TooManyAccesses, Transaction } from './drafts/transaction.js';
 import { continueReading, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, type Graph } from './graph.js';
 import { ownObservation } from './observing.js';
-import { FOREIGN, isProvisional, migrated, type MachineReplica } from './replica.js';
+import { FOREIGN, isProvisional, migrated, setAgreed, type MachineReplica } from './replica.js';
 import { decode, encode, isCall, thrownOf, type Call, type Encoded, type Outcome } from './requests.js';
 import { preserve } from './slice-writer.js';
 import { newHashing, startHashIfRequested } from './state-hash.js';
@@ -62,7 +62,7 @@ function applyPart(
   const state = endsSlice === undefined ? fromGraph(graphOfParts(replica.parts)) : finishReading(replica.incoming);
   replica.data = migrated(definition, state, upgrade.version);
   replica.upgradedAt = replica.agreed === null ? 0 : index;
-  replica.agreed = upgrade;
+  setAgreed(definition, replica, upgrade);
   replica.hashing = newHashing();
   dropParts(replica);
 }

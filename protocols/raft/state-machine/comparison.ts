@@ -1,6 +1,5 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { warnOfBug } from '../../../runtime/actor/turn.js';
-import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { lastIndex } from '../log/log.js';
 import type { RaftTurn } from '../state.js';
 import type { Signature } from './definition.js';
@@ -32,10 +31,10 @@ const INTERVAL_MIN_MS = 1000;
 const INTERVAL_MS_PER_BYTE = 0.02;
 
 /** Leader: starts a round if one is due. No member can have applied more than the leader's last entry. */
-export function requestHashes({ context, state }: RaftTurn, comparison: Comparison, own: Signature): void {
-  const { agreed, hashing, hasVersion15 } = replicaOfMember(state);
+export function requestHashes({ context, state }: RaftTurn, comparison: Comparison): void {
+  const { runsAgreed, hashing, hasVersion15 } = replicaOfMember(state);
   const isDue = hasVersion15 && hashing.running === undefined && context.nowMs() >= comparison.nextAtMs;
-  if (state.role !== 'leader' || !isDue || !plainEqual(agreed, own)) return;
+  if (state.role !== 'leader' || !isDue || !runsAgreed) return;
   const request = { index: lastIndex(state.log), seed: Math.floor(context.nowMs()) };
   Object.assign(comparison, { request, nextAtMs: context.nowMs() + INTERVAL_MIN_MS });
   comparison.hashes.clear();

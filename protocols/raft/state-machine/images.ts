@@ -5,7 +5,7 @@ import { unlessLong } from './applying.js';
 import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { continueReading, encodeSlices, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
-import { FOREIGN, isProvisional, migrated, newReplica, type MachineReplica } from './replica.js';
+import { FOREIGN, isProvisional, migrated, newReplica, setAgreed, type MachineReplica } from './replica.js';
 import { isCall } from './requests.js';
 import { isComplete, nextSlice, startSlices } from './slice-writer.js';
 
@@ -77,11 +77,13 @@ function startRestoring(definition: AnyDefinition, plain: Plain): MachineReplica
   const replica = { ...newReplica(), upgradedAt: image.upgradedAt, parts: image.parts };
   if (typeof image === 'object' && 'signature' in image) {
     const [incoming, restoring] = [startReading(image.incoming), startReading(image.slices)];
-    return { ...replica, agreed: image.signature, hasVersion15: true, incoming, restoring };
+    setAgreed(definition, replica, image.signature);
+    return { ...replica, hasVersion15: true, incoming, restoring };
   }
   const { agreed, graph } = image;
   if (agreed === undefined) throw new TypeError(`the snapshot ${FOREIGN}`);
-  return { ...replica, agreed, data: agreed && migrated(definition, fromGraph(graph), agreed.version) };
+  setAgreed(definition, replica, agreed);
+  return { ...replica, data: agreed && migrated(definition, fromGraph(graph), agreed.version) };
 }
 
 /** Returns true once the replica is ready. */

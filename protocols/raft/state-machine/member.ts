@@ -128,24 +128,22 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   const { upgrade } = state;
   announceVersion(turn, state.peers);
   const isRaising = isVersionDue(turn, upgrade.announcedMs);
-  const isDue = isRaising || isUpgradeDue(turn, upgrade, own);
+  const isDue = isRaising || isUpgradeDue(turn, upgrade);
   if (isRaising || !isDue) upgrade.writing = undefined;
   if (isRaising) raiseVersion(turn);
   else if (isDue) continueUpgrade(turn, upgrade, own);
   replicaOfMember(state).isBeingEncoded = upgrade.writing?.writer !== undefined;
-  if (!isDue && needsUpgrade(state, own)) {
+  if (!isDue && needsUpgrade(state)) {
     for (const peer of state.peers)
       context.send(`${peer}/${state.actorPath}`, { type: 'confirm-definition', signature: own });
   }
   const { agreed } = replicaOfMember(state);
   if (agreed !== null) upgrade.first = null;
-  // Every proposal compares the two signatures, which is faster if they are the same object.
-  if (plainEqual(agreed, own)) replicaOfMember(state).agreed = own;
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
   reportHash(turn, state.comparison);
-  if (!isDue) requestHashes(turn, state.comparison, own);
+  if (!isDue) requestHashes(turn, state.comparison);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
   const isBusy = isDue || replicaOfMember(state).hashing.running !== undefined;
@@ -191,8 +189,7 @@ function findRefusal(
   if (termAt(state.log, state.applied) !== state.term || agreed === null)
     return unavailable(`${state.self} has just become the leader`);
   if (isVersionDue(turn, upgrade.announcedMs)) return unavailable('the group is switching to cluster version 15');
-  if (isUpgradeDue(turn, upgrade, own))
-    return unavailable(`the leader is replicating version ${own.version} of the state`);
+  if (isUpgradeDue(turn, upgrade)) return unavailable(`the leader is replicating version ${own.version} of the state`);
   if (!own.commands.includes(name)) return unavailable(`the leader ${state.self} has no command named ${name}`);
   if (!agreed.commands.includes(name)) {
     const missing = unconfirmedPeers(turn, hasVersion15 ? upgrade.confirmedMs : upgrade.announcedMs).join(', ');

@@ -1,4 +1,5 @@
-import type { AnyDefinition, Signature } from './definition.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { startReading, type SliceReader } from './encoded-slices.js';
 import { fromGraph, toGraph } from './graph.js';
 import type { SliceWriter } from './slice-writer.js';
@@ -8,6 +9,8 @@ import { newHashing, type Hashing } from './state-hash.js';
 export interface MachineReplica {
   /** The definition that the group has agreed on, or null before its first leader has replicated the first state. */
   agreed: Signature | null;
+  /** Whether `agreed` is the definition of this member's code. Every proposal needs to know. It is not replicated. */
+  runsAgreed: boolean;
   /** The log index at which the group last replaced its state with the leader's, or 0. */
   upgradedAt: number;
   /** Whether the entry `VERSION_15` has been applied. Until then, the member behaves and stores like release 0.5.0. */
@@ -36,6 +39,7 @@ export interface MachineReplica {
 export function newReplica(): MachineReplica {
   return {
     agreed: null,
+    runsAgreed: false,
     upgradedAt: 0,
     hasVersion15: false,
     data: null,
@@ -48,6 +52,11 @@ export function newReplica(): MachineReplica {
     isBeingEncoded: false,
     accessesMax: undefined,
   };
+}
+
+export function setAgreed(definition: AnyDefinition, replica: MachineReplica, agreed: Signature | null): void {
+  replica.agreed = agreed;
+  replica.runsAgreed = plainEqual(agreed, signatureOf(definition));
 }
 
 export const FOREIGN =

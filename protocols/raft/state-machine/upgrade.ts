@@ -1,5 +1,4 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
-import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import { lastIndex } from '../log/log.js';
 import { onPropose } from '../proposals.js';
@@ -54,9 +53,9 @@ function isWritingState(state: RaftState, { writing }: Upgrade): boolean {
   return state.role === 'leader' && writing?.term === state.term;
 }
 
-/** Whether this member leads a group that has not agreed on the definition `own` yet. */
-export function needsUpgrade(state: RaftState, own: Signature): boolean {
-  return state.role === 'leader' && hasCommittedInTerm(state) && !plainEqual(replicaOfMember(state).agreed, own);
+/** Whether this member leads a group that has not agreed on this member's definition yet. */
+export function needsUpgrade(state: RaftState): boolean {
+  return state.role === 'leader' && hasCommittedInTerm(state) && !replicaOfMember(state).runsAgreed;
 }
 
 function needsRepair(state: RaftState, { differedAt }: Upgrade): boolean {
@@ -73,9 +72,9 @@ export function unconfirmedPeers(
 }
 
 /** Whether the leader may replicate its state. It then accepts no commands, so that its log drains. */
-export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade, own: Signature): boolean {
+export function isUpgradeDue(turn: RaftTurn, upgrade: Upgrade): boolean {
   const { state } = turn;
-  if (!needsUpgrade(state, own)) return needsRepair(state, upgrade);
+  if (!needsUpgrade(state)) return needsRepair(state, upgrade);
   const { agreed, hasVersion15 } = replicaOfMember(state);
   if (agreed === null || isWritingState(state, upgrade)) return true;
   return hasVersion15 && unconfirmedPeers(turn, upgrade.confirmedMs).length === 0;
