@@ -38,7 +38,7 @@ export const etcdChanges: Actor<Changes, ChangeMessage, ChangeParams> = actor(ch
 
 function acceptChange(context: ChangeContext, changes: Changes, command: StoreCommand): void {
   const requestId = 'requestId' in command ? command.requestId : '';
-  if (command.kind === 'lease-expire' || requestId === '') {
+  if (!('requestId' in command) || requestId === '') {
     return refuse(context, requestId, 'invalid', `${command.kind}: the request needs a unique requestId`);
   }
   const outcome = changes.outcomes.get(requestId);

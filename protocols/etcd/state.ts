@@ -43,7 +43,7 @@ export interface Changes extends CachedOutcomes {
   ringsAtMs: number | undefined;
 }
 
-export type AskedCommand = Exclude<StoreCommand, { kind: 'lease-expire' }>;
+export type AskedCommand = Extract<StoreCommand, { requestId: string }>;
 
 export interface Attempt {
   readonly requestId: string;

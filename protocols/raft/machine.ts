@@ -47,6 +47,11 @@ export interface StateMachine<State> {
    * which exposes a member that runs on a backup.
    */
   hasVersion15?(state: State): boolean;
+  /**
+   * Returns a command that a new leader under `startNode` appends before all others, or undefined.
+   * @param isFirstInLog Whether the log is empty, or starts with such a command. `state` may not show it yet.
+   */
+  openingCommand?(state: State, wallMs: number, isFirstInLog: boolean): Plain | undefined;
   /** Runs a query. Must not change the state. */
   query(state: State, query: Plain): Plain;
 }

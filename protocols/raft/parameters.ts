@@ -147,7 +147,12 @@ export function witnessesOf(parameters: RaftParameters): readonly NodeId[] {
   return (parameters['witnesses'] ?? []) as readonly NodeId[];
 }
 
-const NAMES = Object.freeze(['members', ...Object.keys(RAFT_DEFAULTS), 'sleepsWhenIdle', 'witnesses']);
+/** `startNode` sets the parameter `isDeployed`. The member then guards against a data directory that was replaced. */
+export function isDeployed(parameters: RaftParameters): boolean {
+  return parameters['isDeployed'] === true;
+}
+
+const NAMES = Object.freeze(['members', ...Object.keys(RAFT_DEFAULTS), 'sleepsWhenIdle', 'witnesses', 'isDeployed']);
 
 export const MEMBERS_MAX = 15;
 

@@ -181,10 +181,13 @@ export function raftMember(
   parameters: Parameters<typeof raftParameters>[0],
   name: string = RAFT_ACTOR,
 ): ActorSpec {
+  const extension = extensionOf(machine);
   return {
     name,
     definition: raft(machine),
-    params: raftParameters({ ...extensionOf(machine)?.defaults, ...parameters }),
+    params: raftParameters({ ...extension?.defaults, ...parameters }),
+    // A `stateMachine` starts these precautions with its own switch to cluster version 15.
+    ...(extension === undefined && { deployedParams: { isDeployed: true } }),
     supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
   };
 }

@@ -30,9 +30,8 @@ export function applyNotice(context: LessorContext, lessor: Lessor, notice: Stor
   lessor.usage = notice.usage;
   if (notice.command.kind === 'compact') lessor.compactingUntilMs = 0;
   if (notice.compactAt !== undefined) proposeCompaction(context, lessor, notice.compactAt);
-  if (events.length === 0) return;
   store.revision = revision;
-  recordChange(store, events);
+  if (events.length > 0) recordChange(store, events);
 }
 
 /**

@@ -25,6 +25,7 @@ import {
   readFrozenPage,
   readStore,
   revisionToCompact,
+  skipToClock,
   storeOfImage,
   thawEntries,
   unpackTransaction,
@@ -117,6 +118,7 @@ export function replicatedStore(options: ReplicatedStoreOptions = {}): StateMach
       return options.packs === true && entry.kind === 'txn' ? packTransaction(entry) : undefined;
     },
     hasVersion15,
+    openingCommand: skipToClock,
     query: (store: Store, query: Plain) => answerQuery(store, query as StoreQuery),
   });
 }
@@ -155,7 +157,7 @@ function applyEntry(
     return { result: null, notice: noted };
   }
   const command = entry.kind === 'packed-txn' ? (original ?? unpackTransaction(entry)) : entry;
-  const applied = applyCommand(store, command.kind === 'lease-expire' ? command : { ...command, requestId: '' });
+  const applied = applyCommand(store, 'requestId' in command ? { ...command, requestId: '' } : command);
   const events = eventsForNotice(store, applied.events, options);
   const summary: Applied = { ...applied, outcome: withoutResults(applied), events };
   const usage = usageOf(store, options);

@@ -18,6 +18,21 @@ export type Applied = {
   readonly events: readonly WatchEvent[];
 };
 
+/** More than a store commits on average. */
+const REVISIONS_PER_MS = 10;
+/** No store reaches this revision by counting. */
+const CLOCK_REVISION_MIN = 1e12;
+
+/**
+ * Fencing tokens are revisions, and the resources that check them outlive a store's disk. So a store skips to a revision
+ * that follows from the time whenever it starts to serve. A store that release 0.5.0 created keeps counting, because that
+ * release halts at the command.
+ */
+export function skipToClock(store: Store, wallMs: number, isNew: boolean): StoreCommand | undefined {
+  if (!isNew && store.revision < CLOCK_REVISION_MIN) return undefined;
+  return { kind: 'skip-revisions', revision: Math.floor(wallMs) * REVISIONS_PER_MS };
+}
+
 /**
  * Applies one command in place. Every well-formed command has an outcome, so no log entry can halt a replica. A failed
  * command changes nothing except the deduplication table.
@@ -34,7 +49,8 @@ export function applyCommand(store: Store, command: StoreCommand): Applied {
   }
   const outcome = executeCommand(store, command);
   rememberOutcome(store, requestId, outcome);
-  const events = store.revision > before ? (store.history.at(-1)?.events ?? []) : [];
+  const last = store.history.at(-1);
+  const events = last !== undefined && last.revision > before ? last.events : [];
   return { outcome, repeated: false, revision: store.revision, events };
 }
 
@@ -47,6 +63,9 @@ function executeCommand(store: Store, command: StoreCommand): Outcome {
     case 'lease-revoke':
     case 'lease-expire':
       return endLease(store, command.leaseId);
+    case 'skip-revisions':
+      store.revision = Math.max(store.revision, command.revision);
+      return { kind: 'txn-done', succeeded: true, revision: store.revision, results: [] };
     case 'compact':
       return compactHistory(store, command.revision);
   }

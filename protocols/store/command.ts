@@ -24,6 +24,8 @@ export const storeCommandType = t.variants({
   'lease-grant': { requestId: t.string, ttlMs: t.int, leaseId: t.optional(t.string) },
   'lease-revoke': { requestId: t.string, leaseId: t.string },
   'lease-expire': { leaseId: t.string },
+  /** Moves the store's revision up to `revision`, without an event. Only the store issues it; see `skipToClock`. */
+  'skip-revisions': { revision: t.int },
   /** Discards the history before `revision`. Reads and watches at earlier revisions then fail with `compacted`. */
   compact: { requestId: t.string, revision: t.int },
 });

@@ -49,6 +49,8 @@ export class NaiveStore {
         if (command.revision <= this.compacted) return failure('compacted');
         this.compacted = command.revision;
         return { kind: 'compacted', revision: command.revision };
+      case 'skip-revisions':
+        throw new Error('the model does not skip revisions');
       case 'txn':
         return this.transact({ ...command, kind: 'txn' });
     }

@@ -191,10 +191,22 @@ export interface ActorSpec {
    */
   readonly params: Plain | object;
   /**
+   * Fields that are added to `params` under `startNode`, also in a simulated process. A protocol uses it for precautions that only a node
+   * with a data directory needs, because an operator can replace that directory.
+   */
+  readonly deployedParams?: object;
+  /**
    * How failures of this actor are handled. By default it is restarted up to 5 times within 10 seconds, and then the
    * node halts.
    */
   readonly supervision?: Supervision;
+}
+
+/** Returns the spec as `startNode` runs it. */
+export function deployedSpec({ deployedParams, ...spec }: ActorSpec): ActorSpec {
+  return deployedParams === undefined
+    ? spec
+    : { ...spec, params: { ...(spec.params as object | null), ...deployedParams } };
 }
 
 /**

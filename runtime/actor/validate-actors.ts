@@ -3,7 +3,7 @@ import { nearest, validateOptionNames } from '../parsing/did-you-mean.js';
 import { findTooLarge } from '../schema/expansion.js';
 import { isAddress, LONGEST_ADDRESS, type NodeId } from './address.js';
 
-const SPEC_FIELDS = Object.freeze(['name', 'definition', 'params', 'supervision']);
+const SPEC_FIELDS = Object.freeze(['name', 'definition', 'params', 'deployedParams', 'supervision']);
 const FUNCTIONS = Object.freeze(['init', 'recover', 'migrate', 'start']);
 const FIELDS = Object.freeze([...FUNCTIONS, 'version', 'on', 'signals', 'mailbox', 'supervises']);
 const SIGNALS = Object.freeze(['terminated', 'askTimedOut', 'workDone', 'durable', 'stopping']);

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { deployedSpec } from '../actor/actor.js';
 import type { ActorNode } from '../actor/actor-node.js';
 import type { NodeId } from '../actor/address.js';
 import type { DeadLetterReason } from '../actor/dead-letter.js';
@@ -222,7 +223,7 @@ class NodeHost implements RunningNode, WithPeerTable {
     const watched = leakSearch.getStore()?.();
     const deployment: Deployment = {
       node: options.node,
-      actors: options.actors,
+      actors: options.actors.map(deployedSpec),
       ports,
       isolation: options.isolation ?? 'copy',
       stepsBefore: this.#journal.tail.step,

@@ -60,6 +60,8 @@ async function carryOut(connection: EtcdConnection, command: StoreCommand): Prom
       await connection.execute(({ kv }, options) => kv.compact({ revision }, options));
       return { kind: 'compacted', revision };
     }
+    case 'skip-revisions':
+      throw new EtcdFailure('invalid', 'skip-revisions: etcd cannot skip revisions');
     case 'lease-expire':
       throw new EtcdFailure('invalid', 'lease-expire: only the store itself may expire a lease; use lease-revoke');
   }

@@ -176,7 +176,8 @@ async function startAssembled(
   const notifyParts = observerOf(parts);
   const node = await runtime({
     ...runtimeOptionsOf(config),
-    actors: parts.flatMap(({ actors = [] }) => actors),
+    // The upgrader starts the precautions of `deployedParams` itself, once the cluster version allows them.
+    actors: parts.flatMap(({ actors = [] }) => actors).map(({ deployedParams: _, ...spec }) => spec),
     ...(work === undefined ? {} : { work }),
     ...(clockJumped === undefined ? {} : { clockJumped }),
     observed(record) {

@@ -22,7 +22,7 @@ export function executeForClient(
   context: MemberContext,
   member: Member,
   verb: 'txn' | 'lease-grant' | 'lease-revoke' | 'compact' | 'proclaim',
-  command: Exclude<StoreCommand, { kind: 'lease-expire' }>,
+  command: Extract<StoreCommand, { requestId: string }>,
   won?: ClientContinuation['won'],
 ): void {
   const { requestId } = command;

@@ -43,7 +43,7 @@ export function observeApplied(
   } else if (outcome.kind === 'compacted') {
     observe(context, { type: 'history-compacted', revision: outcome.revision });
   }
-  if (events.length > 0) {
+  if (events.length > 0 || command.kind === 'skip-revisions') {
     const cause = causeOf(command);
     observe(context, { type: 'revision-made', revision, cause, events: observedEvents(events), recovered });
   }
@@ -57,5 +57,6 @@ export function observeApplied(
 }
 
 function causeOf(command: StoreCommand): string {
+  if (command.kind === 'skip-revisions') return `skip to ${command.revision}`;
   return command.kind === 'lease-expire' || command.kind === 'lease-revoke' ? command.leaseId : command.requestId;
 }

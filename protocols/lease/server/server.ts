@@ -9,6 +9,7 @@ import {
   LISTED_MAX,
   readStore,
   revisionToCompact,
+  skipToClock,
   timeLeftMs,
   type StoreCommand,
   type StoreLimits,
@@ -49,6 +50,9 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
   start(context, server) {
     observeOpening(context, server);
     restartDeadlines(context, server);
+    if (server.options.isDeployed !== true) return;
+    const skip = skipToClock(server.store, context.wallMs(), context.storage.lastIndex() === 0);
+    if (skip !== undefined) execute(context, server, skip);
   },
   on: {
     'store-execute'(context, server, { command }) {

@@ -47,6 +47,8 @@ export interface LeaseServerOptions extends WatchOptions {
    * the log. A lease that is renewed more than twice per interval needs no such checkpoints.
    */
   readonly checkpointEveryMs: number;
+  /** Set by `startNode`. The store then takes its revisions from the clock. */
+  readonly isDeployed?: boolean;
 }
 
 export const defaultServerOptions: LeaseServerOptions = Object.freeze({

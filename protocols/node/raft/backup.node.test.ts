@@ -22,8 +22,12 @@ const GROUPS = {
     actors: () => [raftMember(counter, parameters)],
     write: (node) => raftClient(node, counter).add(undefined, { timeoutMs: 120_000 }),
   },
-  scheduler: {
+  coordinator: {
     actors: (id) => raftCoordinator.memberActors(id, { members, stores: [] }, parameters),
+    write: (node) => coordinatorClient(node).put('key', 1, { timeoutMs: 120_000 }),
+  },
+  scheduler: {
+    actors: (id) => GROUPS.coordinator.actors(id).map(({ deployedParams: _, ...spec }) => spec),
     write: (node) => coordinatorClient(node).put(CLUSTER_VERSION_KEY, { version: 15 }, { timeoutMs: 120_000 }),
   },
 };

@@ -20,7 +20,7 @@ export const INTRODUCTIONS_TIMER = 'introductions';
 const ACQUAINTANCES_MAX = 1000;
 /** The maximum length of a disk id. No member generates a longer one. */
 const DISK_NAME_LENGTH_MAX = 64;
-/** The upper bound of the random part of a disk id. */
+/** The upper bound of the random part of an id. */
 const DRAWN_MAX = 0x7fff_ffff;
 /**
  * A witness puts this before the id in its reply if it has never followed a leader. A node that repeats the plain id
@@ -29,6 +29,11 @@ const DRAWN_MAX = 0x7fff_ffff;
 const NO_HISTORY = 'new:';
 /** A witness that has followed a leader replies with this id. */
 const EARLIER_DISK = 'earlier';
+
+/** The id includes the time, because a simulated node that lost its disk draws the same random numbers again. */
+export function newId(context: RaftTurn['context'], of: 'disk' | 'incarnation'): string {
+  return `${Math.floor(context.wallMs())}-${context.random(of).between(0, DRAWN_MAX)}`;
+}
 
 /**
  * Loads the disk ids from storage. `hasRaftState` is true if the disk has Raft state. A disk that has Raft state but no
@@ -54,11 +59,7 @@ export function introduce(turn: RaftTurn): void {
   const isNew = identity.disk === '';
   // The witnesses may have been removed from the parameters since the last start.
   const needsNobody = !identity.isKnown && introducesTo(state).length === 0 && (isNew || state.term === 0);
-  if (isNew) {
-    const drawn = context.random('disk').between(0, DRAWN_MAX);
-    // Include the time, because random numbers can repeat in simulation.
-    identity.disk = `${Math.floor(context.wallMs())}-${drawn}`;
-  }
+  if (isNew) identity.disk = newId(context, 'disk');
   if (needsNobody) identity.isKnown = true;
   if (isNew || needsNobody) saveIdentity(turn);
   // Report the recorded disk ids again, in case the member crashed after writing one but before emitting its

@@ -4,9 +4,10 @@ import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { recordPendingWrite } from '../log/durability.js';
 import { lastIndex } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
+import { isDeployed } from '../parameters.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
 import type { Watermark } from './identity-state.js';
-import { recordLoss } from './identity.js';
+import { newId, recordLoss } from './identity.js';
 
 /*
  * A leader recognises a member that runs on a backup only by an append that it rejects. So the members also tell each
@@ -17,7 +18,6 @@ import { recordLoss } from './identity.js';
 const CELL = 'watermarks';
 /** More than one, because a backup's own reports must not replace the watermark that exposes it. */
 const INCARNATIONS_KEPT = 4;
-const DRAWN_MAX = 0x7fff_ffff;
 
 export function recoverWatermarks({ identity, term, log }: RaftState, cells: ReadonlyMap<string, Plain>): void {
   const stored = (cells.get(CELL) ?? []) as unknown as readonly [NodeId, readonly Watermark[]][];
@@ -35,15 +35,17 @@ export function reportWatermarks(turn: RaftTurn): void {
   const { context, state, machine } = turn;
   const { watermarks } = state.identity;
   watermarks.nextAtMs = context.nowMs() + state.parameters.electionTimeoutMs.min;
-  // Reports start with cluster version 15. A stored report proves that version even before the log is applied again.
-  if (watermarks.ofPeers.size === 0 && machine.hasVersion15?.(state.replica.machine) !== true) return;
-  for (const peer of state.peers) reportTo(turn, peer);
+  // A group with a cluster version reports from version 15. A stored report proves it before the log is applied again.
+  const isReporting =
+    isDeployed(state.parameters) ||
+    watermarks.ofPeers.size > 0 ||
+    machine.hasVersion15?.(state.replica.machine) === true;
+  if (isReporting) for (const peer of state.peers) reportTo(turn, peer);
 }
 
 function reportTo({ context, state }: RaftTurn, peer: NodeId): void {
   const { disk, watermarks } = state.identity;
-  // Random numbers can repeat in simulation.
-  watermarks.incarnation ||= `${Math.floor(context.wallMs())}-${context.random('incarnation').between(0, DRAWN_MAX)}`;
+  watermarks.incarnation ||= newId(context, 'incarnation');
   const own: Watermark = { disk, incarnation: watermarks.incarnation, term: state.term, index: state.commit };
   context.send(memberAddress(state, peer), { type: 'watermarks', own, yours: watermarks.ofPeers.get(peer) ?? [] });
 }

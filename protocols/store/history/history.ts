@@ -68,14 +68,16 @@ function forgetDropped(store: Store, dropped: readonly Change[]): void {
 
 /** The first revision whose events are retained, or the next revision if the history is empty. */
 export function firstKeptRevision(store: ChangeHistory): number {
+  // Revisions that the store has skipped had no events.
+  if (store.compactedRevision === 0) return 1;
   return store.history[0]?.revision ?? store.revision + 1;
 }
 
 /** The history index of the first change at or after `revision`, or the history's length if there is none. */
 export function changeIndexFrom(store: ChangeHistory, revision: number): number {
   const { history } = store;
-  // Revisions are consecutive, except for the skip to `FIRST_REVISION_KEY`. So counting back from the newest change is
-  // exact after the skip, and too low before it.
+  // Revisions are consecutive, except where the store has skipped some. So counting back from the newest change is
+  // exact after the last skip, and too low before it.
   let index = Math.min(Math.max(0, history.length - 1 - (store.revision - revision)), history.length);
   while (index < history.length && (history[index] as Change).revision < revision) index += 1;
   return index;

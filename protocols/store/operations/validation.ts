@@ -21,6 +21,7 @@ export function findCommandFault(command: StoreCommand, limits: StoreLimits): st
     case 'lease-revoke':
       return validateId('requestId', command.requestId);
     case 'lease-expire':
+    case 'skip-revisions':
       return undefined;
     case 'compact':
       return command.revision < 0

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { resolve } from 'node:path';
+import { deployedSpec } from '../../../runtime/actor/actor.js';
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { DeadLetterReason } from '../../../runtime/actor/dead-letter.js';
@@ -118,7 +119,7 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.#bind();
     this.#handle = this.process.loop.openHandle();
     this.guests.peers.table = this.peerTable;
-    this.guests.start(this.process, this.options.actors, this.#listener());
+    this.guests.start(this.process, this.options.actors.map(deployedSpec), this.#listener());
     await this.#afterIo('the node has started');
     if (this.#haltedBecause !== undefined)
       throw new NodeSetupError(`data directory ${this.options.dataDirectory}: ${this.#haltedBecause}`);

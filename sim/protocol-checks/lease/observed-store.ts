@@ -59,8 +59,8 @@ export const STORE_TYPES = ['revision-made', 'replica-restored'] as const;
  * wrote but did not report before it crashed.
  */
 export class ObservedStore {
-  /** `revisions[i]` is revision i + 1. */
-  readonly revisions: ObservedRevision[] = [];
+  /** In order. They are consecutive, except that a store skips to a revision without events. */
+  private readonly revisions: ObservedRevision[] = [];
   /** An index of the changes to each key. It is built lazily and covers the first `indexed` entries of `revisions`. */
   private readonly changesOf = new Map<string, { readonly revision: number; readonly isPut: boolean }[]>();
   private indexed = 0;
@@ -71,15 +71,19 @@ export class ObservedStore {
     if (observation?.type === 'replica-restored') return this.takeHistory(record.atUs, observation.changes);
     if (observation?.type !== 'revision-made') return undefined;
     const { revision, cause, events, recovered } = observation;
-    const known = this.revisions[revision - 1];
+    if (events.length === 0) {
+      if (revision > this.revision) this.revisions.push({ revision, atUs: record.atUs, cause, events });
+      return undefined;
+    }
+    const known = this.at(revision);
     if (known !== undefined) {
       if (!recovered) return `revision ${revision} was created twice: by "${known.cause}", then by "${cause}"`;
       return sameEvents(known.events, events)
         ? undefined
         : `revision ${revision} was created by "${known.cause}", but was recovered from disk with different events from "${cause}"`;
     }
-    if (revision !== this.revisions.length + 1) {
-      return `revision ${revision} was created directly after revision ${this.revisions.length}, so the revisions in between are lost`;
+    if (revision !== this.revision + 1) {
+      return `revision ${revision} was created directly after revision ${this.revision}, so the revisions in between are lost`;
     }
     this.revisions.push({ revision, atUs: record.atUs, cause, events });
     return undefined;
@@ -90,9 +94,9 @@ export class ObservedStore {
     changes: readonly { readonly revision: number; readonly events: readonly ObservedEvent[] }[],
   ): string | undefined {
     for (const { revision, events } of changes) {
-      const known = this.revisions[revision - 1];
+      const known = this.at(revision);
       if (known === undefined) {
-        if (revision === this.revisions.length + 1) this.revisions.push({ revision, atUs, cause: '', events });
+        if (revision === this.revision + 1) this.revisions.push({ revision, atUs, cause: '', events });
       } else if (!sameEvents(known.events, events)) {
         return `revision ${revision}, created by "${known.cause}", has different events in a snapshot`;
       }
@@ -101,7 +105,19 @@ export class ObservedStore {
   }
 
   get revision(): number {
-    return this.revisions.length;
+    return this.revisions.at(-1)?.revision ?? 0;
+  }
+
+  at(revision: number): ObservedRevision | undefined {
+    const made = this.revisions[this.indexFrom(revision)];
+    return made?.revision === revision ? made : undefined;
+  }
+
+  /** The index of the first revision at or after `revision`. Counting back is exact after the last skip. */
+  private indexFrom(revision: number): number {
+    let index = Math.max(0, this.revisions.length - 1 - (this.revision - revision));
+    while ((this.revisions[index]?.revision ?? Infinity) < revision) index++;
+    return index;
   }
 
   /** Returns a key's mod revision as of revision `upto`, or 0 if the key did not exist then. */
@@ -128,11 +144,11 @@ export class ObservedStore {
 
   /** Returns the first revision in the range [from, below) that has an event matching the watch. */
   firstOf(interest: WatchInterest, from: number, below: number): ObservedRevision | undefined {
-    for (let revision = Math.max(1, from); revision < below && revision <= this.revisions.length; revision++) {
-      const made = this.revisions[revision - 1];
-      if (made?.events.some((event) => isObservedOfInterest(interest, event)) === true) return made;
+    for (let index = this.indexFrom(from); ; index++) {
+      const made = this.revisions[index];
+      if (made === undefined || made.revision >= below) return undefined;
+      if (made.events.some((event) => isObservedOfInterest(interest, event))) return made;
     }
-    return undefined;
   }
 }
 

@@ -74,7 +74,7 @@ function takeDelivery(
     return `${name} received revision ${revision} again; the next expected revision was ${watch.next}`;
   const missing = observed.firstUndelivered(watch, revision);
   if (missing !== undefined) return `${name} received revision ${revision}, but skipped revision ${missing.revision}`;
-  const made = observed.store.revisions[revision - 1];
+  const made = observed.store.at(revision);
   if (made === undefined) return `${name} received revision ${revision}, which the store never created`;
   const expected = made.events.filter((event) => isObservedOfInterest(watch.interest, event));
   watch.next = revision + 1;
