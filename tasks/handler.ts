@@ -213,6 +213,8 @@ export class HandlerDeclarations {
   /** The options that each handler was registered with, by its name. */
   readonly #given = new Map<string, TaskOptions>();
   readonly #workflows = new Set<string>();
+  /** A workflow's graph is read only when it is sent, because its steps are added one by one. */
+  readonly #unsentWorkflows = new Map<string, () => readonly string[]>();
   /** The latest call of `send`. Each call waits for the one before it. */
   #sent = Promise.resolve();
 
@@ -232,14 +234,15 @@ export class HandlerDeclarations {
     return this.#workflows.has(name) && !this.#given.has(name);
   }
 
-  addWorkflow(name: string): void {
-    if (this.#workflows.has(name) || this.#given.has(name)) return;
+  addWorkflow(name: string, graphIds: () => readonly string[]): void {
+    if (this.#given.has(name)) return;
     this.#workflows.add(name);
-    this.#unsent.push({ name: name + WORKFLOW_SUFFIX, options: {} });
+    this.#unsentWorkflows.set(name, graphIds);
   }
 
   add(name: string, options: TaskOptions): void {
     this.#given.set(name, options);
+    this.#unsentWorkflows.delete(name);
     try {
       this.#unsent.push({ name, options: optionsOf(handlerOptionsOf(name, options), OF_OTHER_WORK) });
     } catch {
@@ -256,6 +259,10 @@ export class HandlerDeclarations {
   }
 
   async #sendAll(client: SubmittingClient, closing: AbortSignal): Promise<void> {
+    for (const [name, graphIds] of this.#unsentWorkflows) {
+      this.#unsentWorkflows.delete(name);
+      this.#unsent.push({ name: name + WORKFLOW_SUFFIX, options: { attributes: { graphIds: graphIds().join(' ') } } });
+    }
     while (this.#unsent.length > 0) {
       const handlers = this.#unsent.splice(0, DECLARED_MAX).filter(({ options }) => isWellFormed(options));
       for (let tries = 0; tries < DECLARE_TRIES && !closing.aborted; tries++) {

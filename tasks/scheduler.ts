@@ -281,10 +281,17 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
       acceptedGraphs: true,
     };
     const register = (step: string, work: TaskFunction): void => {
-      this.#declarations.addWorkflow(name);
+      this.#declarations.addWorkflow(name, () => workflow.graphIds);
       this.#register(step, strippingInput(schema, work));
     };
-    return new Workflow(name, checkedOptions(options, known), register, this.#submitter, schema);
+    const workflow: Workflow<unknown, object> = new Workflow(
+      name,
+      checkedOptions(options, known),
+      register,
+      this.#submitter,
+      schema,
+    );
+    return workflow;
   }
 
   /**

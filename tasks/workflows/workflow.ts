@@ -346,13 +346,17 @@ export class Workflow<Input, StepResults extends object, Skippable = never, Pars
     return this as never;
   }
 
+  /** @internal The graphs whose runs these handlers continue. */
+  get graphIds(): readonly string[] {
+    this.#graphId ??= graphIdOf(this.#parts.map((part) => part.definition(this.name, { value: null })));
+    return [this.#graphId, ...(this.options.acceptedGraphs ?? [])];
+  }
+
   /** A handler is correct only in its own graph: a deploy may have moved half of its work, or a check, elsewhere. */
   #pausingOtherGraphs(work: TaskFunction): TaskFunction {
     return (input, context) => {
       const graphId = context[WORK]?.graphId;
-      this.#graphId ??= graphIdOf(this.#parts.map((part) => part.definition(this.name, { value: null })));
-      if (graphId === undefined || graphId === this.#graphId || this.options.acceptedGraphs?.includes(graphId) === true)
-        return work(input, context);
+      if (graphId === undefined || this.graphIds.includes(graphId)) return work(input, context);
       throw amending({
         pause: `the run was submitted with other steps, conditions or compensations than workflow ${this.name} has in this worker; run the matching code, or add "${graphId}" to acceptedGraphs if these handlers do all that the run needs`,
       });

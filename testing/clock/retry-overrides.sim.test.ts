@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { DurableContext, Run, StepContext } from '../../tasks/index.js';
 import { fail, ONCE } from '../durable/trial.fixture.js';
+import { deployed } from './deploys.fixture.js';
 import { open } from './retry-from-step.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
 
@@ -119,4 +120,17 @@ test.each(['plain', 'durable'])('a %s run whose onFailure task may have refunded
   await expect(run.retry()).rejects.toThrow('its onFailure task may have reversed');
   await (await run.retry(KEEP)).result();
   expect(calls).toEqual(['ship 1']);
+});
+
+test('the retry of a workflow is refused after a deploy has added a step, until its graph is accepted', async () => {
+  const { scheduler, calls, down, work, saga, failed } = await openShop();
+  down.add('ship');
+  const { id } = await failed(saga(scheduler).submit(null));
+  const withMail = (options: object) => (one: TestScheduler) => saga(one, options).step('mail', ['ship'], work('mail'));
+  const next = await deployed(scheduler, withMail({}));
+  const refusal = await next.run(id).retry().then(String, String);
+  expect(refusal).toContain("a deploy has changed the workflow's steps");
+  const last = await deployed(next, withMail({ acceptedGraphs: [/add "(\w+)"/.exec(refusal)?.[1]] }));
+  await (await last.run(id).retry()).result();
+  expect(calls).toEqual(['charge 2', 'ship 2']);
 });
