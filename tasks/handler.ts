@@ -281,7 +281,12 @@ function isWellFormed(options: HandlerOptions): boolean {
 const DEFAULTS_LENGTH = 65_536;
 
 /** Wraps a function so that it receives the schema's output. `name` is that of the schema's task or workflow. */
-export function parsingInput(name: string, schema: StandardSchemaV1 | undefined, work: TaskFunction): TaskFunction {
+export function parsingInput(
+  name: string,
+  schema: StandardSchemaV1 | undefined,
+  work: TaskFunction,
+  wasAccepted = false,
+): TaskFunction {
   if (schema === undefined) return work;
   return async (input, context) => {
     const run = context[WORK];
@@ -294,7 +299,12 @@ export function parsingInput(name: string, schema: StandardSchemaV1 | undefined,
     // A step shares its workflow's input, and the input of a failure notification is not stored.
     const hasOwnInput = isAmendable && (run.stepsBefore ?? run.failure) === undefined;
     const parsed = await (hasOwnInput ? pinnedOutput(schema, run, context) : parse());
-    if (parsed.issues !== undefined) throw invalidInput(parsed.issues);
+    if (parsed.issues !== undefined) {
+      const invalid = invalidInput(parsed.issues);
+      // A deploy has changed the schema of a workflow. Failing would strand the run, because its compensations need the input too.
+      const isPaused = wasAccepted && isAmendable && run.stepsBefore !== undefined;
+      throw isPaused ? amending({ pause: `the schema no longer accepts the ${invalid.message}` }) : invalid;
+    }
     if (hasOwnInput) return work(parsed.value as never, context);
     // Store the defaults beside the input before the first call, so that every attempt gets the same ones.
     const { output, drawn } = withRecordedDefaults(input, parsed.value, recorded);

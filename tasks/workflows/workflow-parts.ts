@@ -78,10 +78,19 @@ function optionsOfUndo({ heartbeatMs: _heartbeatMs, ...ofStep }: TaskOptions, ow
   return { ...ofStep, ...own, retry: retryOver(retryOver(DEFAULT_RETRY, ofStep.retry), own.retry) };
 }
 
-/** Whether a function certainly ignores its second argument. Its `length` would miss default and rest parameters. */
-function takesOnlyInput(source: string): boolean {
-  const atMostOneParameter = /^[\w$\s]*(?:=>|\(\s*(?:[\w$]*|\{[\w$\s,:]*\})\s*\))/;
-  return atMostOneParameter.test(source) && !/\barguments\b|\[native code\]/.test(source);
+/**
+ * Calls an `undo` whose step's result was not kept, unless it declares a parameter for that. A default or rest parameter
+ * does not count in `length`, so it gets a stand-in whose use fails the compensation, even if `undo` catches the error.
+ */
+async function undoWithoutResult(length: number, call: (standIn: never) => unknown, reason: string): Promise<unknown> {
+  let isNeeded = length > 1;
+  const refuse = (): never => {
+    isNeeded = true;
+    throw new PermanentFailure(reason);
+  };
+  if (isNeeded) refuse();
+  const returned = await call(new Proxy({}, { get: refuse, has: refuse, ownKeys: refuse }) as never);
+  return isNeeded ? refuse() : returned;
 }
 
 /**
@@ -111,11 +120,10 @@ export function functionPart(position: Position, work: TaskFunction, options: St
   // Calls `undo` with the step's result. If the result was not kept, only an `undo` that ignores it can run.
   const undoWork: TaskFunction = (input, context) => {
     const stepEnd = context.steps[id];
-    const notKept = stepEnd?.notKept;
-    if (notKept !== undefined && !takesOnlyInput(String(undo)))
-      throw new PermanentFailure(`not started: undo needs the result of step ${id}, which was not kept: ${notKept}`);
-    const returned = stepEnd?.state === 'SUCCEEDED' && notKept === undefined ? stepEnd.result : undefined;
-    return undo?.(input as never, returned as never, taskContextOf(context, undo));
+    const call = (result: unknown): unknown => undo?.(input as never, result as never, taskContextOf(context, undo));
+    if (stepEnd?.notKept === undefined) return call(stepEnd?.state === 'SUCCEEDED' ? stepEnd.result : undefined);
+    const reason = `undo needs the result of step ${id}, which was not kept: ${stepEnd.notKept}`;
+    return undoWithoutResult(undo?.length ?? 0, call, reason);
   };
   return {
     functions: (owner) => [
@@ -151,12 +159,16 @@ function workOf(
   return { executor, retry, timeoutMs, leaseMs, simulate, ...heartbeatOf(options), route };
 }
 
-/** Wraps a step so that its functions receive the output of its workflow's schema. */
+/**
+ * Wraps a step so that its functions receive the output of its workflow's schema. The schema has accepted the input of
+ * a submitted run and of a step that is compensated. It has not seen that of a sub-workflow before its first step.
+ */
 export function withSchema(part: Part, name: string, schema: StandardSchemaV1 | undefined): Part {
   const functions: Part['functions'] = (owner) =>
-    part
-      .functions(owner)
-      .map((one) => (one.hasOwnInput ? one : { ...one, work: parsingInput(name, schema, one.work) }));
+    part.functions(owner).map((one) => {
+      const wasAccepted = owner === name || one.isUndo === true;
+      return one.hasOwnInput ? one : { ...one, work: parsingInput(name, schema, one.work, wasAccepted) };
+    });
   return { ...part, functions };
 }
 

@@ -229,9 +229,11 @@ test('undo gets a result that is too large to pass to other steps', async () => 
 
 test.each<[string, (...given: unknown[]) => unknown, boolean]>([
   ['a parameter', (_input, returned) => returned, true],
-  ['a default parameter', (_input, returned = {}) => returned, true],
-  ['a rest parameter', (...given) => given, true],
+  ['a default parameter', (_input, returned = {}) => JSON.stringify(returned), true],
+  ['a rest parameter', (...given) => String(given[1]), true],
+  ['a caught error', (...given) => Promise.try(() => String(given[1])).catch(String), true],
   ['only the input', async (input) => input, false],
+  ['a bound function', ((input: unknown) => input).bind(null), false],
 ])('without the result, undo fails unless it cannot need it: %s', async (_, undo, fails) => {
   const error = await failAfter({ release: () => undefined }, undo);
   expect(error.includes('undo needs the result of step book')).toBe(fails);
