@@ -3,11 +3,13 @@ import type { ExecutionState } from '../scheduler/index.js';
 import { abortingOnClose } from '../runtime/node/requests/signals.js';
 import type { Plain } from '../runtime/schema/data.js';
 import {
+  droppedSignals,
   hasLooseEnds,
   fannedStepOf,
   findNotKept,
   reasonOf,
   stepRunId,
+  unreadSignalsNote,
   whyNotKept,
   type RunRecord,
   type StoredValue,
@@ -164,9 +166,23 @@ export class Runs {
   async #result(id: string, isDuplicate: boolean): Promise<unknown> {
     const ended = await this.client().ended(id);
     // A response with `type` holds only the result of a success. Any other is the run's whole record.
-    if (ended !== null) return 'type' in ended ? keptResult(id, ended) : resultOf(ended);
+    if (ended !== null && 'type' in ended) return keptResult(id, ended);
+    // The run's outcome matters more than the note.
+    if (ended !== null) return resultOf(ended, await this.#unreadNote(ended).catch(() => ''));
     if (isDuplicate) throw new ResultNotKept(`${id} has ended, and has been removed from the history`, id);
     throw new TaskFailed(`there is no run ${id}, or it has been removed from the history`, id, 'FAILED');
+  }
+
+  /** Names the unread signals of a run that was ended without its function, which would have named them itself. */
+  async #unreadNote(run: RunRecord): Promise<string> {
+    const { executionId, task, state, history } = run;
+    const mayHaveIgnored = state === 'CANCELLED' || (state === 'FAILED' && history.at(-1)?.outcome === 'lost');
+    if (task.durable !== true || !mayHaveIgnored || hasLooseEnds(whyFailed(run))) return '';
+    const page = unwrapReply(await this.client().ask({ type: 'read-inbox', executionId }));
+    if (page.type !== 'inbox') return '';
+    const cancellation = page.messages.find(({ body }) => body.kind === 'cancel');
+    const cancelSequence = cancellation?.sequence ?? (state === 'CANCELLED' ? Infinity : 0);
+    return unreadSignalsNote(droppedSignals(page.messages, cancelSequence));
   }
 
   #logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {
@@ -226,8 +242,8 @@ function notKept(runId: string, reason: string): ResultNotKept {
   return new ResultNotKept(`${runId} succeeded, but its result was not kept: ${reason}`, runId);
 }
 
-/** The result of a finished run. Throws TaskFailed unless the run succeeded, and ResultNotKept. */
-export function resultOf(run: RunRecord): unknown {
+/** The result of a finished run. Throws TaskFailed, which ends with `note`, unless the run succeeded, and ResultNotKept. */
+export function resultOf(run: RunRecord, note = ''): unknown {
   const { executionId, task, state, steps } = run;
   if (state === 'SUCCEEDED') {
     if (steps === undefined) return keptResult(executionId, run);
@@ -240,8 +256,8 @@ export function resultOf(run: RunRecord): unknown {
     return Object.fromEntries(steps.map((step) => [step.id, decodedResult(step)]));
   }
   // The message of a cancellation has a detail only if something is left to settle, or the run has a `reason`.
-  const hasReason = run.reason !== undefined || hasLooseEnds(whyFailed(run));
+  const hasReason = run.reason !== undefined || hasLooseEnds(whyFailed(run) + note);
   const cancelDetail = hasReason ? `: ${whyFailed(run)}` : '';
   const why = state === 'CANCELLED' ? `was cancelled${cancelDetail}` : `failed: ${whyFailed(run)}`;
-  throw new TaskFailed(`${executionId} ${why}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
+  throw new TaskFailed(`${executionId} ${why}${note}`, executionId, state === 'CANCELLED' ? state : 'FAILED');
 }

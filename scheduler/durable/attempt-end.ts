@@ -35,22 +35,19 @@ const WAS_NOT_DURABLE =
 
 /** `hasUnreadSignal` looks for this in stored runs. */
 const UNREAD_SIGNAL = 'the function returned without reading a signal';
-const UNREAD_REMEDY =
-  'its steps are done and were not compensated. Handle the signal unless it is a duplicate, and retry the run, which then succeeds without repeating a step';
-const UNREAD_SIGNAL_REASON = `${UNREAD_SIGNAL} from submitWithSignal; ${UNREAD_REMEDY}. To avoid this, give duplicates the same key, send later signals with signal(), or set dedupeWhileOpen`;
 
-type WhyUnread = 'late' | 'swallowed' | 'stranded' | 'continued';
-const WHY_UNREAD: Readonly<Record<WhyUnread, string>> = Object.freeze({
-  late: 'whose wait had timed out or lost a race (to ignore it, poll last)',
-  swallowed: 'which went to a waitFor that had lost a race, or that nothing awaited',
-  stranded: 'which went to a Promise.all that never resolved',
-  continued: 'which only a listener took before continueAsNew (poll with timeoutMs: 0 instead)',
+const WHY_UNREAD = Object.freeze({
+  buffered: '',
+  swallowed: ', which went to a waitFor that had lost a race',
+  stranded: ', which went to a Promise.all that never resolved',
+  listener: ', which went to a waitFor that nothing awaited',
 });
 
-export type UnreadSignal = { readonly name: string; readonly why: WhyUnread };
+export type UnreadSignal = { readonly name: string; readonly why: keyof typeof WHY_UNREAD };
 
 export function unreadSignalReason({ name, why }: UnreadSignal): string {
-  return `${UNREAD_SIGNAL}, ${JSON.stringify(name)}, ${WHY_UNREAD[why]}; ${UNREAD_REMEDY}`;
+  const quoted = JSON.stringify(name);
+  return `${UNREAD_SIGNAL}, ${quoted}${WHY_UNREAD[why]}; handle it by hand, and retry the run with keepOthers, which then succeeds. If the signal is optional, call run.allowUnread(${quoted})`;
 }
 
 /** The run's next state after an attempt in which its durable function did not return. */
@@ -97,13 +94,6 @@ export function withHints(before: RunRecord, given: RunRecord, end: DurableEnd):
   if (end.kind === 'continued') return unstarted({ ...after, task: withOpaqueInput(after.task) });
   if (before.task.durable !== true) return unstarted(withStableKeys(after));
   return end.kind === 'suspended' && end.isUrgent === true ? urgent(after) : after;
-}
-
-/** Replaces the success of a run that has not read a required signal. Its steps are done, and stay as they are. */
-export function withUnreadSignal(before: RunRecord, succeeded: RunRecord, random: Random): RunRecord {
-  const { progress, journalBytes, finishedMs } = succeeded;
-  const failed = afterDurableEnd(before, { kind: 'failed' }, UNREAD_SIGNAL_REASON, finishedMs, random);
-  return { ...failed, ...(progress && { progress }), ...(journalBytes !== undefined && { journalBytes }) };
 }
 
 export function hasUnreadSignal({ history }: RunRecord): boolean {

@@ -13,14 +13,7 @@ export type {
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';
 export { journalReplies, type JournalReplies } from '../model/worker-messages.js';
-export {
-  CANCEL_MESSAGE,
-  isPlainSignal,
-  isRepeatableSignal,
-  isSubmittedSignal,
-  keyHashIn,
-  messageIn,
-  notRequired,
-} from '../store/inbox.js';
+export { isPlainSignal, mustBeRead, notRequired } from '../model/durable/protocol.js';
+export { CANCEL_MESSAGE, keyHashIn, messageIn } from '../store/inbox.js';
 export { FORBIDDEN_NOTIFICATION, validateChild } from './append.js';
 export { hasUnreadSignal, unreadSignalReason, type UnreadSignal } from './attempt-end.js';

@@ -270,6 +270,7 @@ it('retention deletes the journal and the inbox with the run, and the inbox of a
   for (const id of ids) {
     member.call(member.attemptOf(id)!, { kind: 'append', at: 0, records: [1] });
     member.signal(id, 's');
+    member.call(member.attemptOf(id)!, { kind: 'inbox', after: 0, wait: false });
     member.finish(member.attemptOf(id)!, { ok: true, value: null });
   }
   expect(member.read(KEYS.durable)).toHaveLength(5);

@@ -74,6 +74,7 @@ it('a resent signal with a dedupe key does not reach the next run with the same 
   const task = { ...ORDER, dedupeKey: 'k', dedupeWhileOpen: true };
   const first = member.start('a', task);
   member.signal('order~k', 's', 1, { key: 'once' });
+  member.call(first, { kind: 'inbox', after: 0, wait: false });
   member.finish(first, { ok: true, value: null });
   member.start('b', task);
   member.signal('order~k', 's', 1, { key: 'once' });
@@ -132,4 +133,15 @@ it('a signal that comes after the last read of the inbox makes the function run 
   };
   member.start('a');
   expect([returnAfter(() => member.signal('order=a', 'late')), returnAfter(() => 0)]).toEqual(['RUNNING', 'SUCCEEDED']);
+});
+
+it('a worker that never reads its inbox gets a signalled run only once more', () => {
+  const member = new DurableMember();
+  member.start('a');
+  member.signal('order=a', 's');
+  const succeed = (): string => {
+    member.finish(member.attemptOf('order=a')!, { ok: true, value: null });
+    return member.show('order=a').state;
+  };
+  expect([succeed(), succeed()]).toEqual(['RUNNING', 'SUCCEEDED']);
 });

@@ -26,14 +26,6 @@ export const CANCEL_MESSAGE = 'cancel';
 export const CANCEL_CHILD = 'cancel-child';
 /** The name of the marker that asks the conductor to deal with the messages of a run that has ended. */
 export const RUN_ENDED = 'ended';
-/** The id of a long signal starts with this, so that the store can count such signals. */
-export const LONG_SIGNAL = 'long';
-/** This comes next in the id of a signal that its run must read in order to succeed. */
-export const REQUIRED_SIGNAL = 'required';
-/** This comes next instead if the signal starts another run, unless a wait takes it. */
-export const REPEATABLE_SIGNAL = 'repeatable';
-/** This comes next instead if a run has failed because it had not read the signal, so that its retry need not. */
-const WAIVED_SIGNAL = 'waived';
 const PAGE = 32;
 /** A page ends after the sequence that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
@@ -116,7 +108,7 @@ export function unlessMessageCame(
 }
 
 export function hasMessage(runId: string, results: readonly OperationResult[]): boolean {
-  return hasAnyKey([inboxPrefix(runId)], results);
+  return hasAnyKey(inboxPrefix(runId), results);
 }
 
 /** Add this to the transaction that ends a durable run. */
@@ -124,69 +116,19 @@ export function markIfUnread(runId: string): Operation {
   return wakeIfUnread(runId, 0, RUN_ENDED);
 }
 
-function requiredPrefixes(runId: string): readonly string[] {
-  return ['', LONG_SIGNAL].map((start) => inboxKey(runId, start + REQUIRED_SIGNAL));
-}
-
-function hasMark(messageId: string, mark: string): boolean {
-  return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + mark));
-}
-
-export function isRepeatableSignal(messageId: string): boolean {
-  return hasMark(messageId, REPEATABLE_SIGNAL);
-}
-
-/** Whether the signal came with a submission. */
-export function isSubmittedSignal(messageId: string): boolean {
-  return hasMark(messageId, REQUIRED_SIGNAL) || isRepeatableSignal(messageId);
-}
-
-/** Whether the signal came without a submission, and has not failed an earlier run. */
-export function isPlainSignal(messageId: string): boolean {
-  return !isSubmittedSignal(messageId) && !hasMark(messageId, WAIVED_SIGNAL);
-}
-
-/** The same signal, which its run need not read. */
-export function notRequired(message: InboxMessage): InboxMessage {
-  const { id } = message;
-  if (hasMark(id, REQUIRED_SIGNAL)) return { ...message, id: id.replace(REQUIRED_SIGNAL, WAIVED_SIGNAL) };
-  const start = id.startsWith(LONG_SIGNAL) ? LONG_SIGNAL : '';
-  return isPlainSignal(id) ? { ...message, id: start + WAIVED_SIGNAL + id.slice(start.length) } : message;
-}
-
-/** Extends the transaction that stores a durable run's success. `hasRequiredSignal` explains a failed comparison. */
-export function unlessSignalIsRequired(runId: string, transaction: Transaction): Transaction {
-  return unlessAnyKey(requiredPrefixes(runId), transaction);
-}
-
-export function hasRequiredSignal(runId: string, results: readonly OperationResult[]): boolean {
-  return hasAnyKey(requiredPrefixes(runId), results);
-}
-
 /** Extends the transaction that stores a durable run's failure. `hasCancellation` explains a failed comparison. */
-export function unlessCancelled(runId: string, transaction: Transaction): Transaction {
-  return unlessAnyKey([inboxKey(runId, CANCEL_MESSAGE)], transaction);
+export function unlessCancelled(runId: string, { compare, then, else: reads }: Transaction): Transaction {
+  const key = inboxKey(runId, CANCEL_MESSAGE);
+  const probe: Operation = { kind: 'range', prefix: key, limit: 1, keysOnly: true };
+  return { compare: [...compare, isAbsent(key)], then, else: [...reads, probe] };
 }
 
 export function hasCancellation(runId: string, results: readonly OperationResult[]): boolean {
-  return hasAnyKey([inboxKey(runId, CANCEL_MESSAGE)], results);
+  return hasAnyKey(inboxKey(runId, CANCEL_MESSAGE), results);
 }
 
-function unlessAnyKey(prefixes: readonly string[], { compare, then, else: reads }: Transaction): Transaction {
-  const areAbsent = prefixes.map((key): Compare => ({
-    key,
-    prefix: true,
-    target: 'create',
-    operator: '=',
-    operand: 0,
-  }));
-  const probes = prefixes.map((prefix): Operation => ({ kind: 'range', prefix, limit: 1, keysOnly: true }));
-  return { compare: [...compare, ...areAbsent], then, else: [...reads, ...probes] };
-}
-
-function hasAnyKey(prefixes: readonly string[], results: readonly OperationResult[]): boolean {
-  const keys = results.flatMap((result) => (result.kind === 'range' ? result.found.map(({ key }) => key) : []));
-  return prefixes.some((prefix) => keys.some((key) => key.startsWith(prefix)));
+function hasAnyKey(prefix: string, results: readonly OperationResult[]): boolean {
+  return results.some((result) => result.kind === 'range' && result.found.some(({ key }) => key.startsWith(prefix)));
 }
 
 /** Finds the key of one message after `after`, if there is any. */

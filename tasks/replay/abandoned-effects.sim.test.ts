@@ -167,11 +167,7 @@ describe('a loser that the deadline has stopped', () => {
       (shop) => paid(shop).then(() => shop.run.step('a', () => fail('503'))),
     ],
     ['while it waits for its next signal', 'SUCCEEDED keep', collect],
-    [
-      'in the charge for a shipment',
-      'FAILED ship charge refund',
-      ({ step, charge }) => step('ship').then(() => charge(900)),
-    ],
+    ['in the charge for a shipment', 'FAILED ship charge', ({ step, charge }) => step('ship').then(() => charge(900))],
   ])('%s ends as %s', async (_when, ledger, lose) => {
     const order: Order = (shop) => Promise.race([lose(shop), shop.run.sleep('deadline', { ms: 500 })]);
     expect(await ledgerOf(order, ledger.includes('ship') ? {} : { signals: [at('paid', 400)] })).toBe(ledger);
@@ -185,6 +181,39 @@ describe('a loser that the deadline has stopped', () => {
       await shop.step('release', 900);
     };
     expect(await ledgerOf(order, { signals: [at('paid', 400)] })).toBe('FAILED reserve release');
+  });
+});
+
+describe('a step without an undo does not start', () => {
+  test.each<[string, string, Order]>([
+    ['a second charge', 'charge charge refund refund', ({ charge }) => Promise.any([charge(900), charge(100)])],
+    ['its own webhook', 'charge refund', ({ charge, run }) => Promise.race([charge(900), run.waitFor('cancel')])],
+  ])('after a charge has lost to %s', async (_rival, ledger, pay) => {
+    const order: Order = (shop) => pay(shop).then(() => shop.step('ship'));
+    expect(await ledgerOf(order, CANCEL)).toBe(`FAILED ${ledger}`);
+  });
+
+  test('unless it cleans up after an error', async () => {
+    const order: Order = ({ charge, sleep, step }) =>
+      Promise.race([charge(900), sleep(50).then(() => fail('late'))]).finally(() => step('release'));
+    expect(await ledgerOf(order)).toBe('FAILED release charge refund');
+  });
+});
+
+describe('a loser that has started a step without an undo', () => {
+  const fulfil = async ({ step, sleep }: Shop, ms: number, options = {}): Promise<void> => {
+    await step('pay', ms, options);
+    await sleep(9_000);
+    await step('ship');
+  };
+
+  test.each<[string, string, Order]>([
+    ['in that step', 'FAILED pay', (shop) => fulfil(shop, 900)],
+    ['after that step', 'FAILED pay', (shop) => fulfil(shop, 0)],
+    ['after a harmless step', 'SUCCEEDED pay', (shop) => fulfil(shop, 0, { undo: 'harmless' })],
+    ['in a step that is itself in the race', 'SUCCEEDED ', ({ step }) => step('look', 900)],
+  ])('and is stopped %s ends as %s', async (_where, ledger, lose) => {
+    expect(await ledgerOf((shop) => Promise.race([lose(shop), shop.run.sleep('deadline', { ms: 500 })]))).toBe(ledger);
   });
 });
 
@@ -232,7 +261,7 @@ test('a failure names the abandoned step, and the step that may rely on it', asy
 
 describe('ordinary code keeps its charge', () => {
   const remind = async ({ sleep, step }: Shop): Promise<void> => {
-    for (;;) await sleep(400).then(() => step('mail', 200));
+    for (;;) await sleep(400).then(() => step('mail', 200, { undo: 'harmless' }));
   };
   const approve = async (shop: Shop): Promise<void> => {
     await shop.charge();
@@ -266,10 +295,13 @@ describe('ordinary code keeps its charge', () => {
       },
     ],
   ])('if %s', async (_what, order) => {
-    const ledger = await ledgerOf((shop) => order(shop).then(() => shop.step('last')), {
-      signals: [at('approve', 500)],
-    });
-    expect(ledger).toMatch(/^SUCCEEDED charge( mail| ship)* last$/);
+    const ledger = await ledgerOf(
+      (shop) => (shop.run.allowUnread('approve'), order(shop).then(() => shop.step('last'))),
+      {
+        signals: [at('approve', 500)],
+      },
+    );
+    expect(ledger).toMatch(/^SUCCEEDED charge( mail| ship)* last( mail)?$/);
   });
 });
 
@@ -284,7 +316,10 @@ describe('a step without an undo', () => {
 
   test.each<[string, Order]>([
     ['a buffered signal', (shop) => shop.cancel()],
-    ['a deadline that has passed', (shop) => shop.run.sleep('deadline', { until: new Date(0) })],
+    [
+      'a deadline that has passed',
+      ({ run }) => (run.allowUnread('cancel'), run.sleep('deadline', { until: new Date(0) })),
+    ],
   ])('does not start in a race with %s', async (_what, rival) => {
     expect(await ledgerOf(refunding(rival), CANCEL)).toBe('SUCCEEDED pay pay back');
   });
@@ -330,7 +365,11 @@ describe('a signal after a caught failure', () => {
           .catch(() => paid(shop)),
       [0, 50],
     ],
-    ['goes to a listener', (shop) => (void paid(shop).then(String), shop.lostCharge().catch(String)), [50]],
+    [
+      'goes to a listener',
+      (shop) => (shop.run.allowUnread('paid'), void paid(shop).then(String), shop.lostCharge().catch(String)),
+      [50],
+    ],
   ])('fails nothing if it %s', async (_what, pay, times) => {
     const signals = times.map((atMs) => at('paid', atMs));
     expect(await ledgerOf(shipping(pay), { signals })).toBe('SUCCEEDED refund ship');

@@ -124,9 +124,9 @@ export class Compensations {
 
   /**
    * Adds the compensation of a step that has ended, if it is owed one.
-   * @param isAfterEnd The function has ended without this outcome.
+   * @param isUnwanted The function has ended without this outcome, and has no use for its effect.
    */
-  stepEnded(operation: Operation, ended: Ended, isAfterEnd = false): void {
+  stepEnded(operation: Operation, ended: Ended, isUnwanted: boolean): void {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     this.cutOffMs = Math.max(this.cutOffMs, operation.cutOffMs ?? -Infinity);
@@ -135,7 +135,7 @@ export class Compensations {
     this.#owed.push(operation);
     // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
     // the function may already have gone on.
-    if (isAfterEnd || (error !== undefined && ended.owesUndo === true && !operation.isKept))
+    if (isUnwanted || (error !== undefined && ended.owesUndo === true && !operation.isKept))
       this.#unwanted.add(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);

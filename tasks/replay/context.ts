@@ -146,8 +146,8 @@ export interface DurableContext<Signals = AnySignals> {
    * Waits for the next signal with this name, and returns its payload. A signal that was sent earlier is buffered.
    * Each signal goes to one call, oldest first. A signal without a payload returns null.
    *
-   * A call that loses a `Promise.race` takes no signal until it is awaited again. If the function has stopped waiting
-   * for a signal that then comes, the run fails when the function returns.
+   * A call that loses a `Promise.race` takes no signal until it is awaited again. If the function returns without
+   * having read a signal, the run fails. See `allowUnread`.
    */
   waitFor<Payload = unknown, Name extends SignalName<Signals> = SignalName<Signals>>(
     name: Name,
@@ -166,6 +166,17 @@ export interface DurableContext<Signals = AnySignals> {
     name: Name,
     options: { readonly timeoutMs?: number },
   ): Promise<Stored<PayloadOf<Signals, Name, Payload>> | undefined>;
+
+  /**
+   * Lets the run succeed although signals with this name are unread, or have only reached a listener. It records
+   * nothing, so a deploy can add the call anywhere.
+   *
+   * @example
+   * ```ts
+   * run.allowUnread('cancel');
+   * ```
+   */
+  allowUnread(name: SignalName<Signals>): void;
 
   /**
    * Starts a child run exactly once, and waits for its result without holding a worker slot. A child that is still

@@ -6,6 +6,8 @@ import type { DurableContext, StepContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
 
 const slow = (run: DurableContext, name: string, ms = 50) => run.step(name, ({ signal }) => delay(ms, signal));
+const harmless = (run: DurableContext, name: string, ms = 50) =>
+  run.step(name, ({ signal }) => delay(ms, signal), { undo: 'harmless' });
 const at = (name: string, atMs: number, payload: unknown = name) => ({ name, atMs, payload });
 async function pay(run: DurableContext, wait: () => Promise<unknown>): Promise<void> {
   await wait();
@@ -145,17 +147,20 @@ describe('code that has lost a race', () => {
   const step = (...[run, effect, name]: [...Parameters<Body>, string]) =>
     run.step(name, ({ idempotencyKey }) => effect(name, idempotencyKey));
   const flow: Body = async (run, effect) => {
-    await slow(run, 'pack');
+    await harmless(run, 'pack');
     await step(run, effect, 'ship');
   };
   const deadline = (run: DurableContext) => run.sleep('deadline', { ms: 10 });
 
   test.each<[string, Body]>([
     ['an async function', (run, effect) => Promise.race([flow(run, effect), deadline(run)])],
-    ['a chain', (run, effect) => Promise.race([slow(run, 'a').then(() => step(run, effect, 'ship')), deadline(run)])],
+    [
+      'a chain',
+      (run, effect) => Promise.race([harmless(run, 'a').then(() => step(run, effect, 'ship')), deadline(run)]),
+    ],
     [
       'a function that has taken several steps',
-      (run, effect) => Promise.race([slow(run, 'a', 1).then(() => flow(run, effect)), deadline(run)]),
+      (run, effect) => Promise.race([harmless(run, 'a', 1).then(() => flow(run, effect)), deadline(run)]),
     ],
     [
       'functions in a Promise.all',
@@ -228,7 +233,7 @@ describe('a signal that is never read', () => {
       ['yes'],
       (run) => run.waitFor('yes', { timeoutMs: 1 }).then(() => either(run)),
     ],
-    ['SUCCEEDED', 'without a wait', [], () => Promise.resolve()],
+    ['FAILED', 'without a wait', [], () => Promise.resolve()],
   ])('ends the run as %s if it comes %s', async (state, _name, earlier, wait) => {
     const signals = [...earlier.map((name) => at(name, 5)), at('yes', 30)];
     const { outcome } = await trialOf((run, effect) => wait(run, effect).then(() => slow(run, 'last')), { signals });
@@ -261,7 +266,7 @@ describe('a signal that a wait has taken', () => {
       'with a callback in an all that loses',
       (run) => untilDeadline(run, Promise.all([run.waitFor('a').then(String), run.waitFor('b')])),
     ],
-    ['SUCCEEDED', 'for a listener before a return', listening(() => null)],
+    ['FAILED', 'for a listener before a return', listening(() => null)],
   ])('ends the run as %s: %s', async (state, _name, body) => {
     expect((await trialOf(body, { signals: [at('a', 0)] })).outcome.state).toBe(state);
   });
@@ -279,7 +284,7 @@ describe('a signal that a wait has taken', () => {
         .then(() => run.sleep('month', { ms: 99 }))
         .then(() => run.continueAsNew(null));
     await journal.execute(body);
-    journal.records.push({ type: 'ended', kind: 'signal', step: 'a', atMs: 1_000, value: 1 });
+    journal.records.push({ type: 'ended', kind: 'signal', step: 'a', atMs: 1_000, value: 1, messageId: 'm' });
     await journal.execute(body);
     expect((await journal.execute(body, { nowMs: () => 9_000, inboxReadMs: 9_000 })).type).toBe(type);
   });
@@ -327,8 +332,14 @@ describe('a function that ends before its work', () => {
   test.each<[string, Body]>([
     ['a step has lost a race', (run) => Promise.race([slow(run, 'a'), run.sleep('b', { ms: 1 })])],
     ['a step has lost before it started', (run) => Promise.race([slow(run, 'a'), 'cached'])],
-    ['a chain has lost', (run) => Promise.race([slow(run, 'a', 1).then(() => slow(run, 'b')), slow(run, 'c', 9)])],
-    ['an async function has lost', (run) => Promise.race([(async () => await slow(run, 'a'))(), slow(run, 'b', 1)])],
+    [
+      'a chain has lost',
+      (run) => Promise.race([harmless(run, 'a', 1).then(() => harmless(run, 'b')), slow(run, 'c', 9)]),
+    ],
+    [
+      'an async function has lost',
+      (run) => Promise.race([(async () => await harmless(run, 'a'))(), slow(run, 'b', 1)]),
+    ],
     [
       'Promise.all has rejected',
       (run) => Promise.all([slow(run, 'a'), run.step('b', () => fail('no'), ONCE)]).catch(String),

@@ -1,8 +1,10 @@
-import { isSubmittedSignal, type UnreadSignal } from '../../scheduler/durable/index.js';
+import { plainEqual } from '../../runtime/schema/plain-value.js';
+import { isPlainSignal, keyHashIn, mustBeRead, type UnreadSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
 import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
+import type { SignalMessage } from './waits.js';
 
 /**
  * Finds the mistakes with which a function would succeed without its work, or wait for a signal that it has lost. For
@@ -19,10 +21,10 @@ export class LostWork {
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that have taken a signal in this run, without the function making a call in response. */
   readonly #unanswered: Operation[] = [];
-  /** The names of the signals whose latest wait has timed out. */
-  readonly #timedOut = new Set<string>();
-  /** For each name, the latest turn that has delivered such a signal. */
-  readonly #signalTurns = new Map<string, number>();
+  /** For each name, the `waitFor` that has ended last. */
+  readonly #latestWaits = new Map<string, Operation>();
+  /** The names that the function has passed to `allowUnread`. */
+  readonly optionalSignals: Set<string> = new Set();
 
   constructor(private readonly races: Races) {}
 
@@ -32,41 +34,49 @@ export class LostWork {
    */
   delivered(operation: Operation, hasReacted: boolean): void {
     const { signalName, outcome, readers } = operation;
-    const { settledLoser, turnNumber } = this.races;
+    const { settledLoser } = this.races;
     if (outcome.error !== undefined) this.#failed.push(operation);
     if (signalName === undefined) return;
-    if (outcome.value === undefined) return void this.#timedOut.add(signalName);
-    this.#timedOut.delete(signalName);
-    this.#signalTurns.set(signalName, turnNumber);
+    this.#latestWaits.set(signalName, operation);
+    if (outcome.value === undefined) return;
     // Only a delivered signal can be swallowed. An abandoned wait has one only in a journal from an older release.
     if (readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
     if (!hasReacted && !operation.isKept) this.#unanswered.push(operation);
   }
 
-  /** Finds a signal that a wait has taken, but that the function has ended without acting on. */
-  lostSignal(hasContinued: boolean): UnreadSignal | undefined {
+  /** Finds a signal that a wait has taken, but that the function may have ended without acting on. */
+  lostSignal(): UnreadSignal | undefined {
     const swallowed = new Set([...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : [])));
     for (const wait of this.#unanswered) {
       const { readers, outcome, signalName: name = '' } = wait;
-      if (swallowed.has(wait) || (!readers.isRead && isSubmittedSignal(outcome.messageId ?? '')))
-        return { name, why: 'swallowed' };
+      if (this.optionalSignals.has(name)) continue;
+      if (swallowed.has(wait)) return { name, why: 'swallowed' };
       if (readers.isStranded) return { name, why: 'stranded' };
-      // A listener has set a variable, which ends with this execution.
-      if (hasContinued && readers.isListener) return { name, why: 'continued' };
+      // A listener has set a variable that no code may have read. One that 0.5.0 has recorded has no id.
+      if (readers.isListener && outcome.messageId !== undefined) return { name, why: 'listener' };
     }
     return undefined;
   }
 
-  /**
-   * The names of the signals that the function believes not to have come. Their latest wait has timed out, or is still
-   * open because it has lost a race. Any other unread signal may be a duplicate.
-   */
-  missedSignals(open: ReadonlyMap<string, Operation>): ReadonlySet<string> {
-    const names = new Set(this.#timedOut);
-    for (const { signalName, calledInTurn } of open.values())
-      if (signalName !== undefined && calledInTurn >= (this.#signalTurns.get(signalName) ?? 0)) names.add(signalName);
-    return names;
+  /** Finds a signal of `inbox` that the run would lose by succeeding. */
+  bufferedSignal(inbox: IteratorObject<SignalMessage>, open: ReadonlyMap<string, Operation>): UnreadSignal | undefined {
+    const unread = inbox.find(
+      (signal) =>
+        mustBeRead(signal.id) && !this.optionalSignals.has(signal.body.name) && !this.#isRepetition(signal, open),
+    );
+    return unread && { name: unread.body.name, why: 'buffered' };
+  }
+
+  /** Whether a signal without a key equals the last one of its name, after which the function has asked for no other. */
+  #isRepetition({ id, body }: SignalMessage, open: ReadonlyMap<string, Operation>): boolean {
+    const wait = this.#latestWaits.get(body.name);
+    if (wait?.outcome.value === undefined || !isPlainSignal(id) || keyHashIn(id) !== undefined) return false;
+    const { value, types = null } = wait.outcome;
+    if (!plainEqual([value, types], [body.value, body.types ?? null])) return false;
+    return !open
+      .values()
+      .some(({ signalName, calledInTurn }) => signalName === body.name && calledInTurn > wait.position);
   }
 
   /** Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed. */

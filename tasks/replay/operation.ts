@@ -55,6 +55,8 @@ export class Operation {
   isReleased = false;
   /** The latest call with an `undo` in the chain of outcomes that has led to this call. */
   previousEffect: Operation | undefined;
+  /** The latest step or child without an `undo` in that chain that may have had its effect. */
+  previousIrreversible: Operation | undefined;
   /** Its compensation, once that is due. */
   compensation: Operation | undefined;
   /** Whether it is a step whose latest attempt has started, here or in an earlier execution, and has no recorded end. */
@@ -154,6 +156,16 @@ export class Operation {
     return this.ended === undefined ? this.started !== undefined : this.ended.hadNoEffect !== true;
   }
 
+  /** Whether it is a step or child without an `undo` that may have had its effect. Steps that 0.5.0 has run do not count. */
+  get isIrreversible(): boolean {
+    return isWork(this) && !this.hasUndo && this.mayHaveEffect && (this.started !== undefined || this.isKept);
+  }
+
+  /** Whether it belongs to a loser that has had an effect which nothing can reverse. */
+  get followsIrreversibleLoser(): boolean {
+    return this.previousIrreversible?.readers.isLost === true;
+  }
+
   get runsCode(): boolean {
     return this.kind === 'step' || this.kind === 'undo';
   }
@@ -183,6 +195,16 @@ export class Operation {
   /** Whether the outcome comes from an earlier run. */
   get isKept(): boolean {
     return this.ended !== undefined && this.ended === this.earlier?.outcome;
+  }
+
+  /** Notes the call whose outcome the function had just got when it made this one. */
+  follow(origin: Operation | undefined): void {
+    this.origin = origin?.step ?? '';
+    if (origin === undefined) return;
+    this.previousEffect = origin.hasUndo ? origin : origin.previousEffect;
+    // If that outcome has rejected a `Promise.all`, this call comes from the code after it.
+    if (origin.hadLost || !origin.readers.isLost)
+      this.previousIrreversible = origin.isIrreversible ? origin : origin.previousIrreversible;
   }
 
   /** Updates the operation from one of its journal records. */

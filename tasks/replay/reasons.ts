@@ -72,12 +72,20 @@ export function confirmedEffectReason(wait: Operation, abandoned: Operation): st
   return `${labelOf(wait)} took a signal that may be about ${labelOf(abandoned)}, which has lost a race and is compensated; await the step again to keep its effect, or throw an error to compensate it`;
 }
 
+export function notStartedReason(call: Operation, why: string): string {
+  return `${labelOf(call)} was not started: ${why}`;
+}
+
 export function droppedWorkReason(unfinished: readonly Operation[]): string {
   return `the function ended before ${listOf(unfinished, labelOf)} of a rejected Promise.all had finished; use Promise.allSettled() if you catch the error`;
 }
 
 export function halfDoneReason(effect: Operation): string {
   return `the function ended, but ${labelOf(effect)} belongs to code that has lost a race or a Promise.all halfway, and was not compensated; throw an error to compensate the run, or race only the waits to keep its steps`;
+}
+
+export function stoppedHalfwayReason(step: Operation): string {
+  return `the function ended, but ${labelOf(step)} has no undo, and belongs to code that lost a race or a Promise.all and was stopped halfway; await that code, or give the step undo: 'harmless' if it needs nothing after it, like a reminder`;
 }
 
 export function unansweredSignalReason(wait: Operation): string {

@@ -78,6 +78,17 @@ class Execution {
     this.startMs = +run.now();
   }
 
+  /** A crash can lose the success of a step that the function has just got, but then nothing may have depended on it. */
+  dropUnwritten(journal: readonly unknown[][]): void {
+    const count = this.outcomes.length;
+    const [id, value] = this.outcomes.at(-1) ?? [];
+    const isSuccessOfStep = this.world.calls.get(`${this.run.id} step ${id}`)?.includes(value as number) === true;
+    if (!isSuccessOfStep || journal[count - 1]?.[1] === value) return;
+    expect(this.outcomesAtStep).toBeLessThan(count);
+    this.outcomes.pop();
+    for (const list of [this.trace, this.patches]) while (list.at(-1)?.[0] === count) list.pop();
+  }
+
   async evaluate(program: Program): Promise<unknown> {
     const value = await this.#evaluate(program);
     this.trace.push([this.outcomes.length, `${program.type} gave ${JSON.stringify(value)} at ${+this.run.now()}`]);
@@ -206,11 +217,12 @@ function expectAgreement(world: World, trial: Trial): void {
     const ended = trial.records.flatMap((record) =>
       record.writer.id === runId && record.type === 'ended' ? record : [],
     );
-    const last = executions.reduce((best, one) => (one.outcomes.length >= best.outcomes.length ? one : best));
     // The function does not get the outcome of a compensation.
     const journal = ended
       .filter(({ kind }) => kind !== 'undo')
       .map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
+    for (const execution of executions) execution.dropUnwritten(journal);
+    const last = executions.reduce((best, one) => (one.outcomes.length >= best.outcomes.length ? one : best));
     for (const { outcomes, trace, startMs, outcomesAtStep, patches } of executions) {
       if (startMs !== last.startMs) {
         // A crash can lose a value before it is written, but then nothing may have depended on it.
@@ -293,7 +305,10 @@ async function runWithRetries(input: Program, crash: CrashPoint, retries: number
   } catch (error) {
     if (
       retries === 0 ||
-      !(error instanceof TaskRejected && /came after (the failure|a call of run)/.test(error.message))
+      !(
+        error instanceof TaskRejected &&
+        /came after (the failure|a call of run)|only resumes the compensation/.test(error.message)
+      )
     )
       throw error;
     return runWithRetries(input, crash, retries - 1);

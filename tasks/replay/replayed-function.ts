@@ -80,10 +80,8 @@ export class ReplayedFunction implements ContextHost {
    * failure, and `readIn` the position of the outcome on whose delivery the function awaited it.
    */
   readonly #readLater: { turn: number; readIn: number }[] = [];
-  /** The step whose outcome has started this turn. */
-  #origin = '';
-  /** The latest call with an `undo` that has led to this turn. */
-  #lastEffect: Operation | undefined;
+  /** The call whose outcome has started this turn. */
+  #origin: Operation | undefined;
   /** The readers of that step, if it had lost a race. */
   #loser: Readers | undefined;
   /** How often this turn has called `now`, `random` and `uuid`. */
@@ -168,23 +166,22 @@ export class ReplayedFunction implements ContextHost {
       this.#staleSignals.reason ??
       (this.end ? lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) : lost.whileRunning(open));
     if (reason !== undefined) return { reason };
-    if (this.end === undefined) return undefined;
-    const undecided = this.effects.whyUndecided(open);
+    const undecided = this.end && this.effects.whyUndecided(open);
     if (undecided !== undefined) return { reason: undecided, keepsEffects: true };
-    const unsafe = this.effects.whyUnsafe(open);
+    const unsafe = this.end ? this.effects.whyUnsafe(open) : this.effects.whyNotToGoOn(open);
     return unsafe === undefined ? undefined : { reason: unsafe };
   }
 
   /** Finds a signal that a function which has ended should have seen. It may still be in the inbox of `waits`. */
   unreadSignal(open: ReadonlyMap<string, Operation>, waits: Waits): UnreadSignal | undefined {
     if (this.end === undefined) return undefined;
-    const name = waits.unreadOf(this.missedSignals(open));
-    return name === undefined ? this.#lostWork.lostSignal(this.end.type === 'continued') : { name, why: 'late' };
+    // A run that continues as new keeps its inbox.
+    const buffered = this.end.type === 'returned' ? this.#lostWork.bufferedSignal(waits.signals, open) : undefined;
+    return buffered ?? this.#lostWork.lostSignal();
   }
 
-  /** See `LostWork.missedSignals`. */
-  missedSignals(open: ReadonlyMap<string, Operation>): ReadonlySet<string> {
-    return this.end?.type === 'returned' ? this.#lostWork.missedSignals(open) : new Set();
+  allowUnread(name: string): void {
+    this.#lostWork.optionalSignals.add(name);
   }
 
   /**
@@ -250,11 +247,11 @@ export class ReplayedFunction implements ContextHost {
       ? earlier.isLong === true
       : isLongJournal(this.#recordCount, this.#journalLength);
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
-    this.#origin = operation.step;
+    this.#origin = operation;
     if (isWork(operation)) this.#races.openWorkCount--;
+    this.#races.isTurnOfSuccess = isWork(operation) && ended.error === undefined;
     if (isFailure(ended)) this.#failures.push(operation);
     this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
-    this.#lastEffect = operation.hasUndo ? operation : operation.previousEffect;
     this.#races.asyncEntrants.turnStarted(operation);
     const delivered = (): void => {
       this.#loser = undefined;
@@ -274,10 +271,9 @@ export class ReplayedFunction implements ContextHost {
     const count = (this.#nameCounts.get(name) ?? 0) + 1;
     this.#nameCounts.set(name, count);
     const operation = new Operation(stepIdOf(name, count), request);
-    operation.origin = this.#origin;
+    operation.follow(this.#origin);
     operation.calledInTurn = this.#turnNumber;
     operation.loser = this.#loser;
-    operation.previousEffect = this.#lastEffect;
     operation.readers.listener = this.#races.asyncEntrants;
     this.#hasCalledInTurn = true;
     if (isWork(operation)) this.#races.openWorkCount++;

@@ -27,6 +27,7 @@ export interface ContextHost {
   /** Returns the value that the journal has for this call, or else makes and records one. */
   recorded<Value extends number | string>(method: string, make: () => Value): Value;
   patched(name: string, isDeprecated: boolean): boolean;
+  allowUnread(name: string): void;
   continueAsNew(input: StoredValue): void;
 }
 
@@ -66,6 +67,10 @@ export function runContextOf(
       requireOptions(place, options, ['timeoutMs']);
       const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
       return request(name, { kind: 'signal', name, timeoutMs });
+    },
+    allowUnread(name) {
+      checkCall('allowUnread', name);
+      host.allowUnread(name);
     },
     call: (name, task, input, options = {}) =>
       request(name, callRequest(checkCall('call', name), task, input, options, defaults)),

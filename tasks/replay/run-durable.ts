@@ -49,12 +49,13 @@ export function runDurable<Input, Child extends PreparedChild>(
 }
 
 /**
- * One execution of a durable function. Its state changes only when a durable record is applied, and `#apply` does not
+ * One execution of a durable function. Its state changes only when a record is applied, and `#apply` does not
  * know whether the record is old or new. That is why a replay reaches the same state as the first execution.
  *
  * A call such as `run.step('charge', …)` becomes an `Operation` (`#requested`). Unless the journal has its outcome, the
  * launcher runs it (`#advance`) and the writer appends a record. Once that record is durable, it is applied (`#apply`),
- * and the function gets the outcome (`#deliver`).
+ * and the function gets the outcome (`#deliver`). The success of the only open step is applied before it is durable,
+ * which saves an append for each step of a sequence.
  *
  * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stopIfNeeded`). It then
  * ends those operations (`windDown`), and runs any compensations (`#compensateOrEnd`). A step that has failed in
@@ -172,15 +173,21 @@ class Execution {
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
       this.#changes.reset();
-      const records = this.#writer.takeDurable();
+      const records = this.#writer.take(this.#awaitsOneStep());
       if (records.length > 0) await this.#applyAll(records);
       else if (this.#deliveries.retried === undefined || this.#function.isInTurn) await this.#advance();
       // A retry first delivers the outcomes that it has kept.
       else await this.#deliver().then(() => this.#advance());
     }
+    if (this.#outcome.type === 'paused') await this.#writer.finishEarly();
     port.signal.removeEventListener('abort', interrupt);
     port.closing?.removeEventListener('abort', this.#changes.notify);
     return this.#outcome;
+  }
+
+  /** Whether the function can get an outcome that is not durable yet. Nothing can then start without a later record. */
+  #awaitsOneStep(): boolean {
+    return this.#open.size === 1 && this.#isResumable() && !this.#compensations.owesUnwanted;
   }
 
   #isOver(): boolean {
@@ -215,7 +222,8 @@ class Execution {
   }
 
   #ended(operation: Operation, isAfterEnd = false): void {
-    this.#compensations.stepEnded(operation, operation.outcome, isAfterEnd);
+    // A loser that has shipped fails the run, which must then keep the charge for that shipment.
+    this.#compensations.stepEnded(operation, operation.outcome, isAfterEnd && !operation.followsIrreversibleLoser);
     this.#function.effects.ended(operation);
     // A child can succeed although it was cancelled. Its steps are then as unwanted as if it had compensated them.
     if (isAfterEnd && operation.outcome.hasInnerUndo && this.#function.end?.type !== 'threw')
@@ -512,7 +520,7 @@ class Execution {
     const quietMs = this.#compensations.cutOffMs + finishingMs(this.attachment.options.abortGraceMs);
     if (this.#port.isInSaga === true && 'reason' in outcome && quietMs > this.#port.nowMs())
       return this.#suspend(quietMs, 'waiting for the request of a step that was cut off');
-    const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, this.#open, this.#port.runId);
+    const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, this.#waits, this.#port.runId);
     if (lastRead === undefined) return this.#end(outcome);
     this.#lastRead = lastRead;
     this.#readInbox();

@@ -12,9 +12,11 @@ describe('run.step', () => {
       { crashes: ['after write 2'] },
     );
     expect(outcome).toMatchObject({ state: 'SUCCEEDED', result: [true, true], effects: ['a', 'b'] });
-    expect(writes).toEqual(
-      ['a', 'b'].flatMap((name) => [`the start of step "${name}"`, `the outcome of step "${name}"`]),
-    );
+    expect(writes).toEqual([
+      'the start of step "a"',
+      'the outcome of step "a" and the start of step "b"',
+      'the outcome of step "b"',
+    ]);
   });
 
   test('keeps its key and gets a higher fencing token after a crash', async () => {
@@ -125,10 +127,13 @@ describe('run.step', () => {
 
 describe('waits', () => {
   test('a restart does not move the end of a sleep, and a signal does not end it early', async () => {
-    const { outcome, startMs } = await trialOf(async (run) => (await run.sleep('a', { ms: 400 * DAY_MS }), run.now()), {
-      crashes: ['after write 1'],
-      signals: [{ name: 'other', atMs: DAY_MS }],
-    });
+    const { outcome, startMs } = await trialOf(
+      async (run) => (run.allowUnread('other'), await run.sleep('a', { ms: 400 * DAY_MS }), run.now()),
+      {
+        crashes: ['after write 1'],
+        signals: [{ name: 'other', atMs: DAY_MS }],
+      },
+    );
     expect(outcome.result).toEqual(new Date(startMs + 400 * DAY_MS));
   });
 

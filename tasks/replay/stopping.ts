@@ -25,9 +25,10 @@ export const STOP_MESSAGES = {
 };
 
 const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
+const NOT_COMPENSATED = { state: 'UNDO_FAILED', reason: 'a retry compensates all its steps' } as const;
 
 export interface RunStatus {
-  readonly waits: Pick<Waits, 'cancelReason' | 'dropped'>;
+  readonly waits: Pick<Waits, 'cancelReason' | 'dropped' | 'isInboxEmpty'>;
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
@@ -121,15 +122,18 @@ function whyUnstorable(value: unknown): string | undefined {
   return result.ok ? whyNotKept(result.value) : undefined;
 }
 
-/** The read of the inbox that must precede `outcome`: to find an unread signal, or to tell a parent of the run's `undo`s. */
+/**
+ * The read of the inbox that must precede `outcome`: to name the unread signals, to confirm that the function has
+ * considered its messages, or to tell a parent of the run's `undo`s.
+ */
 export function lastReadOf(
   durable: ReplayedFunction,
   outcome: Outcome,
-  open: RunStatus['open'],
+  waits: RunStatus['waits'],
   runId: string,
 ): LastRead | undefined {
   if (outcome.type === 'returned' && isChildRunId(runId) && durable.effects.keepsReversible) return { hasUndo: true };
-  return 'reason' in outcome || durable.missedSignals(open).size > 0 ? {} : undefined;
+  return 'reason' in outcome || (outcome.type === 'returned' && !waits.isInboxEmpty) ? {} : undefined;
 }
 
 /**
@@ -158,15 +162,14 @@ function bareOutcome(
   const { cause = 'finished', reason = '' } = stopped ?? {};
   const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
   // A parent assumes that a failed child has compensated its steps, unless the child says otherwise.
-  if (stopped?.keepsEffects && compensations.owesAny && !hasFailed && isChildRunId(runId))
-    return { type: 'failed', reason, undo: { state: 'UNDO_FAILED', reason: 'a retry compensates all its steps' } };
+  const keepsChildEffects = compensations.owesAny && !hasFailed && isChildRunId(runId);
+  if (stopped?.keepsEffects && keepsChildEffects) return { type: 'failed', reason, undo: NOT_COMPENSATED };
   if (cause !== 'finished') return { type: cause, reason, ...(undo && { undo }) };
   if (hasFailed || hasUncompensatedChild || isResumed)
     return { type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) };
   const { end } = durable;
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
-  // A parent assumes that a failed child has compensated its steps, and it is too late for that here.
-  const mayFail = compensations.isEmpty || !isChildRunId(runId);
-  return unread !== undefined && mayFail ? { type: 'failed', reason: unreadSignalReason(unread) } : end;
+  if (unread === undefined) return end;
+  return { type: 'failed', reason: unreadSignalReason(unread), ...(keepsChildEffects && { undo: NOT_COMPENSATED }) };
 }

@@ -1,11 +1,12 @@
 import { required } from '../../runtime/assert.js';
 import { getOrInsert } from '../../runtime/collections/lists.js';
 import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import { isPlainSignal, isRepeatableSignal, type InboxMessage } from '../../scheduler/durable/index.js';
+import type { InboxMessage } from '../../scheduler/durable/index.js';
+import { droppedSignals } from '../../scheduler/model/index.js';
 import type { Operation } from './operation.js';
 
 type MessageOf<Kind> = InboxMessage & { readonly body: { readonly kind: Kind } };
-type SignalMessage = MessageOf<'signal'>;
+export type SignalMessage = MessageOf<'signal'>;
 type ChildMessage = MessageOf<'child-ended'>;
 
 /** A wait that can end. Without a message, its time has come. */
@@ -84,19 +85,18 @@ export class Waits {
     return nextDue(this.#due);
   }
 
-  /** Returns one of `names` if the inbox has such a signal. The scheduler deals with those of `submitWithSignal`. */
-  unreadOf(names: ReadonlySet<string>): string | undefined {
-    for (const { id, body } of this.#messages)
-      if (body.kind === 'signal' && names.has(body.name) && isPlainSignal(id)) return body.name;
-    return undefined;
+  /** The signals that no wait has taken, oldest first. */
+  get signals(): IteratorObject<SignalMessage> {
+    return this.#messages.values().filter((message): message is SignalMessage => message.body.kind === 'signal');
   }
 
-  /** The names of the signals that are lost if the run ends now. A repeatable one starts the next run, unless it is cancelled. */
+  get isInboxEmpty(): boolean {
+    return this.#messages.size === 0 && this.cancelReason === undefined;
+  }
+
+  /** The names of the signals that are lost if the run ends now. */
   get dropped(): string[] {
-    const names = new Set<string>();
-    for (const { id, sequence, body } of this.#messages)
-      if (body.kind === 'signal' && (!isRepeatableSignal(id) || sequence < this.#cancelSequence)) names.add(body.name);
-    return [...names];
+    return droppedSignals(this.#messages, this.#cancelSequence);
   }
 
   /** Whether a sleep or a `waitFor` can end now, or is ending. It need not have started. */

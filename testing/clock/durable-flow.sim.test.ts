@@ -45,7 +45,7 @@ describe('a signal', () => {
     const { scheduler, carts, add } = await open(options);
     await scheduler.advance(5_500);
     const late = await add(item);
-    await expect(late.result()).rejects.toThrow('without reading a signal from submitWithSignal');
+    await expect(late.result()).rejects.toThrow('without reading a signal');
     expect(carts).toEqual([['from mug', 'mug']]);
     await late.retry({ keepOthers: true }).catch(() => undefined);
     await scheduler.advance('1m');
@@ -65,7 +65,7 @@ describe('a signal', () => {
     const { scheduler } = await startedScheduler();
     const deaf = scheduler.durable('deaf', () => 'done', options);
     const run = await deaf.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
-    await expect(run.result()).rejects.toThrow('without reading a signal from submitWithSignal');
+    await expect(run.result()).rejects.toThrow('without reading a signal');
     expect(await (await run.retry({ keepOthers: true })).result()).toBe('done');
   });
 
@@ -121,7 +121,7 @@ describe('a signal', () => {
     await add('pen');
     if (end !== 'ends') await first.cancel({ force: true });
     await scheduler.advance('1m');
-    expect(warnings).toEqual(['signals-unread']);
+    expect(warnings).toEqual([...(end === 'ends' ? ['attempt-failed'] : []), 'signals-unread']);
   });
 
   test('is reported if its run has a plain handler', async () => {

@@ -89,6 +89,7 @@ describe('a deploy during a step', () => {
     const { scheduler, warnings } = await startedScheduler();
     const keys = new Set<string>();
     const order = (nameOf: (run: DurableContext) => string) => async (_input: null, run: DurableContext) => {
+      run.allowUnread('unread');
       if (hasEarlierStep) await run.step('reserve', () => 1);
       await run.step(nameOf(run), ({ idempotencyKey }) => (keys.add(idempotencyKey), delay(20_000)));
     };

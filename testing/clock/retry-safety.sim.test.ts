@@ -339,7 +339,7 @@ describe.each([
     const first = await order.submit(null, { key: 'k' });
     await scheduler.advance('1s');
     await order.submitWithSignal(null, { name: 'paid', payload: true }, { key: 'k' });
-    await expect(first.result()).rejects.toThrow('which went to a waitFor that had lost a race');
+    await expect(first.result()).rejects.toThrow('which went to a waitFor that');
     expect([await (await first.retry({ keepOthers: true })).result(), calls]).toEqual(['ship 1', ['ship 1']]);
   });
 });

@@ -116,6 +116,51 @@ describe('a signal', () => {
     expect(await reasonOf(run)).toContain(reason);
   });
 
+  type Late = [name: string, payload: unknown, options?: { key: string }];
+  const shipped = async (run: DurableContext) => {
+    await run.waitFor('payment');
+    await run.step('ship', () => delay(5_000));
+  };
+
+  test.each<[string, Late, boolean]>([
+    ['has another payload', ['payment', 'ok'], true],
+    ['has another name', ['refunded', 'failed'], true],
+    ['has a key of its own', ['payment', 'failed', { key: 'e2' }], true],
+    ['repeats the one that was read', ['payment', 'failed'], false],
+  ])('that is unread and %s', async (_what, late, fails) => {
+    const { scheduler, run } = await startedOrder(shipped);
+    await run.signal('payment', 'failed');
+    await scheduler.advance(1_000).then(() => run.signal(...late));
+    expect(await reasonOf(run)).toContain(fails ? `call run.allowUnread("${late[0]}")` : 'succeeded');
+    if (fails) expect(await reasonOf(await run.retry({ keepOthers: true }))).toBe('succeeded');
+  });
+
+  test('fails a function that returns before its worker has heard of it', async () => {
+    const { scheduler } = await startedShop();
+    const run = await scheduler.durable('deaf', () => 'done').submit(null, { delayMs: 1_000 });
+    await run.signal('paid');
+    expect(await reasonOf(run)).toContain('without reading a signal, "paid"');
+  });
+
+  test.each([false, true])('that only a listener takes fails the run, unless it is allowed: %s', async (isAllowed) => {
+    const { scheduler, run } = await startedOrder(async (context) => {
+      if (isAllowed) context.allowUnread('mute');
+      void context.waitFor('mute').then(String);
+      await context.step('mail', () => delay(5_000));
+      await context.step('file', () => 1);
+    });
+    await scheduler.advance(1_000).then(() => run.signal('mute'));
+    expect(await reasonOf(run)).toContain(isAllowed ? 'succeeded' : 'without reading a signal, "mute"');
+  });
+
+  test('may stay unread if the function allows it, however it was sent', async () => {
+    const { order, run } = await startedOrder((context) => (context.allowUnread('payment'), shipped(context)));
+    await run.signal('payment', 1);
+    await run.signal('payment', 2);
+    await order.submitWithSignal(null, { name: 'payment', payload: 3 }, { key: 'o1' });
+    expect(await reasonOf(run)).toBe('succeeded');
+  });
+
   test.each(['fails', 'is cancelled'])('is named or rejected by a run that %s', async (end) => {
     const { scheduler, order, run } = await startedOrder(reserved);
     await run.signal('coupon', 1, { key: 'e1' });
@@ -127,6 +172,15 @@ describe('a signal', () => {
     await expect(order.submitWithSignal(null, signal, { key: 'o1' })).rejects.toThrow('is being compensated');
     await run.signal('coupon', 1, { key: 'e1' });
     expect(await reasonOf(run)).toMatch(/; it has not read signal "coupon"$/);
+  });
+
+  test.each([0, 1_000])('is named by a run that is cancelled by force or unstarted, after %i ms', async (ms) => {
+    const { scheduler } = await startedShop();
+    const order = scheduler.durable('order', (_input: null, run) => reserved(run));
+    const run = await order.submit(null, { delayMs: 500 });
+    await scheduler.advance(ms).then(() => run.signal('paid'));
+    await run.cancel({ force: ms > 0 });
+    expect(await reasonOf(run)).toMatch(/was cancelled: .*; it has not read signal "paid"$/);
   });
 
   test('is named by a run that fails without a compensation', async () => {
@@ -155,4 +209,21 @@ describe('a signal', () => {
     await scheduler.advance(1_000);
     expect(await (await order.submit(null, { key: 'o1' })).result()).toBe('late');
   });
+});
+
+test('a workflow whose schema rejects an accepted input pauses its steps and compensations', async () => {
+  const { scheduler, ledger, act } = await startedShop();
+  let isStrict = false;
+  const validate = (value: unknown) => (isStrict ? { issues: [{ message: 'needs a currency' }] } : { value });
+  const run = await scheduler
+    .workflow('order', { schema: { '~standard': { version: 1, vendor: 'test', validate } } })
+    .step('charge', [], () => void (isStrict = true), { undo: act('refund') })
+    .step('ship', ['charge'], act('ship'))
+    .submit(null);
+  await scheduler.advance('1m');
+  expect(await run.heldBack()).toContain('the schema no longer accepts the input: needs a currency');
+  await run.cancel();
+  await scheduler.advance('1m');
+  isStrict = false;
+  expect([await reasonOf(run), ledger]).toEqual([expect.stringContaining('was cancelled'), ['refund']]);
 });

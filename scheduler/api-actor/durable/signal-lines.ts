@@ -5,6 +5,7 @@ import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
+import { LONG_SIGNAL, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../model/durable/protocol.js';
 import { dedupedRunId, isResubmissionId, taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
@@ -14,14 +15,7 @@ import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
-import {
-  closeInbox,
-  LONG_SIGNAL,
-  messageIdOf,
-  putMessage,
-  REPEATABLE_SIGNAL,
-  REQUIRED_SIGNAL,
-} from '../../store/inbox.js';
+import { closeInbox, messageIdOf, putMessage } from '../../store/inbox.js';
 import { inboxKey, openKey, signalDedupeKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';

@@ -75,7 +75,8 @@ export const journalCallType = t.variants({
   },
   /**
    * Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`.
-   * With `isLast`, the run's end counts only if no message comes after this read. Otherwise the run starts again.
+   * A success counts only if no message has come after the last read without `wait`. Otherwise the run starts again.
+   * With `isLast`, that applies to any end of the run.
    * `hasUndo` says that the run has steps with an `undo`, which its parent learns if it succeeds.
    */
   inbox: { ...callFields, after: t.int, wait: t.bool, isLast: t.optional(t.bool), hasUndo: t.optional(t.bool) },
@@ -153,3 +154,49 @@ export const durableEndType = t.variants({
   cancelled: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')) },
 });
 export type DurableEnd = Infer<typeof durableEndType>;
+
+/** The id of a long signal starts with this, so that the store can count such signals. */
+export const LONG_SIGNAL = 'long';
+/** This comes next in the id of a signal that came with a submission, and that no other run can get. */
+export const REQUIRED_SIGNAL = 'required';
+/** This comes next instead if the signal starts another run, unless a wait takes it. */
+export const REPEATABLE_SIGNAL = 'repeatable';
+/** This comes next instead if a run has failed because it had not read the signal, so that its retry need not. */
+const WAIVED_SIGNAL = 'waived';
+
+function hasMark(messageId: string, mark: string): boolean {
+  return ['', LONG_SIGNAL].some((start) => messageId.startsWith(start + mark));
+}
+
+/** Whether a run that returns must have read the signal. Otherwise it starts the next run, or has failed an earlier one. */
+export function mustBeRead(messageId: string): boolean {
+  return !isRepeatableSignal(messageId) && !hasMark(messageId, WAIVED_SIGNAL);
+}
+
+function isRepeatableSignal(messageId: string): boolean {
+  return hasMark(messageId, REPEATABLE_SIGNAL);
+}
+
+/** Whether the signal came without a submission, and has not failed an earlier run. */
+export function isPlainSignal(messageId: string): boolean {
+  return mustBeRead(messageId) && !hasMark(messageId, REQUIRED_SIGNAL);
+}
+
+/** The same signal, which its run need not read. */
+export function notRequired(message: InboxMessage): InboxMessage {
+  const { id } = message;
+  if (hasMark(id, REQUIRED_SIGNAL)) return { ...message, id: id.replace(REQUIRED_SIGNAL, WAIVED_SIGNAL) };
+  const start = id.startsWith(LONG_SIGNAL) ? LONG_SIGNAL : '';
+  return isPlainSignal(id) ? { ...message, id: start + WAIVED_SIGNAL + id.slice(start.length) } : message;
+}
+
+/**
+ * The names of the signals that are lost when their run ends. A repeatable one starts the next run instead, unless it
+ * came before the run's cancellation.
+ */
+export function droppedSignals(messages: Iterable<InboxMessage>, cancelSequence: number): string[] {
+  const names = new Set<string>();
+  for (const { id, sequence, body } of messages)
+    if (body.kind === 'signal' && (!isRepeatableSignal(id) || sequence < cancelSequence)) names.add(body.name);
+  return [...names];
+}

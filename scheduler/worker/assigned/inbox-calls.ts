@@ -116,7 +116,9 @@ function reply(state: RunnerState, call: InboxCall, page: InboxPage): void {
   const attempt = holderOf(state, call);
   if (attempt === undefined) return;
   attempt.inboxCall = undefined;
-  if (call.isLast === true) attempt.finalSequence = page.messages.at(-1)?.sequence ?? call.after;
+  // The reply to a long poll can cross the function's return.
+  if (!call.wait) attempt.readSequence = page.messages.at(-1)?.sequence ?? call.after;
+  if (call.isLast === true) attempt.isReadLast = true;
   if (call.hasUndo === true) attempt.hasUndo = true;
   state.journal.replies.push({ kind: 'messages', ...idOf(call), ...page });
 }

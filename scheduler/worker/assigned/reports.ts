@@ -8,14 +8,7 @@ import type { AttemptResult } from '../../model/executors/work.js';
 import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, withCutOff, withLateSuccess, type StoredHold } from '../../store/cancellation-hold.js';
-import {
-  hasCancellation,
-  hasMessage,
-  hasRequiredSignal,
-  unlessMessageCame,
-  unlessCancelled,
-  unlessSignalIsRequired,
-} from '../../store/inbox.js';
+import { hasCancellation, hasMessage, unlessMessageCame, unlessCancelled } from '../../store/inbox.js';
 import { detachInput } from '../../store/inputs.js';
 import { lastPartOf } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
@@ -36,7 +29,7 @@ import {
 import { MERGE_ENDS } from '../../store/ended-runs.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import { requeued } from '../../model/durable/durable-run.js';
-import { holdSignalKeys, operationsOnReport, withUnreadSignal } from '../../durable/attempt-end.js';
+import { holdSignalKeys, operationsOnReport } from '../../durable/attempt-end.js';
 import { isTooLarge, settleLoans, withGrowth } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
 
@@ -79,23 +72,28 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
       then: writes.concat(settleLoans(state.store, attempt, after), detached?.write ?? []),
       else: otherwise,
     });
-    const mayBeSignalled = after.state === 'SUCCEEDED' && after.task.durable === true && after.task.dedupeKey !== '';
     const mayBeCancelled =
       after.state === 'FAILED' &&
       after.undo?.outcome !== 'cancelled' &&
       after.task.durable === true &&
       !isTooLarge(state.store, attempt);
-    let report = always;
-    if (mayBeSignalled) report = unlessSignalIsRequired(after.executionId, always);
-    else if (mayBeCancelled) report = unlessCancelled(after.executionId, always);
-    if (isTerminal(after.state) && attempt.finalSequence !== undefined)
-      report = unlessMessageCame(after.executionId, attempt.finalSequence, report);
+    let report = mayBeCancelled ? unlessCancelled(after.executionId, always) : always;
+    const finalSequence = finalSequenceOf(attempt, after);
+    if (finalSequence !== undefined) report = unlessMessageCame(after.executionId, finalSequence, report);
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
     if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
     else transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
   },
   findRun,
 });
+
+/** The last message that the function has considered, if a later one must prevent this end of its run. */
+function finalSequenceOf(attempt: AssignedAttempt, after: RunRecord): number | undefined {
+  const { readSequence, isReadLast, execution } = attempt;
+  if (after.state !== 'SUCCEEDED') return isReadLast === true && isTerminal(after.state) ? readSequence : undefined;
+  // A worker that never reads its inbox must not start the run again and again.
+  return readSequence ?? (after.task.durable === true && execution.snooze === undefined ? 0 : undefined);
+}
 
 /** Adds to a cancelled attempt's placeholder how its handler has ended. */
 function settledHold(attempt: AssignedAttempt, hold: StoredHold, result: AttemptResult, nowMs: number): StoredHold {
@@ -127,10 +125,8 @@ export function reportSettled(context: RunnerContext, state: RunnerState, id: At
   const refused = outcome.kind === 'lost' ? findAttempt(state, id, 'reporting') : undefined;
   if (outcome.kind === 'lost' && refused?.after) {
     const { execution, after } = refused;
-    if (after.state === 'SUCCEEDED' && hasRequiredSignal(id.executionId, outcome.results))
-      refused.after = withUnreadSignal(execution, after, context.random('retry-jitter'));
     // Only the function knows whether the new message matters, so it is replayed.
-    else if (refused.finalSequence !== undefined && hasMessage(id.executionId, outcome.results.slice(-1)))
+    if (finalSequenceOf(refused, after) !== undefined && hasMessage(id.executionId, outcome.results.slice(-1)))
       refused.after = requeued(execution, after.finishedMs);
     else if (after.state === 'FAILED' && hasCancellation(id.executionId, outcome.results))
       refused.after = withCancellation(after);

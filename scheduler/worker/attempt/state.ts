@@ -73,8 +73,10 @@ export interface Attempt {
   progress?: Progress;
   /** For a durable run that has suspended: the sequence of the last message that its function was given. */
   seenSequence?: number;
-  /** For a durable run that must not succeed if a later message comes: the sequence of the last one that it has read. */
-  finalSequence?: number;
+  /** For a durable run: the sequence of the last message that it has certainly considered. */
+  readSequence?: number;
+  /** For a durable run: whether it must not end in any way if a message comes after `readSequence`. */
+  isReadLast?: true;
   /** For a durable child that is about to succeed: whether it has steps with an `undo`. */
   hasUndo?: true;
   /** For a durable run: the size of the records that this attempt has read and appended. */

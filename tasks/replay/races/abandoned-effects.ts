@@ -5,6 +5,8 @@ import {
   confirmedEffectReason,
   halfDoneReason,
   halfUndoneReason,
+  notStartedReason,
+  stoppedHalfwayReason,
   unansweredSignalReason,
 } from '../reasons.js';
 import type { Races } from './races.js';
@@ -81,11 +83,32 @@ export class AbandonedEffects {
    * same for an order that must be refunded, and for a billing loop whose rounds must stay paid.
    */
   whyUndecided(open: ReadonlyMap<string, Operation>): string | undefined {
-    const used = this.succeeded.filter(({ hadLost, isHarmless }) => !hadLost && !isHarmless);
-    const effect = (used[0] && calledBefore(used, this.#lastLostCall(open))) ?? this.#suspects(open).find(isSuspect);
+    const effect = this.#usedEffect(open) ?? this.#suspects(open).find(isSuspect);
     if (effect !== undefined) return halfDoneReason(effect);
     const wait = this.#unansweredSignal(open);
-    return wait && unansweredSignalReason(wait);
+    if (wait !== undefined) return unansweredSignalReason(wait);
+    const step = this.#stoppedHalfway(open);
+    return step && stoppedHalfwayReason(step);
+  }
+
+  /** A step or child with an `undo` after which a loser had gone on. */
+  #usedEffect(open: ReadonlyMap<string, Operation>): Operation | undefined {
+    const used = this.succeeded.filter(({ hadLost, isHarmless }) => !hadLost && !isHarmless);
+    return used[0] && calledBefore(used, this.#lastLostCall(open));
+  }
+
+  /** A loser's step or child without an `undo`, if the code that was to follow it has not finished. */
+  #stoppedHalfway(open: ReadonlyMap<string, Operation>): Operation | undefined {
+    const undelivered = [...open.values(), ...this.#irreversible.filter(({ isDelivered }) => !isDelivered)];
+    // A loop that waits for its next signal has finished its round.
+    const names = new Set(this.#signals.flatMap(({ readers, signalName }) => (readers.isLost ? signalName : [])));
+    const finished = new Set(undelivered.map((one) => names.has(one.signalName) && one.previousIrreversible));
+    for (const call of undelivered) {
+      if (call.isStillWanted && call.ended === undefined) continue;
+      if (call.isIrreversible && !call.readers.isBare) return call;
+      if (call.followsIrreversibleLoser && !finished.has(call.previousIrreversible)) return call.previousIrreversible;
+    }
+    return undefined;
   }
 
   /** A signal that a loser has read before it was stopped. A loop that waits for the next one has dealt with it. */
@@ -105,19 +128,46 @@ export class AbandonedEffects {
     return calls.filter(({ readers }) => readers.isLost).reduce<Operation | undefined>(later, undefined);
   }
 
+  /**
+   * Returns why a running function must fail before it starts a step or child without an `undo`: it has got a signal or
+   * a rival's result in place of an effect that the run would compensate afterwards. After a mere deadline or error, such
+   * a step is more likely a reminder or a cleanup.
+   */
+  whyNotToGoOn(open: ReadonlyMap<string, Operation>): string | undefined {
+    if (!this.races.mayHaveOutrunWork) return undefined;
+    const next = open.values().filter(isAboutToStart).reduce<Operation | undefined>(later, undefined);
+    if (next === undefined) return undefined;
+    const losers = [...this.#abandoned(open)].filter(
+      ({ readers, calledInTurn }) => readers.isLost && readers.isInFinishedRace && calledInTurn < next.calledInTurn,
+    );
+    const hedged = losers.find(({ readers }) => readers.isInRaceWonByWork);
+    const reason = this.#whyConfirmed(losers) ?? (hedged && abandonedEffectReason(hedged, next));
+    // Only the function's end says whether a loser that is half done is to be compensated.
+    if (reason === undefined || this.#usedEffect(open) !== undefined) return undefined;
+    return notStartedReason(next, reason);
+  }
+
+  #abandoned(open: ReadonlyMap<string, Operation>): Set<Operation> {
+    return new Set([...this.succeeded, ...unfinishedWork(open)].filter((one) => one.hasUndo && !one.isHarmless));
+  }
+
+  /** A signal may confirm an effect, like the webhook of a charge. */
+  #whyConfirmed(abandoned: readonly Operation[]): string | undefined {
+    const signal = this.#signals.at(-1);
+    const confirmed = signal && abandoned.find(({ calledInTurn }) => calledInTurn <= signal.position);
+    return signal && confirmed && confirmedEffectReason(signal, confirmed);
+  }
+
   /** Returns why the run must fail and compensate everything, if a signal or other work may rely on an abandoned effect. */
   whyUnsafe(open: ReadonlyMap<string, Operation>): string | undefined {
-    const unfinished = [...open.values()].filter((one) => isWork(one) && one.mayHaveEffect);
-    const abandoned = new Set([...this.succeeded, ...unfinished].filter((one) => one.hasUndo && !one.isHarmless));
+    const abandoned = this.#abandoned(open);
     if (abandoned.size === 0) return undefined;
-    // It may confirm the effect, like the webhook of a charge.
-    const signal = this.#signals.at(-1);
-    const confirmed = signal && abandoned.values().find(({ calledInTurn }) => calledInTurn <= signal.position);
-    if (signal !== undefined && confirmed !== undefined) return confirmedEffectReason(signal, confirmed);
+    const confirmed = this.#whyConfirmed([...abandoned]);
+    if (confirmed !== undefined) return confirmed;
     const relying = this.#irreversible.find(({ readers }) => readers.isLost);
     const dropped = relying && abandoned.values().find(({ calledInTurn }) => calledInTurn > relying.calledInTurn);
     if (relying !== undefined && dropped !== undefined) return halfUndoneReason(dropped, relying);
-    const kept = [...this.#reversible, ...unfinished].filter((one) => !abandoned.has(one) && !one.isHarmless);
+    const kept = [...this.#reversible, ...unfinishedWork(open)].filter((one) => !abandoned.has(one) && !one.isHarmless);
     const last = kept.reduce(later, this.#lastIrreversible);
     const needed = calledBefore([...abandoned], last);
     return needed && last && abandonedEffectReason(needed, last);
@@ -142,6 +192,14 @@ export class AbandonedEffects {
 /** Whether it has succeeded. A success that 0.5.0 has recorded lacks `owesUndo`, and is kept as that release promised. */
 function mayBeAbandoned({ ended }: Operation): boolean {
   return ended?.owesUndo === true && ended.error === undefined;
+}
+
+function unfinishedWork(open: ReadonlyMap<string, Operation>): Operation[] {
+  return [...open.values()].filter((one) => isWork(one) && one.mayHaveEffect);
+}
+
+function isAboutToStart(call: Operation): boolean {
+  return isWork(call) && !call.hasUndo && call.started === undefined && call.attempts === 0 && !call.isHeld;
 }
 
 function isSuspect(effect: Operation): boolean {

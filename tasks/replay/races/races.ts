@@ -31,10 +31,14 @@ export class Races {
   turnNumber = 0;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
+  /** Whether the current turn delivers the success of a step or child. */
+  isTurnOfSuccess = false;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
+  /** Whether a value has won a race against anything but a sleep or a signal. */
+  mayHaveOutrunWork = false;
   readonly asyncEntrants: AsyncEntrants = new AsyncEntrants();
   /** The first turn in which a race has rejected. */
   #rejectedTurn = Infinity;
@@ -125,7 +129,8 @@ export class Races {
         if (!decides || isDecided) return;
         isDecided = true;
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
-        else if (this.openWorkCount > 0) this.#noteLosers(sources);
+        else this.#noteLosers(sources);
+        race.isWonByWork = !rejects && this.isTurnOfSuccess;
         race.decide(method === 'all' ? undefined : source);
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));
@@ -140,7 +145,9 @@ export class Races {
       if (source === undefined || !this.#entrants.has(source)) continue;
       const { kind, ended } = source.origin ?? {};
       const onlyWaits = (kind === 'sleep' || kind === 'signal') && ended === undefined;
-      if (!onlyWaits && !this.#workingLosers.has(source)) this.#workingLosers.set(source, this.turnNumber);
+      if (onlyWaits) continue;
+      this.mayHaveOutrunWork = true;
+      if (this.openWorkCount > 0 && !this.#workingLosers.has(source)) this.#workingLosers.set(source, this.turnNumber);
     }
   }
 }
