@@ -19,11 +19,11 @@ describe('the README', () => {
     code,
   }));
 
-  it('shows a race, an actor and a task', () => {
+  it('shows an actor, a race and a task', () => {
     expect(shown.map(({ path }) => path)).toEqual([
+      'examples/00-ping/ping.ts',
       'examples/12-postgres-race/server.ts',
       'examples/12-postgres-race/shop.spec.ts',
-      'examples/00-ping/ping.ts',
       'examples/04-mail/minimal.ts',
     ]);
   });
