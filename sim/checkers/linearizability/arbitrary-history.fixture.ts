@@ -205,3 +205,9 @@ export const bankCall: fc.Arbitrary<Call> = fc.oneof(
     )
     .map((read) => one('read', null, read)),
 );
+
+/** Whether a dequeue is pending, or two returned the same value. Until the end, it is then unclear which took a value. */
+export function hasDoubtfulDequeue(operations: readonly Operation[]): boolean {
+  const results = operations.filter(({ f, result }) => f === 'dequeue' && result !== null).map(({ result }) => result);
+  return results.includes(undefined) || new Set(results).size < results.length;
+}

@@ -47,6 +47,7 @@ export interface Refusal {
 export function counterexampleOf<State>(
   history: CompiledHistory<State>,
   key: string | null,
+  operations: readonly Operation[],
   { culprit, prefix, state, states }: DeadEnd,
 ): Counterexample {
   const { model } = history;
@@ -69,7 +70,7 @@ export function counterexampleOf<State>(
   const initialState = stateText(history.initialState);
   return {
     key,
-    operations: [...history.operations].sort((left, right) => left.calledAt - right.calledAt),
+    operations: [...operations].sort((left, right) => left.calledAt - right.calledAt),
     prefix: prefix.map((operation) => history.operationOf(operation)),
     prefixStates,
     initialState,

@@ -95,9 +95,12 @@ describe.each(SUBJECTS)('small random histories of a $name', ({ model, call, run
         expect(wgl?.culprit).toBe(jit?.culprit);
         if (wgl?.isArgued) {
           // The general search and the model's `decide` shortcut must blame the same operation. The exception is a
-          // counter whose adds have different amounts, where the search may blame an earlier operation.
+          // counter whose adds have different amounts, where the search may blame an earlier operation. A queue's shortcut may
+          // blame an earlier one, if a later result shows that an unfinished dequeue did not take a value.
           const searched = checkLinearizable(bare(model), operations).counterexample?.culprit;
           if (isUnequal(operations)) expect(searched?.returnedAt).toBeLessThanOrEqual(wgl.culprit.returnedAt);
+          else if (model.name === 'queue' && arbitrary.hasDoubtfulDequeue(operations))
+            expect(searched?.returnedAt).toBeGreaterThanOrEqual(wgl.culprit.returnedAt);
           else expect(searched).toBe(wgl.culprit);
         }
         for (const found of [wgl, jit]) {

@@ -6,6 +6,7 @@ import { decideFirst, type Refutation } from './decisions/decision.js';
 import { WithFrontier } from './frontier/with-frontier.js';
 import { JustInTimeSearch } from './just-in-time-search.js';
 import { describeState, ImpureModel, type Model } from './model.js';
+import { withoutNeedless } from './models/shortcuts.js';
 import { OrderVerifier } from './order-verifier.js';
 import type { Algorithm, Search, SearchStatus } from './search.js';
 import { WglSearch } from './wgl-search.js';
@@ -62,7 +63,7 @@ export class PartitionCheck<State> {
       'an illegal partition must have a search or a refutation',
     );
     const deadEnd = this.search.deadEnd();
-    if (deadEnd.isPrefixShort !== true) return counterexampleOf(this.history, this.key, deadEnd);
+    if (deadEnd.isPrefixShort !== true) return counterexampleOf(this.history, this.key, this.operations, deadEnd);
     return counterexampleOfArgument(this.model, this.key, this.operations, {
       culprit: this.history.operationOf(deadEnd.culprit),
       witnesses: [],
@@ -90,7 +91,7 @@ export class PartitionCheck<State> {
 
   private startSearch(model: Model<State>): void {
     this.stepsBefore = this.steps;
-    this.history = new CompiledHistory(model, this.key, this.operations);
+    this.history = new CompiledHistory(model, this.key, withoutNeedless(model, this.operations));
     const first = this.algorithm === 'wgl' ? new WglSearch(this.history) : new JustInTimeSearch(this.history);
     this.search = new WithFrontier(this.history, first);
   }

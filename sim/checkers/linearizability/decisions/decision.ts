@@ -11,6 +11,8 @@ export interface Refutation {
   readonly state: string;
   /** A human-readable explanation. */
   readonly reason: string;
+  /** Set if no operation that completed earlier has an impossible result. */
+  readonly isFirst?: true;
 }
 
 /** The verdict of a decision procedure, or undefined if a search is needed. */
@@ -27,7 +29,7 @@ export type Decide = (operations: readonly Operation[]) => Decision;
  */
 export function decideFirst(decide: Decide, operations: readonly Operation[], goesOn: () => boolean): Decision {
   const decided = decide(operations);
-  if (decided === undefined || decided === 'legal') return decided;
+  if (decided === undefined || decided === 'legal' || decided.isFirst === true) return decided;
   let found = decided;
   const ends = operations
     .filter((operation) => !isOpen(operation))

@@ -5,6 +5,7 @@ import { randomStream } from '../../../../runtime/random.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 import * as arbitrary from '../arbitrary-history.fixture.js';
 import { isLinearizableByForce, isOrderRight } from '../brute-force.fixture.js';
+import { checkLinearizable } from '../check-history.js';
 import { CompiledHistory } from '../compiled-history.js';
 import * as models from '../models/index.js';
 import { WglSearch } from '../wgl-search.js';
@@ -106,6 +107,8 @@ describe.each<[string, models.AnyModel, fc.Arbitrary<arbitrary.Call>]>([
         verdicts.add(expected);
         expect(checkedVerdict(model, operations)).toBe(expected);
         expect(checkedVerdict(withoutHints(model), operations)).toBe(expected);
+        const inOrder = operations.toSorted((a, b) => a.calledAt - b.calledAt);
+        expect(checkLinearizable(model, inOrder).verdict).toBe(expected);
       }),
       { numRuns: RUNS, seed: 1 },
     );

@@ -1,7 +1,6 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { NONE, type CompiledHistory } from '../compiled-history.js';
-import { needlessAmong } from '../models/needless.js';
 
 /** Pending operations that are interchangeable, such as two timed-out `write(1)` calls. */
 export interface Twins {
@@ -25,11 +24,10 @@ export class Pending<State> {
   private cached = 0;
 
   constructor(private readonly history: CompiledHistory<State>) {
-    const { operations, completedCount, twinBefore, isRead, model } = history;
-    const isNeedless = needlessAmong(model, operations);
+    const { operations, completedCount, twinBefore, isRead } = history;
     const isMentioned = mentionedBy(operations.slice(0, completedCount));
     for (let operation = completedCount; operation < operations.length; operation++) {
-      if (isRead[operation] === 1 || isNeedless(history.operationOf(operation))) continue;
+      if (isRead[operation] === 1) continue;
       // An operation joins the group of its twin, or starts a new one.
       const before = twinBefore[operation] ?? NONE;
       const twins = this.twinsOf[before] ?? { first: operation, members: 0n };

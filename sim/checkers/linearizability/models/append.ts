@@ -3,7 +3,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { decideList } from '../decisions/list-reads.js';
 import { textOf, type Model } from '../model.js';
-import { withNeedlessRule } from './needless.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, plainKey, validateName } from './values.js';
 
 /** A persistent linked list, so that appending takes constant time. */
@@ -40,21 +40,18 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
     if (f === 'append') return [['append', OWN, argument]];
     return [result === undefined ? ['r', OWN] : ['r', OWN, result]];
   };
-  return {
+  const model: Model<Lists> = {
     name: 'append',
     initial: () => new Map(),
-    step: withNeedlessRule<Lists>(
-      (state, operation) => {
-        let after: Lists = state;
-        for (const [kind, name, value] of stepsOf(operation)) {
-          const list = after.get(String(name)) ?? initialList;
-          if (!READS.has(kind)) after = new Map([...after, [String(name), lists.append(list, value ?? null)]]);
-          else if (value !== undefined && !hasItems(list, value)) return undefined;
-        }
-        return after;
-      },
-      (operations) => unseenAppends(operations, stepsOf),
-    ),
+    step(state, operation) {
+      let after: Lists = state;
+      for (const [kind, name, value] of stepsOf(operation)) {
+        const list = after.get(String(name)) ?? initialList;
+        if (!READS.has(kind)) after = new Map([...after, [String(name), lists.append(list, value ?? null)]]);
+        else if (value !== undefined && !hasItems(list, value)) return undefined;
+      }
+      return after;
+    },
     stateKey: (state) =>
       [...state]
         .map(([name, { number }]) => `${number} ${JSON.stringify(name)}`)
@@ -63,11 +60,14 @@ export function appendOnly(initial: Plain = []): Model<Lists> {
     partition: ({ key }) => key,
     classOf: classByResult,
     isRead: (operation) => operation.f !== 'append' && stepsOf(operation).every(([kind]) => READS.has(kind)),
-    decide: (operations) =>
-      operations.some(({ f }) => f === 'txn') ? undefined : decideList(operations, initialValue),
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateAppend(operation),
     describeState: describeLists,
   };
+  return withShortcuts(model, {
+    decide: (operations) =>
+      operations.some(({ f }) => f === 'txn') ? undefined : decideList(operations, initialValue),
+    needless: (operations) => unseenAppends(operations, stepsOf),
+  });
 }
 
 /**

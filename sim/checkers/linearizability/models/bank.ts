@@ -3,6 +3,7 @@ import { untagged } from '../../histories/edn-values.js';
 import { isOpen, wholeNumberOf, type Operation } from '../../histories/index.js';
 import type { Decision } from '../decisions/decision.js';
 import { textOf, type Model } from '../model.js';
+import { withShortcuts } from './shortcuts.js';
 import { validateName } from './values.js';
 
 /**
@@ -14,7 +15,7 @@ import { validateName } from './values.js';
  */
 export function bank(initial: Plain = null): Model<bigint | null> {
   const total = initial === null ? undefined : (wholeNumberOf(initial) ?? totalOf(initial));
-  return {
+  const model: Model<bigint | null> = {
     name: 'bank',
     initial: () => total ?? null,
     step(known, { f, result }) {
@@ -26,10 +27,10 @@ export function bank(initial: Plain = null): Model<bigint | null> {
     partition: ({ key }) => key,
     // A transfer never changes the total, whereas the first read sets it.
     isRead: ({ f }) => f === 'transfer',
-    decide: (operations) => decideBank(operations, total),
     fault: (operation) => validateName(operation, ['transfer', 'read']) ?? validateBankRead(operation),
     describeState: (known) => (known === null ? 'a bank' : `a total of ${known}`),
   };
+  return withShortcuts(model, { decide: (operations) => decideBank(operations, total) });
 }
 
 function decideBank(operations: readonly Operation[], given: bigint | undefined): Decision {

@@ -2,6 +2,7 @@ import type { Plain } from '../../../../runtime/schema/data.js';
 import { wholeNumberOf, type Operation } from '../../histories/index.js';
 import { decideCounter, isReading } from '../decisions/counter-reads.js';
 import { textOf, type Model } from '../model.js';
+import { withShortcuts } from './shortcuts.js';
 import { validateName } from './values.js';
 
 const FUNCTIONS = ['add', 'increment', 'decrement', 'read', 'get'] as const;
@@ -13,7 +14,7 @@ const FUNCTIONS = ['add', 'increment', 'decrement', 'read', 'get'] as const;
  */
 export function counter(initial: Plain = 0): Model<bigint> {
   const initialValue = wholeNumberOf(initial) ?? 0n;
-  return {
+  const model: Model<bigint> = {
     name: 'counter',
     initial: () => initialValue,
     step: (count, operation) => {
@@ -26,9 +27,9 @@ export function counter(initial: Plain = 0): Model<bigint> {
     classOf: (operation) =>
       isReading(operation) ? `read ${textOf(operation.result ?? null)}` : `add ${amountOf(operation)}`,
     isRead: isReading,
-    decide: (operations) => decideCounter(operations, initialValue, amountOf),
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateCounterOperation(operation),
   };
+  return withShortcuts(model, { decide: (operations) => decideCounter(operations, initialValue, amountOf) });
 }
 
 function amountOf({ f, argument }: Operation): bigint {

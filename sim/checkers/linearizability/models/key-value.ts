@@ -1,7 +1,7 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
-import { withNeedlessRule } from './needless.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, samePlain, plainKey, validateName } from './values.js';
 
 const FUNCTIONS = ['get', 'put', 'append', 'delete'] as const;
@@ -11,10 +11,10 @@ const FUNCTIONS = ['get', 'put', 'append', 'delete'] as const;
  * `initial`, which defaults to the empty string as in Porcupine's logs. Each key is a separate partition.
  */
 export function keyValue(initial: Plain = ''): Model<Plain> {
-  return {
+  const model: Model<Plain> = {
     name: 'kv',
     initial: () => initial,
-    step: withNeedlessRule((value, operation) => stepKey(initial, value, operation), unseenAppends),
+    step: (value, operation) => stepKey(initial, value, operation),
     stateKey: plainKey,
     partition: ({ key }) => key,
     classOf: classByResult,
@@ -22,6 +22,7 @@ export function keyValue(initial: Plain = ''): Model<Plain> {
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateKeyValueOperation(operation),
     describeState: textOf,
   };
+  return withShortcuts(model, { needless: (operations) => unseenWrites(operations, initial) });
 }
 
 function stepKey(initial: Plain, value: Plain, { f, argument, result }: Operation): Plain | undefined {
@@ -39,12 +40,29 @@ function stepKey(initial: Plain, value: Plain, { f, argument, result }: Operatio
   }
 }
 
-/** A pending append that no `get` shows is needless: if it took effect, the value was replaced before anyone read it. */
-function unseenAppends(operations: readonly Operation[]): (pending: Operation) => boolean {
-  const reads = operations.filter(({ f }) => f === 'get');
-  const shows = ({ result, returnedAt }: Operation, append: Operation): boolean =>
-    returnedAt >= append.calledAt && typeof result === 'string' && result.includes(String(append.argument));
-  return (pending) => pending.f === 'append' && !reads.some((read) => shows(read, pending));
+/**
+ * A pending write of a string that no `get` shows is needless: if it took effect, the value was replaced before anyone read
+ * it. A `get` shows the strings into which its result can be split, so `"112,"` does not show an append of `"12,"`.
+ */
+function unseenWrites(operations: readonly Operation[], initial: Plain): (pending: Operation) => boolean {
+  const written = operations.filter(({ f }) => f !== 'get').map(({ argument }) => argument);
+  const pieces = new Set([initial, ...written].filter((piece) => typeof piece === 'string'));
+  const lengths = new Set(pieces.values().map(({ length }) => length));
+  const shown = new Set<string>();
+  for (const text of new Set(operations.map(({ f, result }) => (f === 'get' ? result : null)))) {
+    if (typeof text !== 'string') continue;
+    // The iteration also visits the offsets that it adds.
+    const offsets = new Set([0]);
+    for (const offset of offsets) {
+      for (const length of lengths) {
+        const piece = text.slice(offset, offset + length);
+        if (!pieces.has(piece)) continue;
+        shown.add(piece);
+        offsets.add(offset + piece.length);
+      }
+    }
+  }
+  return ({ f, argument }) => (f === 'put' || f === 'append') && typeof argument === 'string' && !shown.has(argument);
 }
 
 function validateKeyValueOperation({ f, key, argument }: Operation): string | undefined {

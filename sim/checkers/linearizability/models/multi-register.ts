@@ -1,7 +1,7 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import type { Operation } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
-import { withNeedlessRule } from './needless.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, plainKey, samePlain, validateName } from './values.js';
 
 type Registers = Readonly<Record<string, Plain>>;
@@ -17,10 +17,10 @@ const WRITES: ReadonlySet<unknown> = new Set(['write', 'w']);
  * register has its value from `initial`, or nil.
  */
 export function multiRegister(initial: Plain = {}): Model<Registers> {
-  return {
+  const model: Model<Registers> = {
     name: 'multi-register',
     initial: () => initial as Registers,
-    step: withNeedlessRule(stepTransaction, unseenWrites),
+    step: stepTransaction,
     stateKey: plainKey,
     partition: ({ key }) => key,
     classOf: classByResult,
@@ -28,6 +28,7 @@ export function multiRegister(initial: Plain = {}): Model<Registers> {
     fault: (operation) => validateName(operation, ['txn']) ?? validateTransaction(operation),
     describeState: textOf,
   };
+  return withShortcuts(model, { needless: unseenWrites });
 }
 
 function stepTransaction(registers: Registers, { argument, result }: Operation): Registers | undefined {

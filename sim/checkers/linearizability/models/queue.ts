@@ -1,7 +1,8 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { isOpen, type Operation } from '../../histories/index.js';
+import { decideQueue } from '../decisions/queue-order.js';
 import { textOf, type Model } from '../model.js';
-import { withNeedlessRule } from './needless.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, plainKey, samePlain, validateName } from './values.js';
 
 type Items = readonly Plain[];
@@ -11,10 +12,10 @@ type Items = readonly Plain[];
  * queue is empty.
  */
 export function queue(initial: Plain = []): Model<Items> {
-  return {
+  const model: Model<Items> = {
     name: 'queue',
     initial: () => initial as Items,
-    step: withNeedlessRule(stepQueue, unseenEnqueues),
+    step: stepQueue,
     stateKey: plainKey,
     partition: ({ key }) => key,
     classOf: classByResult,
@@ -22,6 +23,10 @@ export function queue(initial: Plain = []): Model<Items> {
     fault: (operation) => validateName(operation, ['enqueue', 'dequeue']) ?? validateEnqueue(operation),
     describeState: (items) => (items.length === 0 ? 'empty' : `${items.map(textOf).join(', ')}`),
   };
+  return withShortcuts(model, {
+    decide: (operations) => decideQueue(operations, initial as Items),
+    needless: unseenEnqueues,
+  });
 }
 
 function stepQueue(items: Items, { f, argument, result }: Operation): Items | undefined {

@@ -3,6 +3,7 @@ import { untagged } from '../../histories/edn-values.js';
 import type { Operation } from '../../histories/index.js';
 import { decideSet } from '../decisions/set-reads.js';
 import { textOf, type Model } from '../model.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, plainKey, validateName } from './values.js';
 
 /**
@@ -12,7 +13,7 @@ import { classByResult, plainKey, validateName } from './values.js';
  */
 export function growingSet(initial: Plain = []): Model<ReadonlySet<string | number>> {
   const initialValue = initial as readonly Plain[];
-  return {
+  const model: Model<ReadonlySet<string | number>> = {
     name: 'set',
     initial: () => new Set(initialValue.map(plainKey)),
     step: stepSet,
@@ -24,10 +25,10 @@ export function growingSet(initial: Plain = []): Model<ReadonlySet<string | numb
     partition: ({ key }) => key,
     classOf: classByResult,
     isRead: ({ f }) => f !== 'add',
-    decide: (operations) => decideSet(operations, initialValue),
     fault: (operation) => validateName(operation, ['add', 'read']) ?? validateSetRead(operation),
     describeState: (elements) => textOf([...elements]),
   };
+  return withShortcuts(model, { decide: (operations) => decideSet(operations, initialValue) });
 }
 
 function stepSet(

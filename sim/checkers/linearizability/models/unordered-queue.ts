@@ -4,6 +4,7 @@ import type { Operation } from '../../histories/index.js';
 import { decideBag, takenBy } from '../decisions/bag-takes.js';
 import { textOf, type Model } from '../model.js';
 import { validateEnqueue } from './queue.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, plainKey, validateName } from './values.js';
 
 /**
@@ -25,7 +26,7 @@ const FUNCTIONS = ['enqueue', 'dequeue', 'drain'] as const;
  */
 export function unorderedQueue(initial: Plain = []): Model<Bag> {
   const initialValue = initial as readonly Plain[];
-  return {
+  const model: Model<Bag> = {
     name: 'unordered-queue',
     initial: () => ({ items: sorted(initialValue.map(plainKey)), gone: 0 }),
     step: stepBag,
@@ -34,11 +35,11 @@ export function unorderedQueue(initial: Plain = []): Model<Bag> {
     partition: ({ key }) => key,
     classOf: classByResult,
     isRead: ({ f, result }) => f === 'dequeue' && result === null,
-    decide: (operations) => decideBag(operations, initialValue),
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateEnqueue(operation) ?? validateDrain(operation),
     describeState: ({ items, gone }) =>
       items.length === gone ? 'empty' : `${textOf(items)}${gone > 0 ? `, minus ${gone} unknown items` : ''}`,
   };
+  return withShortcuts(model, { decide: (operations) => decideBag(operations, initialValue) });
 }
 
 function stepBag(bag: Bag, operation: Operation): Bag | undefined {

@@ -1,0 +1,46 @@
+import { isOpen, type Operation } from '../../histories/index.js';
+import type { Decide } from '../decisions/decision.js';
+import type { Model } from '../model.js';
+
+/**
+ * Finds the pending operations that are *needless*: if the history has a valid order, it also has one without them. An
+ * example is a timed-out append whose value no read returned. The rule first looks at all operations of a partition, and
+ * returns the test for one pending operation.
+ */
+type NeedlessRule = (operations: readonly Operation[]) => (pending: Operation) => boolean;
+
+interface Shortcuts {
+  readonly decide?: Decide;
+  readonly needless?: NeedlessRule;
+}
+
+interface BuiltInModel<State> extends Model<State> {
+  needless?(operations: readonly Operation[]): ReturnType<NeedlessRule> | undefined;
+}
+
+/**
+ * Adds shortcuts to a built-in model. They are true only of its own `initial` and `step`, so they switch themselves off in
+ * a copy that replaces one of these, such as `{ ...queue(), step: myStep }`.
+ */
+export function withShortcuts<State>(model: Model<State>, { decide, needless }: Shortcuts): Model<State> {
+  const isUnchanged = (copy: Model<State>): boolean => copy.step === model.step && copy.initial === model.initial;
+  const extended: BuiltInModel<State> = {
+    ...model,
+    decide(operations) {
+      return isUnchanged(this) ? decide?.(operations) : undefined;
+    },
+    needless(operations) {
+      return isUnchanged(this) ? needless?.(operations) : undefined;
+    },
+  };
+  return extended;
+}
+
+/** The operations of a partition that a search has to consider. */
+export function withoutNeedless<State>(
+  model: BuiltInModel<State>,
+  operations: readonly Operation[],
+): readonly Operation[] {
+  const isNeedless = operations.some(isOpen) ? model.needless?.(operations) : undefined;
+  return operations.filter((operation) => !(isOpen(operation) && isNeedless?.(operation) === true));
+}
