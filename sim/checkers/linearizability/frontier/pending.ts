@@ -15,7 +15,7 @@ const CACHED_MAX = 4_000_000;
 /** The operations with an unknown outcome that a search may have to linearize. */
 export class Pending<State> {
   readonly all: readonly Twins[];
-  /** Indexed by operation. Undefined if the operation is completed or cannot matter. */
+  /** Indexed by operation. Undefined if the operation is completed. */
   private readonly twinsOf: ({ first: number; members: bigint } | undefined)[] = [];
   /** The twins whose arguments appear in a completed operation, so they have probably taken effect. */
   private readonly seen = new Set<Twins>();
@@ -24,10 +24,9 @@ export class Pending<State> {
   private cached = 0;
 
   constructor(private readonly history: CompiledHistory<State>) {
-    const { operations, completedCount, twinBefore, isRead } = history;
+    const { operations, completedCount, twinBefore } = history;
     const isMentioned = mentionedBy(operations.slice(0, completedCount));
     for (let operation = completedCount; operation < operations.length; operation++) {
-      if (isRead[operation] === 1) continue;
       // An operation joins the group of its twin, or starts a new one.
       const before = twinBefore[operation] ?? NONE;
       const twins = this.twinsOf[before] ?? { first: operation, members: 0n };

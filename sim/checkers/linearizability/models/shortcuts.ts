@@ -36,11 +36,11 @@ export function withShortcuts<State>(model: Model<State>, { decide, needless }: 
   return extended;
 }
 
-/** The operations of a partition that a search has to consider. */
+/** The operations of a partition that a search has to consider. A pending read is needless in every model. */
 export function withoutNeedless<State>(
   model: BuiltInModel<State>,
   operations: readonly Operation[],
 ): readonly Operation[] {
   const isNeedless = operations.some(isOpen) ? model.needless?.(operations) : undefined;
-  return operations.filter((operation) => !(isOpen(operation) && isNeedless?.(operation) === true));
+  return operations.filter((one) => !isOpen(one) || (model.isRead?.(one) !== true && isNeedless?.(one) !== true));
 }
