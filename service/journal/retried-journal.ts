@@ -1,11 +1,5 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
-import {
-  namedSteps,
-  SAME_SIGNALS,
-  SAME_VALUES,
-  type Obstacle,
-  type RetryRequest,
-} from '../../scheduler/retries/index.js';
+import { SAME_SIGNALS, SAME_VALUES, type Obstacle, type RetryRequest } from '../../scheduler/retries/index.js';
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
 
@@ -69,6 +63,9 @@ export function cutOf(
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
   const undoneFrom = firstOf(calls.filter((call) => isWork(call) && call.isUndone).map((call) => call.calledIn));
   const precedesFailure = precedes(calls, Math.min(failureTurn, caughtTurn));
+  // If the operator names a charge but nothing that followed a failure, its refund would keep a used key.
+  const named = calls.filter((call) => call.isUndone === 'named');
+  const mayLackRefund = named.some((call) => isWork(call) || undoneUntil < 0) && named.every(precedesFailure);
   const obstacleOf = (call: Call): Obstacle | undefined => {
     if (followsDraw(call) && (precedesOutcome(call) || (keepOthers && isWork(call)))) return 'draw';
     if (call.kind === 'signal') {
@@ -77,8 +74,7 @@ export function cutOf(
     }
     if (isBefore(call)) return undefined;
     if (!keepOthers) return 'effect';
-    // With its old key, the refund of a named charge would be ignored the next time.
-    const mayBeRefund = namedSteps(request).length > 0 && !precedesFailure(call);
+    const mayBeRefund = mayLackRefund && !precedesFailure(call);
     return mayBeRefund || run.drawTurns.some((own) => own >= turn && own <= calledBy(call)) ? 'newKey' : undefined;
   };
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);

@@ -69,16 +69,32 @@ test.each(['plain', 'durable'])('a %s child that succeeded after a refunded char
   expect(calls).toEqual(['charge 2', ...(kind === 'plain' ? ['pack 1'] : []), 'ship 1']);
 });
 
-test('the refund of a named charge must get a new key too, but the shipment keeps its own', async () => {
+test.each([false, true])('a named charge needs its refund named, but not the shipment (poll: %s)', async (polls) => {
   const { scheduler, calls, step, failed, ship } = await openShop();
   const order = scheduler.durable('order', async (_input: null, run) => {
     await step(run, 'charge');
+    if (polls) await run.waitFor('cancel', { timeoutMs: 0 });
     await ship(run).catch(() => step(run, 'refund').then(() => fail('not shipped')));
   });
   const run = await failed(order.submit(null));
-  await expect(run.retry({ repeat: ['charge'], ...KEEP })).rejects.toThrow(/: "refund" .* cannot keep its key/);
+  await expect(run.retry({ repeat: ['charge'], ...KEEP })).rejects.toThrow(/"refund" may .* cannot keep its key/);
   await (await run.retry({ repeat: ['charge', 'refund'], ...KEEP })).result();
   expect(calls).toEqual(['charge 2', 'ship 1']);
+});
+
+test('a shipment keeps its key if the retry waits again for a payment that an undo has refunded', async () => {
+  const { scheduler, calls, undoable, failed, ship } = await openShop();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.waitFor('paid');
+    await undoable(run, 'accept');
+    await run.waitFor('cancel', { timeoutMs: 0 });
+    await ship(run);
+  });
+  const run = await failed(order.submitWithSignal(null, { name: 'paid', payload: 1 }, { key: 'k' }));
+  const retry = await run.retry({ repeat: ['paid'], ...KEEP });
+  await retry.signal('paid', 2);
+  await retry.result();
+  expect(calls).toEqual(['accept 2', 'ship 1']);
 });
 
 test.each([
