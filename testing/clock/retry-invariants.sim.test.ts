@@ -287,7 +287,10 @@ async function retried(program: Program, services: Services): Promise<string> {
   scheduler.handle('work', work, options);
   const main = scheduler.durable(
     'main',
-    (input: { program: Program; place: Place }, run) => evaluate(input.program, input.place, run, services),
+    (input: { program: Program; place: Place }, run) => {
+      if (!JSON.stringify(input.program).includes('"review"')) run.allowUnread('review');
+      return evaluate(input.program, input.place, run, services);
+    },
     options,
   );
   await scheduler.start();
@@ -300,8 +303,9 @@ async function retried(program: Program, services: Services): Promise<string> {
       expect(end).toMatchObject({ state: 'FAILED' });
       if (++services.round === ROUNDS) return end.message;
       // No generated work reverses a review, so the retry may keep the earlier ones.
+      const keepOthers = end.message.includes('returned without reading a signal');
       const next = await run
-        .retry({ fromFailedStep: true, repeat: ['same:signals'] })
+        .retry({ fromFailedStep: true, repeat: ['same:signals'], keepOthers })
         .catch((refusal: Error) => refusal);
       if (next instanceof Error)
         return (expect(next.message).toMatch(/came after the failure|run\.uuid\(\)/), next.message);
