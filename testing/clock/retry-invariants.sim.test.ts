@@ -307,8 +307,9 @@ async function retried(program: Program, services: Services): Promise<string> {
       const next = await run
         .retry({ fromFailedStep: true, repeat: ['same:signals'], keepOthers })
         .catch((refusal: Error) => refusal);
-      if (next instanceof Error)
-        return (expect(next.message).toMatch(/came after the failure|run\.uuid\(\)/), next.message);
+      // A child that fails for a half-done loser keeps its steps, so its parent must first finish compensating.
+      const refusals = /came after the failure|run\.uuid\(\)|only resumes the compensation/;
+      if (next instanceof Error) return (expect(next.message).toMatch(refusals), next.message);
       run = next;
     }
   } finally {
