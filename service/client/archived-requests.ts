@@ -12,7 +12,7 @@ type RequestOf<Type> = Extract<SchedulerRequest, { type: Type }>;
 
 const ARCHIVE_LAGS = 'the run has left the store, and the archive has not caught up yet; try again in a moment';
 const RUNS_ARE_LOST =
-  'it may already have been retried, because the archive has lost some later runs; check its effects, and pass fresh';
+  'it may already have been retried, because the archive has lost some later runs; if its effects should happen again, pass fresh';
 
 class StoreFailure extends Error {
   constructor(readonly reply: SchedulerReply) {
