@@ -1,3 +1,4 @@
+import { leaderTimeoutMs } from './election/election-timer.js';
 import type { NodeId } from '../../runtime/actor/address.js';
 import { isVoter, membersOf } from './configuration/configuration.js';
 import { HEARTBEAT_TIMER } from './election/election-timer.js';
@@ -47,7 +48,7 @@ export function resumeHeartbeats({ context, state }: RaftTurn): void {
  */
 export function refreshContacts(turn: RaftTurn): void {
   const { context, state } = turn;
-  const since = context.nowMs() - state.parameters.electionTimeoutMs.max;
+  const since = context.nowMs() - leaderTimeoutMs(state);
   const inContact = membersOf(state.configuration).filter((member) => {
     const progress = state.progress.get(member);
     return progress === undefined ? member === state.self : progress.lastContactMs >= since;

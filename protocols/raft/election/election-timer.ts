@@ -1,4 +1,4 @@
-import type { RaftTurn } from '../state.js';
+import type { RaftState, RaftTurn } from '../state.js';
 
 export const ELECTION_TIMER = 'election';
 export const HEARTBEAT_TIMER = 'heartbeat';
@@ -12,7 +12,12 @@ export const REQUEST_VOTES_TIMER = 'request-votes';
 export function postponeElection({ context, state }: RaftTurn): void {
   const { min, max } = state.parameters.electionTimeoutMs;
   const drawnMs = context.random('election').between(min, max);
-  state.electionDueMs = context.nowMs() + drawnMs + (state.hasTopPriority ? 0 : max - min);
+  state.electionDueMs = context.nowMs() + drawnMs + (state.slackMs ?? 0) + (state.hasTopPriority ? 0 : max - min);
+}
+
+/** How long a leader waits for a follower's response, or for its disk. */
+export function leaderTimeoutMs({ parameters, slackMs = 0 }: RaftState): number {
+  return parameters.electionTimeoutMs.max + slackMs;
 }
 
 /** Whether the other members may still be blocked by a slow command that this one has finished. */

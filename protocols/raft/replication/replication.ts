@@ -9,7 +9,7 @@ import { recordRoundSent } from '../reads/lease.js';
 import { answerAppliedReads, confirmRound } from '../reads/reads.js';
 import { remindOfLostData, unknownDiskFlag } from '../identity/identity.js';
 import { reportWatermarksIfDue } from '../identity/watermarks.js';
-import { HEARTBEAT_TIMER, isInGracePeriod } from '../election/election-timer.js';
+import { HEARTBEAT_TIMER, isInGracePeriod, leaderTimeoutMs } from '../election/election-timer.js';
 import { continueTransfer, yieldToPriority } from '../election/transfer.js';
 import { becomeFollower, follow, isStaleRound, observeTerm } from '../election/roles.js';
 import { afterProgress } from './after-progress.js';
@@ -49,7 +49,7 @@ function mustStepDown(turn: RaftTurn): boolean {
   const isResponsive = (node: NodeId): boolean => inContact.includes(node) && progress.get(node)?.isKnown !== false;
   if (checkQuorum && !isQuorum(configuration, isResponsive)) return true;
   const oldest = state.pendingWrites[0];
-  return checkDisk && oldest !== undefined && context.nowMs() - oldest.sinceMs > state.parameters.electionTimeoutMs.max;
+  return checkDisk && oldest !== undefined && context.nowMs() - oldest.sinceMs > leaderTimeoutMs(state);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { MemberUnderTest } from '../member.fixture.js';
 import { stateMachine } from './state-machine.js';
 
@@ -72,4 +72,35 @@ it('a large state is hashed in many turns', () => {
     step();
   }
   expect([replica.hashing.latest.bytes > ENTRIES, steps > 20]).toEqual([true, true]);
+});
+
+describe('a follower that has just paused for 1.5 s', () => {
+  /** Returns how long it then waits for a silent leader before it campaigns. */
+  function patienceMs(stateBytes, calmMs) {
+    const follower = new MemberUnderTest(undefined, undefined, {}, false, machine);
+    const { min, max } = follower.state.parameters.electionTimeoutMs;
+    follower.state.replica.machine.hashing.latest = { hash: 0, bytes: stateBytes, calls: [] };
+    let round = 0;
+    const heartbeat = { type: 'append-entries', term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0 };
+    const hearLeader = () => (follower.from('n2', { ...heartbeat, round: ++round }), follower.sync());
+    hearLeader();
+    follower.advance(min / 2);
+    follower.driven.nowUs += 1_500_000;
+    for (let ms = 0; ms <= calmMs; ms += min / 2) {
+      hearLeader();
+      follower.advance(min / 2);
+    }
+    hearLeader();
+    let waitedMs = 0;
+    for (; follower.state.role === 'follower' && waitedMs < 10 * max; waitedMs += 10) follower.advance(10);
+    return waitedMs <= max + 10 ? 'as usual' : waitedMs <= 3 * max + 10 ? 'longer' : 'too long';
+  }
+
+  it('gives its leader more time for a while, if the state is large', () => {
+    expect([patienceMs(1e7, 0), patienceMs(1e7, 61_000), patienceMs(1000, 0)]).toEqual([
+      'longer',
+      'as usual',
+      'as usual',
+    ]);
+  });
 });

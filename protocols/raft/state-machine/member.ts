@@ -20,6 +20,7 @@ import { ANNOUNCEMENT, announceVersion, isVersionDue, raiseVersion } from './clu
 import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
 import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { checkIntroduction, onFounders } from './founders.js';
+import { updateSlack, type Pauses } from './pauses.js';
 import { isProvisional, ownState } from './replica.js';
 import { dropOldResults } from './stored-results.js';
 import { isCall } from './requests.js';
@@ -46,6 +47,7 @@ type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 interface MemberState extends RaftState {
   readonly upgrade: Upgrade;
   readonly comparison: Comparison;
+  readonly pauses: Pauses;
 }
 
 const TIMER = 'upgrade';
@@ -120,12 +122,13 @@ function extendState(definition: AnyDefinition, state: RaftState): MemberState {
     writing: undefined,
   };
   const comparison: Comparison = { nextAtMs: 0, request: undefined, hashes: new Map(), named: new Set() };
-  return Object.assign(state, { upgrade, comparison });
+  return Object.assign(state, { upgrade, comparison, pauses: { dueMs: Infinity, untilMs: 0 } });
 }
 
 function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature): void {
   const state = turn.state as MemberState;
   const { upgrade } = state;
+  updateSlack(turn, state.pauses);
   announceVersion(turn, state.peers);
   const isRaising = isVersionDue(turn, upgrade.announcedMs);
   const isDue = isRaising || isUpgradeDue(turn, upgrade);
@@ -147,7 +150,9 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
   const isBusy = isDue || replicaOfMember(state).hashing.running !== undefined;
-  context.setTimer(TIMER, isBusy ? STEP_PAUSE_MS : state.parameters.heartbeatMs, { type: 'upgrade-due' });
+  const delayMs = isBusy ? STEP_PAUSE_MS : state.parameters.heartbeatMs;
+  state.pauses.dueMs = context.nowMs() + delayMs;
+  context.setTimer(TIMER, delayMs, { type: 'upgrade-due' });
 }
 
 /** Drops the entries before an upgrade, because later code, as on a new member, may be unable to replay them. */
