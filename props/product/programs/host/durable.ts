@@ -77,6 +77,7 @@ export class Interpreter {
     const { generated, earlier = [], ...input } = this.input;
     const { path, program } = this.#owner;
     const results = [...earlier];
+    this.run.allowUnread('unexpected');
     // `generated` has the random values that the task's schema added to the input. A replay must not draw them again.
     if (generated !== undefined) this.#reportValue(`${path}/input${earlier.length}`, generated, true);
     for (const statement of program.statements.slice(earlier.length)) {
@@ -85,6 +86,24 @@ export class Interpreter {
       results.push(describe(await this.#execute(statement, `${path}/${results.length}`)));
     }
     return results;
+  }
+
+  /** Returns the index of the winner. A losing step or child is itself in the race, so it does not fail the run. */
+  async #race(branches: readonly Statement[], path: string): Promise<unknown> {
+    const slept = Symbol('slept');
+    const entrants = branches.map((branch, index) => {
+      const own = `${path}.${index}`;
+      if (branch.kind === 'step') return this.#step(own, own, branch.work);
+      if (branch.kind === 'call')
+        return this.run.call(own, this.taskNamed(branch.child.task), inputOf(branch.child, own));
+      return this.#execute(branch, own).then(() => slept);
+    });
+    const hasSlept = (await Promise.race(entrants)) === slept;
+    // Every replay must see the same winner.
+    return this.#reportValue(
+      path,
+      branches.findIndex(({ kind }) => (kind === 'sleep') === hasSlept),
+    );
   }
 
   async #execute(statement: Statement, path: string): Promise<unknown> {
@@ -118,13 +137,8 @@ export class Interpreter {
         return this.#wait(statement, path);
       case 'all':
         return Promise.all(statement.branches.map((branch, index) => this.#execute(branch, `${path}.${index}`)));
-      case 'race': {
-        const branches = statement.branches.map((branch, index) =>
-          this.#execute(branch, `${path}.${index}`).then(() => index),
-        );
-        // Every replay must see the same winner.
-        return this.#reportValue(path, await Promise.race(branches));
-      }
+      case 'race':
+        return this.#race(statement.branches, path);
       case 'try':
         return this.#try(statement, path);
       case 'loop':

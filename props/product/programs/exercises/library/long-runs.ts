@@ -64,7 +64,10 @@ async function manyChildren(scheduler: Scheduler): Promise<void> {
 
 /** A run's unread signals have a size limit, but a short signal still fits behind the long ones. */
 async function fullInbox(scheduler: Scheduler): Promise<void> {
-  const task = scheduler.durable('full-inbox', (_input: null, run) => run.waitFor('last'));
+  const task = scheduler.durable('full-inbox', (_input: null, run) => {
+    run.allowUnread('long');
+    return run.waitFor('last');
+  });
   await task.pause();
   const run = await task.submit(null);
   // The limit is 32 signals of this size.

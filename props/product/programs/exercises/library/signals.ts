@@ -84,6 +84,7 @@ async function signalsDuringStep(scheduler: Scheduler): Promise<void> {
       started.open();
       return untilAborted(signal).finally(aborted.open);
     });
+    run.allowUnread('loser');
     const first = await Promise.race([work, run.waitFor('loser'), run.waitFor('winner')]);
     read.open();
     return [first, await run.waitFor('loser'), await run.waitFor('winner')];
