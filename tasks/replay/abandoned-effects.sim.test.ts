@@ -217,6 +217,22 @@ describe('a loser that has started a step without an undo', () => {
   });
 });
 
+test.each([
+  ['FAILED', {}],
+  ['SUCCEEDED', { undo: 'harmless' }],
+])('a loser that was started before its race, and sleeps after a step, ends as %s', async (state, options) => {
+  const order: Order = async ({ step, sleep }) => {
+    await step('look');
+    const fulfilled = (async () => {
+      await step('pay', 0, options);
+      await sleep(9_000);
+    })();
+    await step('mail', 100);
+    await Promise.race([fulfilled, sleep(500)]);
+  };
+  expect(await ledgerOf(order)).toBe(`${state} look pay mail`);
+});
+
 describe('a step without an undo in a rejected Promise.all', () => {
   test('finishes its attempt although the function has returned', async () => {
     const order: Order = ({ step, soldOut }) => Promise.all([step('pay back', 900), soldOut(50)]).catch(String);

@@ -30,7 +30,7 @@ export class AbandonedEffects {
   readonly #waits: Operation[] = [];
   /** The waits whose signals the function has awaited, except for those that 0.5.0 has recorded. */
   readonly #signals: Operation[] = [];
-  /** The calls with an `undo` that have led to a race. They belong to the code around that race. */
+  /** The steps and children that have led to a race. They belong to the code around that race. */
   readonly #beforeRace = new Set<Operation>();
   /** The calls whose outcomes have settled a loser that was not known to await them. */
   readonly #lastCalls = new Map<Readers, Operation>();
@@ -50,7 +50,14 @@ export class AbandonedEffects {
     if (operation.outcome.messageId !== undefined && operation.readers.wasAwaited) this.#signals.push(operation);
     const { settledLoser, enteredTurn, turnNumber } = this.races;
     if (settledLoser !== undefined && operation.readers.isAwaited) this.#lastCalls.set(settledLoser, operation);
-    else if (enteredTurn === turnNumber) for (const one of this.#effectsUpTo(operation)) this.#beforeRace.add(one);
+    else if (enteredTurn === turnNumber) this.#noteBeforeRace(operation);
+  }
+
+  #noteBeforeRace(call: Operation): void {
+    for (const effect of this.#effectsUpTo(call)) this.#beforeRace.add(effect);
+    let step = call.isIrreversible ? call : call.previousIrreversible;
+    for (; step !== undefined && !this.#beforeRace.has(step); step = step.previousIrreversible)
+      this.#beforeRace.add(step);
   }
 
   /** The losers' steps and children that have succeeded, and have an `undo` or contain one. */
@@ -101,12 +108,15 @@ export class AbandonedEffects {
   #stoppedHalfway(open: ReadonlyMap<string, Operation>): Operation | undefined {
     const undelivered = [...open.values(), ...this.#irreversible.filter(({ isDelivered }) => !isDelivered)];
     // A loop that waits for its next signal has finished its round.
-    const names = new Set(this.#signals.flatMap(({ readers, signalName }) => (readers.isLost ? signalName : [])));
+    const names = new Set(this.#signals.map(({ signalName }) => signalName));
     const finished = new Set(undelivered.map((one) => names.has(one.signalName) && one.previousIrreversible));
     for (const call of undelivered) {
       if (call.isStillWanted && call.ended === undefined) continue;
       if (call.isIrreversible && !call.readers.isBare) return call;
-      if (call.followsIrreversibleLoser && !finished.has(call.previousIrreversible)) return call.previousIrreversible;
+      const step = call.previousIrreversible;
+      if (step === undefined || finished.has(step)) continue;
+      // The second condition is the guess of `#suspects`, for a loser whose calls are not known.
+      if (step.readers.isLost || (call.readers.isAwaited && !this.#beforeRace.has(step))) return step;
     }
     return undefined;
   }
