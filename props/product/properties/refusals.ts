@@ -30,7 +30,8 @@ function mayBeCompensating(history: History, path: string): boolean {
 
 /**
  * Only a run that has ended refuses a signal or a cancellation. So the state that the user reads after a refusal must
- * be final, and no step of the run may succeed after it has refused a signal.
+ * be final, and no step of the run may succeed after it has refused a signal. A durable run also refuses signals while
+ * it compensates, and must then not succeed.
  */
 export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterable<string> {
   for (const { call, path, failure, value, atMs } of [...history.calls('signal'), ...history.succeeded('cancel')]) {
@@ -39,6 +40,11 @@ export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterab
     const isRefusedCancel = value === false;
     if (excuses('compensating saga', isRefusedCancel && mayBeCompensating(history, path))) continue;
     if (!isRefusedCancel && failure !== 'rejected') continue;
+    if (call === 'signal' && String(value).includes('is being compensated')) {
+      const first = history.succeeded('result', path)[0]?.value;
+      if (first?.state === 'SUCCEEDED') yield `${path} refused a signal as if it were compensated, but succeeded`;
+      continue;
+    }
     // A call's start is computed with the process's clock, and its end is the simulator's time. They can differ by 1
     // ms.
     const state = history.succeeded('state', path).find(({ startMs }) => startMs > atMs - 1)?.value;
