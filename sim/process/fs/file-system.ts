@@ -58,6 +58,11 @@ export class FileSystem implements Device {
   /** The files that the process has open. They use space even if they have no name. */
   readonly openInodes = new Map<object, Inode>();
   readonly listeners = new Set<ChangeListener>();
+  /**
+   * Called before a directory's entry or its inode changes. `grows` means that a file is created or appended to. Unlike the
+   * `listeners`, it outlasts the process.
+   */
+  beforeChange: ((directory: Directory, name: string, grows: boolean) => void) | undefined;
   /** The base names of the files that a process has tried to open for reading, even if they were missing. */
   readonly namesOpenedForReading = new Set<string>();
   /** The time by which disk faults have delayed the calls that are still blocked. */
@@ -91,6 +96,7 @@ export class FileSystem implements Device {
     const isFromProject = reverse.some(([, , inode]) => inode instanceof File && inode.isOriginal);
     changes.forEach(([directory, name, inode], index) => {
       const subject = (inode ?? reverse[index]![2])!;
+      this.beforeChange?.(directory, name, operation === 'create');
       directory.set(name, inode);
       directory.mtimeMs = directory.ctimeMs = subject.ctimeMs = this.nowMs;
       for (const listener of this.listeners) listener(subject, { directory, name });
@@ -128,8 +134,8 @@ export class FileSystem implements Device {
 
   /** Reports a change of permissions or times. These changes are never lost. */
   changedAttributes(inode: Inode): void {
-    inode.ctimeMs = this.nowMs;
-    for (const listener of this.listeners) listener(inode);
+    if (inode.parent) this.beforeChange?.(inode.parent, inode.name, false);
+    this.notify(inode);
   }
 
   /** Starts to sync a file or directory. Later changes are not covered. */
@@ -239,11 +245,17 @@ export class FileSystem implements Device {
     const growth = Math.max(0, size - (file.isOriginal ? 0 : file.size));
     this.reserve(growth, 0);
     this.blockedCalls.at(-1)?.reverts.push(file.data.reverter(change));
+    if (file.parent) this.beforeChange?.(file.parent, file.name, change.offset === file.size);
     file.data.change(change);
     this.changedFiles.add(file);
     file.mtimeMs = this.nowMs;
-    this.changedAttributes(file);
+    this.notify(file);
     this.countChange(Math.max(growth, change.bytes?.length ?? 0));
+  }
+
+  private notify(inode: Inode): void {
+    inode.ctimeMs = this.nowMs;
+    for (const listener of this.listeners) listener(inode);
   }
 
   private reserve(bytes: number, entries: number): void {
