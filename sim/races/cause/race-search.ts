@@ -85,8 +85,10 @@ export class RaceSearch {
   private nextPair(concurrent: readonly Pair[]): Pair | undefined {
     const passing = this.trials.which('passes');
     const pairs = [...passing.flatMap((trial) => this.reversed(this.original, trial)), ...concurrent];
-    // Prefer, in this order: a reply that differs in a passing run, no background work, a missed write, a read, no COMMIT.
+    // Prefer, in this order: a stale read that was acted on, a reply that differs in a passing run, no background work, a missed
+    // write, a read, no COMMIT.
     const preferences: readonly ((pair: Pair) => boolean)[] = [
+      (pair) => this.isStaleReadOfWaiter(pair),
       (pair) => passing.some((trial) => trial.order.reverses(pair) && hasOtherReply(pair.access, this.original, trial)),
       ({ access, commit }) => access.work.kind !== 'background' && commit.work.kind !== 'background',
       (pair) => !pair.sees,
@@ -97,6 +99,17 @@ export class RaceSearch {
     for (const isPreferred of preferences) if (open.some(isPreferred)) open = open.filter(isPreferred);
     // Among equals, take the latest pair.
     return open.sort((a, b) => earlierStartOf(b) - earlierStartOf(a))[0];
+  }
+
+  /**
+   * Whether a read missed a commit, and its work then waited for that transaction's lock. In a lost update both reads miss the other's
+   * write, but only the work that waited has written a stale value.
+   */
+  private isStaleReadOfWaiter({ access, commit, sees }: Pair): boolean {
+    if (sees || isWrite(access)) return false;
+    return this.original.order
+      .accessesOf(access.work)
+      .some((own) => own.wait?.holder === commit.session && isBefore(access.sent, own.sent) && conflicts(own, commit));
   }
 
   /** Reverses a pair, and repairs the others until it is the only difference. */
