@@ -54,7 +54,7 @@ export interface DatabaseSession {
   readonly opened: Moment;
   /** When either side first closed the connection or saw it fail. */
   readonly ended?: Moment;
-  /** Set if it carried so many bytes that its later statements are missing from the log. */
+  /** Set if more than 256 MiB passed in one direction. The log lacks the statements after that point. */
   readonly isCut?: true;
 }
 

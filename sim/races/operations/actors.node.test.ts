@@ -4,10 +4,7 @@ import { testOperations } from '../../hunt/operations-test.js';
 import { writeProject } from '../../process/simulate.fixture.js';
 import { entriesIn, report } from './service.fixture.js';
 
-test.each([
-  ['command fails, because the state is not compared', 'await group.set((await group.get()) + 1)', ['api/raft']],
-  ['query passes', 'await group.get()', []],
-])("an operation with a state machine's %s", async (_name, code, entries) => {
+test("an operation with a state machine's command fails, because the state is not compared", async () => {
   const folder = writeProject({
     'api.mjs': `import { createServer } from 'node:http';
       import { hostname } from 'node:os';
@@ -19,7 +16,7 @@ test.each([
       const node = await startNode({ node: hostname(), cluster: 'c', listen: peers[hostname()], peers, allowPlaintext: true, dataDirectory: 'data', actors });
       const group = raftClient(node, counter);
       createServer(async (_, response) => {
-        ${code};
+        await group.set((await group.get()) + 1);
         await fetch('http://mail', { method: 'POST' });
         response.end();
       }).listen(80);`,
@@ -31,13 +28,13 @@ test.each([
   const definition = { servers, operations: { count() {} }, healMs: 500 };
   const place = { file: join(folder, 'api.test.mjs'), test: 'api', index: 0 };
   const outcome = await testOperations(place, definition, 0, async () => []);
-  expect(entriesIn(outcome.report), outcome.report).toEqual(entries);
-  expect(outcome.report).toMatch(new RegExp(`^${entries.length} failure`));
+  expect(entriesIn(outcome.report), outcome.report).toEqual(['api/raft']);
+  expect(outcome.report).toMatch(/^1 failure/);
 });
 
 const BANK = { bank: { module: './bank.cjs', role: 'sink' } };
 
-/** `clock` changes and observes by itself, and `router` only forwards. */
+/** `clock` has stored data, and changes and observes by itself, and `router` only forwards. */
 const ACTORS = `import { actor, messages } from 'orrery'; import { startNode } from 'orrery/node';
   const accepted = messages('all', { get: {}, add: {}, tick: {}, done: {} });
   const spec = (name, on, start = () => {}) => ({ name, params: null, definition: actor(accepted, { init: () => ({ n: 0 }), on, start }) });
@@ -46,48 +43,25 @@ const ACTORS = `import { actor, messages } from 'orrery'; import { startNode } f
   const actors = [
     spec('counter', { get, add: (_, state) => void state.n++ }),
     spec('router', { add(context) { context.send(TICKS ? 'api/clock' : 'api/counter', { type: 'add' }); get(context); } }),
-    ...(TICKS ? [spec('clock', { add(context, state) { state.n++; get(context); }, tick(context, state) { context.observe({ type: 'ticked', n: ++state.n }); tickLater(context); } }, tickLater)] : []),
+    ...(TICKS ? [spec('clock', { add(context, state) { state.n++; get(context); }, tick(context, state) { context.observe({ type: 'ticked', n: ++state.n }); tickLater(context); } }, (context) => { context.storage.put('id', 1); tickLater(context); })] : []),
   ];
   const node = await startNode({ node: 'api', cluster: 'c', listen: { host: '127.0.0.1', port: 7100 }, peers: {}, dataDirectory: 'data', actors });`;
 
 test.each([
   ['changes an actor through another', false, "node.ask('api/router', { type: 'add' })", ['api/counter']],
-  ['changes an actor that also changes by itself', true, "node.ask('api/clock', { type: 'add' })", ['api/clock']],
+  [
+    'changes the memory of an actor that a timer changes too',
+    true,
+    "node.ask('api/clock', { type: 'add' })",
+    ['api/clock'],
+  ],
   ['changes such an actor through another', true, "node.ask('api/router', { type: 'add' })", ['api/clock']],
   ['leaves a busy actor alone', true, '0', []],
   ['only reads an actor', false, "node.ask('api/counter', { type: 'get' })", []],
-  [
-    'writes a file',
-    false,
-    'fs.writeFileSync(`/tmp/order-${crypto.randomUUID()}.json`, String(Math.random()))',
-    ['api:/tmp/*.json'],
-  ],
-  ['writes a file only once', false, "fs.existsSync('/tmp/a') || fs.writeFileSync('/tmp/a', '1')", ['api:/tmp/a']],
-  ['always leaves the same file', false, "fs.writeFileSync('/tmp/a', 'seen at ' + Date.now())", []],
-  ['writes a log', false, "fs.appendFileSync('/tmp/api.log', String(Math.random()))", []],
-  ['appends to another file', false, "fs.appendFileSync('/tmp/logins', '1')", ['api:/tmp/logins']],
-  [
-    'appends to a log that was opened for reading',
-    false,
-    "fs.promises.readFile('/tmp/log').catch(() => {}).then(() => fs.appendFileSync('/tmp/log', '1'))",
-    ['api:/tmp/log'],
-  ],
-  ['removes its temporary file', false, "fs.writeFileSync('/tmp/upload', '1'), fs.rmSync('/tmp/upload')", []],
 ])('an operation that %s', async (_name, ticks, code, entries) => {
-  const service = `const TICKS = ${ticks}; const fs = load('fs'); ${ACTORS}
+  const service = `const TICKS = ${ticks}; ${ACTORS}
     async function handle() { await (${code}); await fetch('http://bank', { method: 'POST' }); }`;
   const text = await report(service, BANK);
   expect(entriesIn(text), text).toEqual(entries);
   expect(text).toMatch(new RegExp(`^${entries.length} failure`));
-});
-
-test.each([
-  ['counts if the operation writes it too', 'save()', ['api:/tmp/stats']],
-  ['does not count if its job happens to run during an operation', 'sleep(100)', []],
-])('a file that idle servers write %s', async (_name, code, entries) => {
-  const service = `const save = () => load('fs').writeFileSync('/tmp/stats', String(Math.random()));
-    setInterval(save, 310);
-    async function handle() { await ${code}; await fetch('http://bank', { method: 'POST' }); }`;
-  const text = await report(service, BANK);
-  expect(entriesIn(text), text).toEqual(entries);
 });

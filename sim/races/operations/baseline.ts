@@ -10,7 +10,6 @@ import { isWrite } from '../access/conflicts.js';
 import { firstOf, itemAt, lastOf, type NonEmpty } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
 import { IdleWork } from './idle-work.js';
-import { LocalWrites } from './local-writes.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { allRows } from './outcome/collector.js';
 import { Comparison } from './outcome/comparison.js';
@@ -18,10 +17,11 @@ import { entriesFor } from './outcome/differences.js';
 import { Effects } from './outcome/effects.js';
 import { lifetimeMsOf } from './outcome/lifetimes.js';
 import { Noise } from './outcome/noise.js';
+import { ServerFiles } from './server-files.js';
 import { SessionState } from './session-state.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
-import { isSerial, statusesOf, type Trial, type TrialRun } from './trials/trial.js';
+import { isSerial, statusesOf, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
 
 const LIFETIME_SAMPLES = 3;
 
@@ -43,7 +43,7 @@ export class Baseline {
   readonly idle: IdleWork;
   /** Each write that Orrery cannot compare, with the operations of the first trial that made it. */
   readonly uncompared = new Map<string, string>();
-  readonly localWrites = new LocalWrites();
+  readonly files: ServerFiles;
   /** The checks that have left out some rounds of a loop. */
   readonly longLoops = new Set<string>();
   /** The operations that have succeeded in some trial. */
@@ -53,6 +53,8 @@ export class Baseline {
   /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
   private readonly sessionState: SessionState;
+  /** The actors that change on idle servers. */
+  private readonly busyActors = new Set<string>();
   private readonly aloneByOperation = new Map<string, Repetition>();
   /** Fresh boots are deterministic, so a serial order needs to run on one only once. */
   private readonly freshRuns = new Map<string, TrialRun>();
@@ -70,6 +72,7 @@ export class Baseline {
     this.comparison = new Comparison(new Noise(), this.accepted);
     this.effects = new Effects(this.comparison);
     this.idle = new IdleWork(lab, this.comparison, this.accepted);
+    this.files = new ServerFiles(this.comparison, this.accepted, (trial) => this.run(trial, 'fresh'));
     this.sessionState = new SessionState(this.idle.polls);
   }
 
@@ -181,7 +184,10 @@ export class Baseline {
     return this.sessionState.unusualIn(await this.run({ ...run.trial, isBrief: false, waitsFully: true }, 'used'));
   }
 
-  /** Each trial shows some noise, successes and uncompared writes. An ordinary serial one also shows its operations' own writes and lag. Any other trial that leaves session state ends its boot, so that no serial run inherits it. */
+  /**
+   * Each trial shows some noise, successes and writes. An ordinary serial one also shows its operations' lag. Any other trial that
+   * leaves session state ends its boot, so that no serial run inherits it.
+   */
   private async runAndLearn(trial: Trial, kind: BootKind): Promise<TrialRun> {
     this.reportProgress();
     const run = await this.lab.run(trial, kind);
@@ -189,20 +195,28 @@ export class Baseline {
     for (const { operation, isRefused, errorStatus } of run.results)
       if (!isRefused && errorStatus === undefined) this.succeeded.add(operation);
     this.noteUncompared(run);
-    this.localWrites.note(run);
+    this.files.note(run);
+    this.idle.noteOwnWrites(run);
     if (isSerial(trial) && trial.timing === undefined) {
       this.sessionState.learn(run);
-      this.idle.noteOwnWrites(run);
       if (lastUsesKey(run)) this.keyUsers.add(lastOf(trial.operations));
       this.noteLag(run);
     } else if (this.sessionState.unusualIn(run).length > 0) this.lab.retire();
     return run;
   }
 
-  private noteUncompared({ trial, uncompared, sessionValues, sessions = [] }: TrialRun): void {
-    if (trial.operations.length === 0) return;
+  private noteUncompared(run: TrialRun): void {
+    const { trial, uncompared, sessionValues, sessions = [], changedActors = [], hasAskedActors } = run;
+    if (trial.operations.length === 0) {
+      for (const name of changedActors) this.busyActors.add(name);
+      return;
+    }
+    // A timer or a restart changes an actor too. The operations had no part in that if no process has sent any actor a message.
+    const changesByItself = (name: string): boolean =>
+      this.busyActors.has(name) || trial.interruption?.kind === 'crash';
+    const actors = changedActors.filter((name) => hasAskedActors || !changesByItself(name));
     const cut = sessions.filter(({ isCut }) => isCut).map(({ database }) => `${database} (over 256 MiB)`);
-    for (const entry of [...uncompared, ...(sessionValues?.uncompared ?? []), ...cut])
+    for (const entry of [...uncompared, ...(sessionValues?.uncompared ?? []), ...cut, ...actors])
       if (!this.uncompared.has(entry)) this.uncompared.set(entry, [...new Set(trial.operations)].join(' + '));
   }
 
@@ -290,8 +304,4 @@ export class Baseline {
 function lastUsesKey({ spans, accesses }: TrialRun): boolean {
   const startUs = (spans.at(-1)?.startMs ?? Infinity) * 1000;
   return accesses.some(({ sent, touches }) => sent.atUs >= startUs && touches.some(({ kind }) => kind === 'key'));
-}
-
-function variedTrial(trial: Trial): Trial {
-  return { ...trial, isVaried: true, waitsFully: true };
 }

@@ -1,6 +1,7 @@
 // Lists what a search could not check. Each gap fails the test until it is accepted, because a pass must mean that the code
 // was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
 import { firstOf } from '../../../runtime/collections/lists.js';
+import { cut } from '../../explanation/format/short-value.js';
 import type { Baseline } from './baseline.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
 
@@ -8,9 +9,14 @@ export interface Gap {
   /** The name of the operation or check. */
   readonly name: string;
   readonly text: string;
+  /** The lines under the text. */
+  readonly details?: readonly string[];
   /** The entries that the user can add to `accept` to accept this gap. */
   readonly entries: readonly string[];
 }
+
+const LINES_MAX = 4;
+const LINE_LENGTH_MAX = 200;
 
 export function unstableGap(name: string, entries: readonly string[]): Gap {
   const reason = `it leaves different data in ${entries.join(', ')} even without concurrency`;
@@ -46,11 +52,17 @@ export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
   return gap('reaches nothing', 'it never reached a database or another server.');
 }
 
+/** The gap of an operation that does not await its response, which cannot arrive within a millisecond. */
+export function earlyReturnGap(name: string, baseline: Baseline): Gap | undefined {
+  const { startMs, endMs } = firstOf(baseline.aloneOf(name).runs[0].spans);
+  if (endMs - startMs > 1) return undefined;
+  const text = `${name} returned before its request had a response, so its refusals are not seen. Return the response.`;
+  return { name, text, entries: [`${name}: returns early`] };
+}
+
 /** The gaps for writes that were left out of the comparison. */
-export function uncomparedGaps({ uncompared, localWrites, idle, accepted }: Baseline): readonly Gap[] {
-  const unsupported = [...new Map([...uncompared, ...localWrites.uncompared])].filter(
-    ([entry]) => !accepted.applyToName(entry),
-  );
+export function uncomparedGaps({ uncompared, idle, accepted }: Baseline): readonly Gap[] {
+  const unsupported = [...uncompared].filter(([entry]) => !accepted.applyToName(entry));
   const gap = ([entry, name]: readonly [string, string], why: string): Gap => ({
     name,
     text: `${name} wrote to ${entry}, ${why}`,
@@ -64,17 +76,21 @@ export function uncomparedGaps({ uncompared, localWrites, idle, accepted }: Base
   ];
 }
 
-/** @param tested The operations without a gap. */
-export function warningsOf(tested: ReadonlySet<string>, baseline: Baseline): readonly string[] {
-  const { idle, accepted } = baseline;
+export function fileGaps({ files }: Baseline): readonly Gap[] {
+  const linesOf = (sign: string, texts: readonly string[]): string[] => [
+    ...texts.slice(0, LINES_MAX).map((text) => `  ${sign} ${cut(text, LINE_LENGTH_MAX)}`),
+    ...(texts.length > LINES_MAX ? [`  ${sign} and ${texts.length - LINES_MAX} more lines`] : []),
+  ];
+  return [...files.wrong].map(([entry, { check, extra, missing }]) => ({
+    name: check,
+    text: `${check} wrote to ${entry} what no serial order writes (+ only in this run, - missing from it):`,
+    details: [...linesOf('+', extra), ...linesOf('-', missing)],
+    entries: [entry],
+  }));
+}
+
+export function warningsOf({ idle, accepted }: Baseline): readonly string[] {
   const warnings: string[] = [];
-  for (const name of tested) {
-    const { startMs, endMs, messages } = firstOf(baseline.aloneOf(name).runs[0].spans);
-    if (endMs - startMs <= 1 && messages.length > 0)
-      warnings.push(
-        `${name} returned before its request had a response, so its refusals are not seen. Return the response.`,
-      );
-  }
   const exempted = [...idle.exempted.keys()].filter((entry) => !idle.hiddenWrites.has(entry));
   if (exempted.length > 0)
     warnings.push(`Not compared, because only idle servers change them: ${exempted.join(', ')}.`);

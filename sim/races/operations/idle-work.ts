@@ -71,7 +71,7 @@ export class IdleWork {
       if (isRarelyChanged && ownRows.some(({ name }) => name === table)) this.compareAgain(entry);
   }
 
-  /** Finds the exempt data that a serial trial writes with statements of its own, which idle servers never send. */
+  /** Finds the exempt data that a trial writes with statements of its own, which idle servers never send. */
   noteOwnWrites({ trial, accesses }: TrialRun): void {
     if (trial.operations.length === 0) return;
     const own = accesses.filter(({ shape }) => !this.polls.has(shape));

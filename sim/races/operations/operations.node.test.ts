@@ -121,7 +121,7 @@ describe.skipIf(!hasDatabases)('operations', () => {
       'a retry after a late reply',
       'charge',
       { faults: {}, ...one },
-      /^1 failure[^]*charge delayed: a reply came late[^]*\+ POST bank\/charges[^]*was sent 2 times instead of 1/,
+      /^1 failure[^]*charge delayed: a reply came late[^]*\+ POST bank\/charges[^]*was sent 2 times instead of 1:\n.*after \d+ ms.*idempotency-key.*\n.*after 5\d{3} ms/,
     ],
   ])('finds %s', fails);
 
@@ -217,7 +217,6 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['a background queue', 'enqueue/lockedOrder/1 enqueue/lockedOrder/2', queue],
     ['an idempotency key', 'payWithKey', { marks: { idempotent: true } }],
     ['a periodic job', 'lockedOrder/1', { env: { STATISTICS: 1 } }, /1 boot[^]*change them: audit/],
-    ['a forgotten return', 'restock', { get: 'void fetch', replicas: 1 }, /Return the response/],
     ['an accepted column', 'order/1', { accept: ['items.stock'] }],
     ['an interrupted transaction between middleware', 'tracked/lockedOrder/2', { faults: {}, ...one }],
     ['a retry with the same key', 'charge/key', { faults: {}, ...one }],
@@ -245,6 +244,13 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
       'setVersion',
       { env: { HEARTBEAT: 1 } },
       /setVersion wrote to items.version/,
+    ],
+    ['a forgotten return', 'restock', { get: 'void fetch' }, /Return the response/],
+    [
+      'a write to such a column that only a race makes',
+      'versionIfOvertaken',
+      { env: { HEARTBEAT: 1 } },
+      /wrote to items.version/,
     ],
     ['the very statement of idle servers', 'beat', { env: { HEARTBEAT: 1 } }, /beat wrote to items.version/],
   ])('fails for %s, until its accept lines are added', async (_name, paths, options, expected) => {

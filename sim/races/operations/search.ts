@@ -16,7 +16,17 @@ import { Baseline } from './baseline.js';
 import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
 import { Examination } from './examination.js';
-import { leakGap, longLoopGap, uncomparedGaps, unstableGap, untestedGap, warningsOf, type Gap } from './gaps.js';
+import {
+  earlyReturnGap,
+  fileGaps,
+  leakGap,
+  longLoopGap,
+  uncomparedGaps,
+  unstableGap,
+  untestedGap,
+  warningsOf,
+  type Gap,
+} from './gaps.js';
 import { allRows } from './outcome/collector.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
 import type { Coverage, SearchResult } from './report/report.js';
@@ -61,6 +71,9 @@ export class OperationSearch implements SearchResult {
   private readonly baseline: Baseline;
   /** The checks that are done, so that the search skips them when it resumes. */
   private readonly completed = new Set<string>();
+  /** The trials of the latest examination, if they are needed to compare files. */
+  private trialRuns: TrialRun[] = [];
+  private hasAnnouncedFiles = false;
   private failedRestores = 0;
   private shareDone = 0;
   private status = 'running setup';
@@ -103,6 +116,7 @@ export class OperationSearch implements SearchResult {
       this.status = `${check.name} (${index + 1} of ${checks.length})`;
       this.shareDone = index / checks.length;
       await this.complete(check);
+      await this.baseline.files.compare(check, this.trialRuns);
       this.completed.add(id);
       this.baseline.forgetFreshRuns();
     }
@@ -154,8 +168,9 @@ export class OperationSearch implements SearchResult {
   private async complete(check: Check): Promise<void> {
     const { baseline } = this;
     const needsFreshBoots = check.operations.some((name) => baseline.aloneOf(name).needsFreshBoots);
-    for (let attempt = 0; attempt < USED_BOOTS_MAX && !needsFreshBoots; attempt++) {
+    for (let attempt = 0; attempt < USED_BOOTS_MAX && !needsFreshBoots && !this.filesNeedFreshBoots(); attempt++) {
       const suspects = await this.examine(check, 'used');
+      if (this.filesNeedFreshBoots()) break;
       if (suspects !== 'needs-fresh-boots' && (await baseline.rerunAlone(check.operations))) {
         const areConfirmed = await this.confirm(check, suspects);
         if (areConfirmed) return;
@@ -169,12 +184,22 @@ export class OperationSearch implements SearchResult {
     this.lab.retire();
   }
 
+  /** Says once why the search has become slow. */
+  private filesNeedFreshBoots(): boolean {
+    const names = this.baseline.files.needingFreshBoots;
+    if (names.length === 0) return false;
+    if (!this.hasAnnouncedFiles) this.host.announce(`each trial needs a boot, to compare ${names.join(', ')}`);
+    this.hasAnnouncedFiles = true;
+    return true;
+  }
+
   /** Collects the suspects of a check, and counts its trials for the report. */
   private examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
     const { baseline, hasReplicas, findings, failedRestores } = this;
     const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
     // A *brief* check repeats a pair with shorter trials. It has the pair's name, and must not replace the pair's numbers.
     if (check.kind !== 'brief') this.coverage.set(check.name, coverage);
+    this.trialRuns = [];
     return new Examination(check, kind, baseline, {
       hasReplicas,
       findings,
@@ -182,7 +207,9 @@ export class OperationSearch implements SearchResult {
       warn: (texts) => this.warn(check.name, texts),
       onUnstable: (entries) => this.reportUnstable(check.name, entries),
       onLeak: (state) => this.addUnlessAccepted(leakGap(check.name, state)),
-      onTrial: ({ trial, interrupted }) => {
+      onTrial: (run) => {
+        const { trial, interrupted } = run;
+        if (baseline.files.areCompared) this.trialRuns.push(run);
         coverage.trials++;
         coverage.usedFreshBoots ||= this.failedRestores > failedRestores;
         if (trial.interruption !== undefined && interrupted === undefined) coverage.missed++;
@@ -314,11 +341,12 @@ export class OperationSearch implements SearchResult {
     for (const { name } of usable) {
       const gap = untestedGap(name, baseline);
       if (gap === undefined) this.tested.add(name);
-      else if (!gap.entries.every((entry) => baseline.accepted.applyToPart(entry))) this.addGap(gap);
+      const found = gap ?? earlyReturnGap(name, baseline);
+      if (found?.entries.every((entry) => baseline.accepted.applyToPart(entry)) === false) this.addGap(found);
     }
     for (const name of baseline.longLoops) this.addUnlessAccepted(longLoopGap(name));
-    for (const gap of uncomparedGaps(baseline)) this.addGap(gap);
-    for (const warning of warningsOf(this.tested, baseline)) this.warnings.add(warning);
+    for (const gap of [...uncomparedGaps(baseline), ...fileGaps(baseline)]) this.addGap(gap);
+    for (const warning of warningsOf(baseline)) this.warnings.add(warning);
   }
 
   /** A search that resumes finds a gap again, so gaps are kept by their text. */

@@ -202,6 +202,11 @@ const routes = {
   },
   beat: () => sql('UPDATE items SET version = version + 1'),
   setVersion: () => sql('UPDATE items SET version = 7 WHERE id = 1'),
+  async versionIfOvertaken() {
+    const [{ stock }] = await sql('SELECT stock FROM items');
+    const [now] = await sql('UPDATE items SET stock = stock + 1 RETURNING stock');
+    if (now.stock !== stock + 1) await routes.setVersion();
+  },
   unhandled: (name) => void routes.uniqueTag(name),
   hang: () => new Promise(() => {}),
   health() {},

@@ -121,7 +121,7 @@ export function allRows({ rows, results }: Outcome): readonly Row[] {
 }
 
 /** Masks the host names that programs/replica.ts gives the replicas, because it does not matter which replica did the work. */
-function withoutReplicas(text: string): string {
+export function withoutReplicas(text: string): string {
   return text.replace(/-replica-\d+/g, '-replica-N');
 }
 

@@ -16,6 +16,11 @@ export interface Difference extends FlatRow {
   readonly count: number;
 }
 
+interface Masked {
+  readonly rows: readonly Difference[];
+  readonly names: Map<string, string>;
+}
+
 /** `digest` names ids in this many rounds. `differences` goes on for as long as a round tells more ids apart. */
 const NAMING_ROUNDS = 3;
 
@@ -51,10 +56,19 @@ export class Comparison {
 
   /** Two sets of rows have the same digest if `differences` finds none between them, and their lifetimes are exactly equal. */
   digest(given: readonly Row[]): string {
+    return digestOf(sum(this.named(given).rows).map((row) => row.count + textOf(row)));
+  }
+
+  /** A name for each generated id in the rows, which is the same in each trial that has the same outcome. */
+  idNames(given: readonly Row[]): ReadonlyMap<string, string> {
+    return this.named(given).names;
+  }
+
+  private named(given: readonly Row[]): Masked {
     const rows = this.compared(given);
     let masked = this.masked(rows, new Map());
     for (let round = 0; round < NAMING_ROUNDS; round++) masked = this.masked(rows, masked.names);
-    return digestOf(sum(masked.rows).map((row) => row.count + textOf(row)));
+    return masked;
   }
 
   /** The rows without accepted data, and without the repeats of a request that differ from it only in noise. */
@@ -67,10 +81,7 @@ export class Comparison {
   }
 
   /** Masks the rows' noise, and replaces their ids by `names`. Also returns the names for the next round. */
-  private masked(
-    given: readonly Row[],
-    names: ReadonlyMap<string, string>,
-  ): { readonly rows: readonly Difference[]; readonly names: Map<string, string> } {
+  private masked(given: readonly Row[], names: ReadonlyMap<string, string>): Masked {
     const { noise } = this;
     /** For each id: the rows and paths at which it occurs. Their digest is its next name. */
     const uses = new Map<string, string[]>();

@@ -8,6 +8,7 @@ import type { Difference } from '../outcome/comparison.js';
 import { byName, changedCells } from '../outcome/differences.js';
 import type { Problem } from '../outcome/problems.js';
 import { FINDING_PROPERTY } from '../../../explanation/story/finding.js';
+import { EPOCH_MS } from '../scenario.js';
 import type { Suspect } from '../suspects.js';
 import { isRace, type Polls } from '../trials/trial.js';
 import { changesAny, isBackground } from './columns.js';
@@ -131,12 +132,23 @@ function hasOnlyExtraRows({ nearest, differences }: Suspect): boolean {
   return nearest !== undefined && nearest.results.length > 0 && differences.every(({ count }) => count > 0);
 }
 
-/** A repeated request shows as a single + row, so this gives both counts. */
+/** A repeated request shows as a single + row, so this lists all of its calls, with the headers that tell them apart. */
 function repeatNotes({ run, nearest, differences }: Suspect): readonly string[] {
   const names = new Set(differences.filter(({ row }) => row.kind === 'request').map(({ row }) => row.name));
   return [...names].flatMap((name) => {
-    const [sent = 0, expected = 0] = [run, nearest].map((one) => one?.rows.filter((row) => row.name === name).length);
-    return expected > 0 && sent > expected ? [`${name} was sent ${sent} times instead of ${expected}.`] : [];
+    const [sent = [], expected = []] = [run, nearest].map((one) => one?.rows.filter((row) => row.name === name));
+    if (expected.length === 0 || sent.length <= expected.length) return [];
+    const startMs = EPOCH_MS + (run.spans[0]?.startMs ?? 0);
+    const calls = sent.map(({ value }) => new Map(Object.entries(value as object)));
+    const isShown = ([label, value]: readonly [string, unknown]): boolean =>
+      !label.startsWith(HEADER) || calls.some((other) => other.get(label) !== value);
+    const lines = sent.slice(0, ROWS_MAX).map(({ value, writtenMs = startMs }) => {
+      const cells = Object.entries(value as object)
+        .filter(isShown)
+        .map(([label, cell]) => `${label}: ${cut(JSON.stringify(cell), VALUE_LENGTH_MAX)}`);
+      return cut(`  after ${Math.round(writtenMs - startMs)} ms (${cells.join(', ')})`, LINE_LENGTH_MAX);
+    });
+    return [`${name} was sent ${sent.length} times instead of ${expected.length}:`, ...lines];
   });
 }
 

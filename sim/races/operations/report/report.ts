@@ -44,7 +44,8 @@ export function reportLines(result: SearchResult): readonly string[] {
   const lines = [`${found} in ${counted(operations.length, 'operation')} (${effort})`];
   if (findings.some(({ kind }) => !['response', 'assertion', 'error'].includes(kind)))
     lines.push('A + row is only in this run. A - row is missing from it, compared with the nearest serial order.');
-  for (const { text, entries } of gaps.values()) lines.push('', text, `  ${acceptLine(entries)}`);
+  for (const { text, details = [], entries } of gaps.values())
+    lines.push('', text, ...details, `  ${acceptLine(entries)}`);
   for (const [heading, group] of groupBy(findings, ({ cause }) => cause)) lines.push(...groupLines(heading, group));
   if (warnings.size > 0) lines.push('', ...[...warnings].map((warning) => `Warning: ${warning}`));
   if (findings.length + gaps.size === 0 && ![...result.coverage.keys()].some((name) => name.endsWith(' delayed')))

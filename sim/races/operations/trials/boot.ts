@@ -17,10 +17,12 @@ import type { NodePlan, Scenario } from '../../../scenario.js';
 import type { Setup } from '../../../setup.js';
 import { PROCESS_ACTOR, databaseOf } from '../../../process-nodes.js';
 import { InvalidRun } from '../../../world/inputs/invalid-run.js';
-import { isFromProcess, LocalState, type LocalWrite } from './local-state.js';
+import { isFromProcess, watchActors } from './actor-watch.js';
+import { watchFiles } from './file-watch.js';
 import { PlainStatements } from './plain-statements.js';
 import { SessionReader } from './session-reader.js';
 import { SteeredRun } from './steered-run.js';
+import type { ServerChanges } from './trial.js';
 import { Collector } from '../outcome/collector.js';
 import type { Command } from '../programs/protocol.js';
 import type { Verdict } from '../scenario.js';
@@ -118,10 +120,15 @@ export class Boot {
   }
 
   /** Starts to follow the servers' actors and files. The returned function stops that, and returns what has changed. */
-  watchServers(isOperationRunning: () => boolean): () => readonly LocalWrite[] {
+  watchServers(): () => ServerChanges {
     this.hasAskedActors = false;
-    const states = this.servers.map((node) => new LocalState(this.run, node, isOperationRunning));
-    return () => states.flatMap((state) => state.finish(this.hasAskedActors));
+    const actors = this.servers.map((node) => watchActors(this.run, node));
+    const files = this.servers.map((node) => watchFiles(this.run, node));
+    return () => ({
+      changedActors: actors.flatMap((finish) => finish()),
+      hasAskedActors: this.hasAskedActors,
+      fileChanges: files.flatMap((finish) => finish()),
+    });
   }
 
   command(command: Command): void {

@@ -60,13 +60,13 @@ export class TrialRunner {
     collector.results = [];
     const startUs = run.nowMs * 1000;
     boot.onMessage = (message) => this.note(message);
-    const stopWatching = boot.watchServers(() => this.spans.some((_, slot) => !this.hasEnded(slot)));
+    const stopWatching = boot.watchServers();
     this.runOperations();
     run.runFor(Math.max(this.waits.afterMs, earliestEndMs - run.nowMs));
     const endMs = run.nowMs;
     boot.onMessage = undefined;
     run.endFaults();
-    const localWrites = stopWatching();
+    const serverChanges = stopWatching();
     const log = this.readChanges();
     // Reading the sessions takes time, so the outcome is taken first.
     const { outcome } = collector;
@@ -79,7 +79,7 @@ export class TrialRunner {
     const spans = this.spans.map((span) => ({ ...span, endMs: required(span.endMs, 'the end of an operation') }));
     const ended = {
       ...outcome,
-      localWrites,
+      ...serverChanges,
       trial,
       startMs,
       endMs,

@@ -2,7 +2,7 @@
 import type { Access, DatabaseSession } from '../../access/access.js';
 import type { Message, Write } from '../../ordering/messages.js';
 import type { Outcome } from '../outcome/collector.js';
-import type { LocalWrite } from './local-state.js';
+import type { FileChange } from './file-watch.js';
 import type { SessionValues } from './session-reader.js';
 
 /** The shapes of the statements that idle servers send. */
@@ -68,7 +68,16 @@ export interface Span {
   readonly messages: readonly (Message & { readonly place: Place })[];
 }
 
-export interface TrialRun extends Outcome {
+/** What a trial has changed on the servers themselves. */
+export interface ServerChanges {
+  /** Such as `api/counter`. */
+  readonly changedActors: readonly string[];
+  /** Whether a process has sent a message to any actor. */
+  readonly hasAskedActors: boolean;
+  readonly fileChanges: readonly FileChange[];
+}
+
+export interface TrialRun extends Outcome, Partial<ServerChanges> {
   readonly trial: Trial;
   /** When the trial started, on the clock of its boot. */
   readonly startMs: number;
@@ -81,7 +90,6 @@ export interface TrialRun extends Outcome {
   readonly sessions?: readonly DatabaseSession[];
   /** Unset on a recorded boot. */
   readonly sessionValues?: SessionValues;
-  readonly localWrites?: readonly LocalWrite[];
   /** The statements of the trial's `later` operation. */
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
@@ -92,6 +100,10 @@ export interface TrialRun extends Outcome {
 
 export function isSerial({ interruption, startsTogether }: Trial): boolean {
   return interruption === undefined && startsTogether !== true;
+}
+
+export function variedTrial(trial: Trial): Trial {
+  return { ...trial, isVaried: true, waitsFully: true };
 }
 
 export function statusesOf({ results }: Outcome): string {

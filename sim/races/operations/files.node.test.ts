@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import { hasDatabases } from '../../database/database.fixture.js';
+import { postgres } from '../../database/databases.js';
+import { entriesIn, report } from './service.fixture.js';
+
+const BANK = { bank: { module: './bank.cjs', role: 'sink' } };
+/** `isRacing()` makes two outside calls, and returns whether another request was running at its start. */
+const HELPERS = String.raw`const fs = load('fs');
+  const log = (line, path = '/tmp/payouts.log') => fs.appendFileSync(path, line + '\n');
+  const count = () => (fs.existsSync('/tmp/n') ? Number(fs.readFileSync('/tmp/n', 'utf8')) : 0);
+  let running = 0, isPaid = false;
+  async function isRacing() {
+    const others = running++;
+    await fetch('http://bank', { method: 'POST' });
+    await fetch('http://bank', { method: 'POST' }).finally(() => running--);
+    return others > 0;
+  }`;
+const LOG = ['api:/tmp/payouts.log'];
+
+const reportOf = (code: string, startUp = '', servers: object = BANK, options = {}) =>
+  report(`${HELPERS} ${startUp}; async function handle() { ${code} }`, servers, 1, options);
+
+test('a payout that a race appends twice fails with its line, until the file is accepted', async () => {
+  const code = "if (await isRacing()) log('paid 500'); log('paid 500')";
+  const text = await reportOf(code);
+  expect(text).toMatch(/^1 failure[^]*send \+ send .*payouts.log.*\n +\+ paid 500\n.*accept/);
+  expect(await reportOf(code, '', BANK, { accept: entriesIn(text) })).toMatch(/^0 failures and 0 warnings/);
+});
+
+test.each([
+  ['a wrong amount beside a time and an id', 'log([Date.now(), crypto.randomUUID(), await isRacing() ? 7 : 5])', LOG],
+  ['a line that comes late', "if (await isRacing()) setTimeout(log, 500, 'again'); log('paid')", LOG],
+  [
+    'a payout that only the first trial makes',
+    "const was = isPaid; await isRacing(); was || log('paid'); isPaid = true",
+    LOG,
+  ],
+  [
+    'a lost update of a file',
+    "const n = count(); await isRacing(); fs.writeFileSync('/tmp/n', String(n + 1))",
+    ['api:/tmp/n'],
+  ],
+  [
+    'a folder that only a race leaves',
+    "if (await isRacing()) fs.mkdirSync('/tmp/lock', { recursive: true })",
+    ['api:/tmp/lock'],
+  ],
+])('%s fails', async (_name, code, entries) => {
+  const text = await reportOf(code);
+  expect(entriesIn(text), text).toEqual(entries);
+});
+
+test('a lost update of a file that a periodic job writes too fails', async () => {
+  const job = `let total = 0; setInterval(() => fs.writeFileSync('/tmp/n', String(++total)), 310)`;
+  const text = await reportOf('if (!(await isRacing())) total += 1000', job);
+  expect(entriesIn(text), text).toEqual(['api:/tmp/n']);
+});
+
+test.each([
+  [
+    'a request log',
+    `const start = Date.now(); await isRacing();
+    log(JSON.stringify({ at: new Date(), id: crypto.randomUUID(), status: 200, ms: Date.now() - start }), '/tmp/requests')`,
+  ],
+  ['an atomic update of a file', "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))"],
+  ['a file for each request', "await isRacing(); fs.writeFileSync(`/tmp/${crypto.randomUUID()}.json`, '{}')"],
+  ['a temporary file', "fs.writeFileSync('/tmp/upload', '1'); fs.rmSync('/tmp/upload'); await isRacing()"],
+  ['a file that only a periodic job writes', 'await isRacing()', 'setInterval(() => log(Date.now()), 310)'],
+])('%s passes', async (_name, code, startUp = '') => {
+  expect(await reportOf(code, startUp)).toMatch(/^0 failures and 0 warnings/);
+});
+
+test.skipIf(!hasDatabases).each([
+  ['its own new row passes', 'n', []],
+  ["another request's new row fails", "await turn('SELECT max(id) n FROM orders')", LOG],
+])('a line with the id of %s', { tags: 'long' }, async (_name, id, entries) => {
+  const code = `const n = await turn('INSERT INTO orders DEFAULT VALUES RETURNING id AS n'); log('paid ' + ${id})`;
+  const text = await reportOf(code, '', { db: postgres({ init: 'CREATE TABLE orders (id serial)' }) });
+  expect(entriesIn(text), text).toEqual(entries);
+});
