@@ -55,6 +55,18 @@ describe.skipIf(!hasDatabases)('the cause of a failure', { timeout: 200_000 }, (
     );
   });
 
+  test.each([0, 1])('is the read of the transaction that waited, when session %i writes first', async (first) => {
+    const body = `await db.query('begin');
+      const n = await db.value('select n from t');
+      await sleep(index === ${first} ? 10 : 20);
+      await db.query('update t set n = $1', [n + 1]);
+      await sleep(30);
+      await db.query('commit');`;
+    const text = await causeOf(concurrently(body, 'sum === 4'));
+    const [, waiter] = /^\W+(\w) .*update t.*wait/m.exec(text) ?? [];
+    expect(text).toContain(`${waiter}'s SELECT ran before`);
+  });
+
   test('is found although three requests race, and no single reversal of the first run passes', async () => {
     expect(await causeOf(concurrently(increment('t'), 'sum === 6', 3))).toMatch(/^Cause: a race on t\./);
   });

@@ -28,6 +28,8 @@ async function search(
       const checked = async (url) => expect((await fetch(url)).status).toBe(200);
       const text = async (url) => (await fetch(url)).text();
       const code = async (url) => (await agent(url)).statusCode;
+      const nothing = async (url) => void (await agent(url));
+      const wrapped = async (url) => ({ status: 200, body: await code(url) });
       const agent = (url) => new Promise((resolve) => http.get(url, (response) => resolve(response.resume())));
       simulateServers('shop', {
         setup: () => fetch('http://api/${setup}').then(() => 'http://api:${port}/'),
@@ -197,6 +199,19 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['a race on a new table', 'createTable', { replicas: 1 }, /Race on notes/],
     ['a race of a short-lived guard', 'guardedRestock', { env }, /Race on items/],
     ['a lost renewal', 'renew', {}, /\+ 30 d>.*\n.*\+ 60 d>/],
+    [
+      'a last item sold twice, although the operation returns nothing',
+      'takeAll',
+      { ...one, get: 'nothing' },
+      /no serial order gives these responses/,
+    ],
+    [
+      'a wrong body that is returned beside the status',
+      'takeAll',
+      { ...one, get: 'wrapped' },
+      /this run.*200 .*"body":200/,
+    ],
+    ['a server error that is returned as a number', 'getOrAddTag', { ...one, get: 'code' }, /this run.*500/],
     ['a crash', 'unhandled/a', { accept: ['* + *'] }, /unhandled rejection.*duplicate key/],
     ['a hang', 'hang', {}, /hang did not return/],
     ['a repeated effect', 'restock', { marks: { idempotent: true } }, /restock repeated: .* items/],

@@ -150,7 +150,8 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
  * that only reads, unless the status or the database asks for a retry. A failed assertion is allowed here, because it is
  * reported separately.
  */
-function mayLoseConflict({ status = 0, isAssertion }: Result, onlyReads: boolean, wasAborted: boolean): boolean {
+function mayLoseConflict(result: Result, onlyReads: boolean, wasAborted: boolean): boolean {
+  const { errorStatus = 0, status = errorStatus, isAssertion } = result;
   return isAssertion === true || wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
 }
 

@@ -13,14 +13,19 @@ type Ending = Omit<Result, 'type' | 'operation' | 'slot'>;
 
 const REASON_LENGTH_MAX = 200;
 
-async function endingOf(returned: unknown): Promise<Ending> {
+/** @param statuses The HTTP statuses that the operation has received. */
+async function endingOf(returned: unknown, statuses: readonly number[]): Promise<Ending> {
   // `() => expect(…).toBe(…)` returns the assertion, which throws when an unknown property is read.
-  if ('__flags' in Object(returned)) return endingOf(undefined);
-  const status = statusOf(returned);
+  if ('__flags' in Object(returned)) return endingOf(undefined, statuses);
+  // An operation that sends one request and returns nothing still has a response.
+  const status = returned === undefined && statuses.length === 1 ? statuses[0] : statusOf(returned);
   if (status === undefined) return { isRefused: false, value: jsonOf(returned) };
   // An unread body would keep its connection busy.
   const body = returned instanceof Response && !returned.bodyUsed ? await returned.text() : '';
-  return { status, isRefused: status >= 400, reason: status >= 400 ? body.slice(0, REASON_LENGTH_MAX) : '' };
+  if (status >= 400) return { status, isRefused: true, reason: body.slice(0, REASON_LENGTH_MAX) };
+  // A library's response has headers. Any other object, such as `{ status, body }`, was made to be compared.
+  const isOwnValue = returned !== undefined && !('headers' in Object(returned));
+  return { status, isRefused: false, reason: '', ...(isOwnValue && { value: jsonOf(returned) }) };
 }
 
 /** The ending of an operation that threw. */
@@ -74,7 +79,7 @@ const state = await setup?.();
 async function run(operation: OperationsDefinition['operations'][string]): Promise<Ending> {
   const statuses: number[] = [];
   const call = (): unknown => (typeof operation === 'function' ? operation(state) : operation.run(state));
-  const ending = await endingOf(await currentStatuses.run(statuses, call));
+  const ending = await endingOf(await currentStatuses.run(statuses, call), statuses);
   const errorStatus = ending.isRefused || statuses.some((status) => status < 400) ? undefined : statuses.at(-1);
   return errorStatus === undefined ? ending : { ...ending, errorStatus };
 }

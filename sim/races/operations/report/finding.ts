@@ -190,9 +190,9 @@ function withShortIds(text: string): string {
 
 function resultsOf({ results }: Pick<Outcome, 'results'>): string {
   const texts = results.map(({ operation, status, value, reason }) => {
-    // An operation has a status if it got a response, a value if it returned anything else, and otherwise it threw.
-    const result = status ?? (value === 'null' ? 'done' : value) ?? `threw ${reason}`;
-    return `${operation} → ${cut(String(result), VALUE_LENGTH_MAX)}`;
+    // An operation has a status, a value or both, unless it threw.
+    const result = [status, value === 'null' ? 'done' : value].join(' ').trim() || `threw ${reason}`;
+    return `${operation} → ${cut(result, VALUE_LENGTH_MAX)}`;
   });
   return texts.join(', ') || 'no change';
 }
