@@ -17,6 +17,7 @@ function cluster(programs: { server?: string; client?: string }, options: Partia
   const ids = Object.keys(programs) as ('server' | 'client')[];
   const folder = writeProject({
     'lazy.mjs': '',
+    'node_modules/pool/index.js': 'setTimeout(() => {}, 3_600_000);',
     ...Object.fromEntries(ids.map((id) => [`${id}.cjs`, PRELUDE + programs[id]])),
   });
   return scenario({
@@ -145,6 +146,19 @@ describe('the end of a run', () => {
       expect.stringContaining('setTimeout(3600000) on server'),
       expect.stringContaining('setInterval(100) on server'),
     ]);
+  });
+
+  test("the warning about a package's timer names its line", async () => {
+    const { warnings } = await explore(
+      cluster(
+        { server: "require('pool'); setInterval(() => fs.writeFileSync('/tmp/beat', ''), 100);" },
+        { faults: 'none', properties: {} },
+      ),
+      {
+        seeds: 1,
+      },
+    );
+    expect(warnings.join()).toMatch(/setTimeout\(3600000\) on server, first set at \S*pool.index.js:1/);
   });
 
   test.each([

@@ -12,6 +12,8 @@ const FIRINGS_MAX = { repeating: 2, single: 10, client: 200 };
 const BACKOFF_MAX_US = 300_000_000;
 /** A faster timer would use up the steps of a run long before anything expires. */
 const SWEEP_MIN_US = 500_000;
+/** Reading the stack is slow, so only the first few calls with a long delay get an origin. */
+const ORIGINS = { delayMinUs: 1_000_000, countMax: 20 };
 
 /** Reports a node's timers as activities, and tells pending work from routine. Timers of similar length are one kind. */
 export class TimerHistory implements Device {
@@ -20,6 +22,8 @@ export class TimerHistory implements Device {
   private readonly firings = new Map<number, number>();
   /** By the call with its exact delay. */
   private readonly calls = new Map<string, { readonly isRepeated: boolean; readonly firedUs?: number }>();
+  /** By the call with its exact delay: the package's line that made it first, or undefined for the user's own code. */
+  private readonly origins = new Map<string, string | undefined>();
   /** The kinds that were set or fired in a step that ran the user's code. */
   private readonly ownKinds = new Set<number>();
   private latest = { step: -1, kinds: new Set<number>() };
@@ -38,6 +42,8 @@ export class TimerHistory implements Device {
     const earlier = this.calls.get(timer.cause);
     if (earlier?.isRepeated !== true) this.calls.set(timer.cause, { isRepeated: earlier !== undefined });
     this.report('timer:set', timer);
+    if (earlier === undefined && timer.delayUs >= ORIGINS.delayMinUs && this.origins.size < ORIGINS.countMax)
+      this.origins.set(timer.cause, callingPackageLines()[0]?.place);
     const packageLines = this.system.isNarrated && timer.cause.startsWith('set') ? callingPackageLines() : [];
     if (packageLines.length > 0)
       this.system.narrate({ type: 'package-call', call: timer.cause, paths: [], packageLines });
@@ -73,8 +79,9 @@ export class TimerHistory implements Device {
     const [isOwn, isCall] = [this.ownKinds.has(scaleMs(timer)), timer.cause.startsWith('set')];
     // A package's interval that neither involves the user's code nor does I/O, such as the reaper of a connection pool.
     const isHousekeeping = timer.scheduleCount > 1 && !isOwn && quietUs > 2 * timer.delayUs;
+    const origin = this.origins.get(timer.cause);
     return {
-      name: `${timer.cause} on ${node}`,
+      name: `${timer.cause} on ${node}${origin === undefined ? '' : `, first set at ${origin}`}`,
       period: isCall && !isHousekeeping ? `${timer.cause.replace(/\d+/, String(periodMs))} on ${node}` : undefined,
       roundStartUs: mayBeBackoff ? -Infinity : Math.min(firedUs, dueUs - timer.delayUs),
       dueUs,
