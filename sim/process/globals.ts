@@ -1,4 +1,5 @@
 import { compileFunction } from 'node:vm';
+import { getOrInsert } from '../../runtime/collections/lists.js';
 import type { Process } from './process.js';
 
 const hostGlobal = globalThis;
@@ -11,37 +12,56 @@ type Key = string | symbol;
 /** A property of a shared object that has its own value in each process. */
 export type Replacement = readonly [owner: object, key: string, value: unknown];
 
-/** Exchanges the host's version of one property with a process's version. */
+/** Exchanges the host's version of some properties with a process's version. */
 interface Slot {
   swap(): void;
 }
 
-/** Assigns a property and returns its old value. */
-type Exchange = (owner: object, value: unknown) => unknown;
+type Exchange = (slots: ValueSlots) => void;
 
 const exchanges = new Map<string, Exchange>();
 
-/** V8 has no fast path for `globalThis[key] = value` with a varying key, so each key gets a function of its own. */
-function exchangeFor(key: string): Exchange {
-  let exchange = exchanges.get(key);
-  if (exchange === undefined) {
-    const property = `owner[${JSON.stringify(key)}]`;
-    const body = `'use strict'; const old = ${property}; ${property} = value; return old;`;
-    exchange = compileFunction(body, ['owner', 'value']) as Exchange;
-    exchanges.set(key, exchange);
-  }
-  return exchange;
+/**
+ * V8 has no fast path for `owner[key] = value` with a varying key, so each list of keys gets a function without a loop.
+ * It skips a value that both sides have, because Node's setters validate their input.
+ */
+function exchangeFor(keys: readonly string[]): Exchange {
+  return getOrInsert(exchanges, keys.join(), () => {
+    const cases = keys.map((key, index) => {
+      const [property, other] = [`owners[${index}][${JSON.stringify(key)}]`, `others[${index}]`];
+      return `case ${index}: old = ${property}; if (old !== ${other}) ${property} = ${other}; ${other} = old; slots.next++;`;
+    });
+    const body = `'use strict'; const { owners, others } = slots; let old; switch (slots.next) {${cases.join('\n')}} slots.next = 0;`;
+    return compileFunction(body, ['slots']) as Exchange;
+  });
 }
 
-class ValueSlot implements Slot {
-  constructor(
-    private readonly owner: object,
-    private readonly exchange: Exchange,
-    private other: unknown,
-  ) {}
+/** Exchanges the values of assignable properties. */
+class ValueSlots implements Slot {
+  /** Where to continue if V8 has terminated the run in the middle of a swap. */
+  next = 0;
+  readonly owners: object[];
+  /** The values that are not installed at the moment. */
+  readonly others: unknown[];
+  private readonly keys: readonly string[];
+  private readonly exchange: Exchange;
+
+  constructor(replacements: readonly Replacement[]) {
+    this.owners = replacements.map(([owner]) => owner);
+    this.keys = replacements.map(([, key]) => key);
+    this.others = replacements.map(([, , value]) => value);
+    this.exchange = exchangeFor(this.keys);
+  }
 
   swap(): void {
-    this.other = this.exchange(this.owner, this.other);
+    this.exchange(this);
+  }
+
+  /** Installs the other value of one property, and stops exchanging that property. */
+  release(owner: object, key: Key): void {
+    const index = this.keys.findIndex((one, at) => one === key && this.owners[at] === owner);
+    set(owner, key, this.others[index]);
+    this.owners[index] = {};
   }
 }
 
@@ -87,7 +107,7 @@ let swapping: Globals | undefined;
 export class Globals {
   private readonly slots: Slot[] = [];
   private nextSlot = 0;
-  private readonly slotIndexes = new Map<object, Map<Key, number>>();
+  private readonly slotsByOwner = new Map<object, Map<Key, Slot>>();
   /** The enumerable globals at the start of the current callback. */
   private namesBefore: readonly string[] = [];
   readonly object: Record<PropertyKey, unknown> = this.createGlobalObject();
@@ -100,10 +120,8 @@ export class Globals {
     this.process.onDispose(() => {
       if (--users === 0) for (const restore of restorers.splice(0)) restore();
     });
-    for (const [owner, key, value] of replacements) {
-      makeAssignable(owner, key);
-      this.addSlot(owner, key, new ValueSlot(owner, exchangeFor(key), value));
-    }
+    for (const [owner, key] of replacements) makeAssignable(owner, key);
+    this.addSlot(new ValueSlots(replacements), replacements);
   }
 
   /** Installs the globals for a callback. */
@@ -123,7 +141,7 @@ export class Globals {
 
   /** Adds a slot unless the property has one. `other` is the version that is not installed at the moment. */
   readonly keep = (owner: object, key: Key, other: PropertyDescriptor | undefined): void => {
-    if (this.slotIndexes.get(owner)?.has(key) !== true) this.addSlot(owner, key, new DescriptorSlot(owner, key, other));
+    if (this.slotOf(owner, key) === undefined) this.addSlot(new DescriptorSlot(owner, key, other), [[owner, key]]);
   };
 
   /** Gives the running process its own version of a property that it is about to assign. */
@@ -134,22 +152,21 @@ export class Globals {
   /** Like `adopt`, for a property that is about to be redefined or deleted. It may then no longer be assignable. */
   adoptDescriptor(owner: object, key: Key): void {
     this.adopt(owner, key);
-    const index = this.slotIndexes.get(owner)!.get(key)!;
-    const slot = this.slots[index]!;
-    if (slot instanceof DescriptorSlot) return;
+    const slot = this.slotOf(owner, key);
+    if (!(slot instanceof ValueSlots)) return;
     const value: unknown = get(owner, key);
-    slot.swap();
-    this.slots[index] = new DescriptorSlot(owner, key, getOwnPropertyDescriptor(owner, key));
+    slot.release(owner, key);
+    this.addSlot(new DescriptorSlot(owner, key, getOwnPropertyDescriptor(owner, key)), [[owner, key]]);
     defineProperty(owner, key, { value, writable: true });
   }
 
   /** Like `replace`, for the running process. The properties must be assignable. */
   assign(replacements: readonly Replacement[]): void {
-    for (const [owner, key, value] of replacements) {
-      const old = exchangeFor(key)(owner, value);
-      if (this.slotIndexes.get(owner)?.has(key) !== true)
-        this.addSlot(owner, key, new ValueSlot(owner, exchangeFor(key), old));
-    }
+    const added = replacements
+      .filter(([owner, key]) => this.slotOf(owner, key) === undefined)
+      .map(([owner, key]): Replacement => [owner, key, get(owner, key)]);
+    if (added.length > 0) this.addSlot(new ValueSlots(added), added);
+    for (const [owner, key, value] of replacements) set(owner, key, value);
   }
 
   /** Installs the globals, or restores the host's if these are installed. */
@@ -202,9 +219,13 @@ export class Globals {
     );
   }
 
-  private addSlot(owner: object, key: Key, slot: Slot): void {
-    if (!this.slotIndexes.has(owner)) this.slotIndexes.set(owner, new Map());
-    this.slotIndexes.get(owner)!.set(key, this.slots.push(slot) - 1);
+  private slotOf(owner: object, key: Key): Slot | undefined {
+    return this.slotsByOwner.get(owner)?.get(key);
+  }
+
+  private addSlot(slot: Slot, properties: readonly (readonly [owner: object, key: Key, value?: unknown])[]): void {
+    this.slots.push(slot);
+    for (const [owner, key] of properties) getOrInsert(this.slotsByOwner, owner, () => new Map()).set(key, slot);
   }
 }
 
