@@ -3,6 +3,9 @@ import { forgetDue, newDueTimes, nextDue, setDue, takeDue } from '../../runtime/
 import { tripGuard } from '../guard/guard.js';
 import { IO, TIMER } from '../guard/remedies.js';
 
+/** All keys have the same number of digits, so that they sort like numbers. */
+const FIRST_KEY = 1e9;
+
 /** Keeps a process running while it is open and referenced, like one of libuv's handles. */
 export class Handle {
   private isOpen = false;
@@ -58,7 +61,7 @@ export class CallbackQueue {
   referenced = 0;
   protected readonly scheduled = new Map<string, Callback>();
   protected readonly dueTimesUs = newDueTimes();
-  private sequence = 0;
+  private sequence = FIRST_KEY;
 
   constructor(protected readonly nowUs: () => number) {}
 
@@ -106,7 +109,7 @@ export class CallbackQueue {
     tripGuard(callback.cause, callback.phase === 'timers' ? TIMER : IO);
     this.cancel(callback);
     // Callbacks with the same due time are ordered by key.
-    const key = (this.sequence++).toString(36).padStart(8, '0');
+    const key = String(this.sequence++);
     callback.key = key;
     callback.setOpen(true);
     this.scheduled.set(key, callback);

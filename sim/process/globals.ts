@@ -87,11 +87,12 @@ const restorers: (() => void)[] = [];
 
 /**
  * Turns a missing or read-only property into an assignable one, until the thread's last process ends. Redefining it for
- * each callback would clear V8's inline caches for the whole object.
+ * each callback would clear V8's inline caches for the whole object. An accessor of the global object, such as `process`,
+ * only stores a value and is slow, so it is replaced too.
  */
 function makeAssignable(owner: object, key: string): void {
   const found = getOwnPropertyDescriptor(owner, key);
-  if (found?.writable === true || found?.set !== undefined) return;
+  if (found?.writable === true || (found?.set !== undefined && owner !== hostGlobal)) return;
   defineProperty(owner, key, { value: get(owner, key), writable: true, configurable: true });
   restorers.push(() => (found === undefined ? deleteProperty(owner, key) : defineProperty(owner, key, found)));
 }

@@ -21,6 +21,8 @@ const { parsers, HTTPParser } = hostModule<{
   readonly HTTPParser: Record<`kOn${'MessageBegin' | 'HeadersComplete' | 'Body' | 'MessageComplete'}`, number>;
 }>('_http_common');
 const createParser = parsers.ctor;
+/** Never reached. V8 would allocate a number for each swap of `Infinity`. */
+const IDLE_PARSERS_MAX = 1e9;
 
 export const ON_MESSAGE_BEGIN = HTTPParser.kOnMessageBegin;
 
@@ -35,7 +37,7 @@ export function parserReplacements(process: Process): readonly Replacement[] {
     [parsers, 'ctor', create],
     [parsers, 'list', []],
     // Node would close a surplus parser from a real `setImmediate` callback.
-    [parsers, 'max', Infinity],
+    [parsers, 'max', IDLE_PARSERS_MAX],
   ];
 }
 

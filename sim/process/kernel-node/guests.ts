@@ -217,7 +217,7 @@ export class Guests implements Embedding {
   /** A guest sees its process's globals, such as `process.env`. They stay installed until the process or the simulator runs. */
   #startTurn(actor: string): void {
     this.#actorInTurn = actor;
-    if (this.#running === undefined || !this.#isGuest(actor)) return this.#returnGlobals();
+    if (this.#running === undefined || actor === PROCESS_ACTOR || !this.#isGuest(actor)) return this.#returnGlobals();
     this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
     watchPromises();
   }
@@ -242,7 +242,8 @@ export class Guests implements Embedding {
   }
 
   #route(envelope: Envelope, ports: NodePorts): void {
-    if (!this.#isGuest(actorPathOf(envelope.from))) return ports.network.send(envelope);
+    const sender = actorPathOf(envelope.from);
+    if (sender === PROCESS_ACTOR || !this.#isGuest(sender)) return ports.network.send(envelope);
     const peer = nodeOf(envelope.to);
     const { host } = this.system;
     if (peer === localEdgeOf(host.node)) return this.#passToProcess(envelope);
@@ -290,8 +291,7 @@ export class Guests implements Embedding {
   }
 
   #isGuest(actorPath: string): boolean {
-    const slash = actorPath.indexOf('/');
-    return this.#roots.has(slash < 0 ? actorPath : actorPath.slice(0, slash));
+    return this.#roots.has(actorPath) || this.#roots.has(actorPath.split('/', 1).join());
   }
 
   /** Whether a message is for an actor that the scenario has put on this node. */

@@ -25,7 +25,7 @@ import { RELEASE } from '../../../runtime/node/transport/handshake.js';
 import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
 import { PeerTable, type WithPeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { workPort } from '../../../runtime/node/work.js';
-import type { Message } from '../../../runtime/schema/data.js';
+import { copyIfPlain, NOT_PLAIN, type Message } from '../../../runtime/schema/data.js';
 import { FrameLimit } from '../../network/frame-limit.js';
 import type { Handle } from '../event-loop.js';
 import { runningProcess } from '../globals.js';
@@ -171,7 +171,9 @@ class KernelNode implements RunningNode, WithPeerTable {
 
   stateOf<State, Part>(actorPath: string, pick?: (state: State) => Part): Part | undefined {
     const state = this.#actors.stateOf(actorPath);
-    return structuredClone(state === undefined || pick === undefined ? (state as Part) : pick(state as State));
+    const part = state === undefined || pick === undefined ? (state as Part) : pick(state as State);
+    const copy = copyIfPlain(part);
+    return copy === NOT_PLAIN ? structuredClone(part) : copy;
   }
 
   ask(to: string, message: Message, options?: RequestOptions): Promise<ClientMessage> {

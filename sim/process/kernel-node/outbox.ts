@@ -44,10 +44,10 @@ export class Outbox {
 /** A write is a Raft command, a change to the coordinator's store, or any message to another node. */
 function subjectOfWrite({ to, message }: Envelope, node: NodeId): string | undefined {
   const { type, command, then } = message as Request;
-  const actor = withoutIds(actorPathOf(to));
-  if (type === 'propose') return `${actor} (${typeof command?.name === 'string' ? command.name : type})`;
+  const subjectOf = (what: string): string => `${withoutIds(actorPathOf(to))} (${what})`;
+  if (type === 'propose') return subjectOf(typeof command?.name === 'string' ? command.name : type);
   const operation = type === 'txn' ? then?.[0] : undefined;
   // A key with a lease is how a node asks for a lock, which it does not hold yet.
-  if (typeof operation?.kind === 'string' && !operation.leaseId) return `${actor} (${operation.kind})`;
-  return nodeOf(to) === node ? undefined : `${nodeOf(to)}/${actor} (${type})`;
+  if (typeof operation?.kind === 'string' && !operation.leaseId) return subjectOf(operation.kind);
+  return nodeOf(to) === node ? undefined : `${nodeOf(to)}/${subjectOf(type)}`;
 }
