@@ -66,7 +66,8 @@ export class ActorNode implements TurnHost {
   readonly node: NodeId;
   readonly ports: NodePorts;
   readonly storage: NodeStorage;
-  readonly isolation: Isolation;
+  /** A host may change it between two turns. */
+  isolation: Isolation;
   readonly making: Making | undefined;
   status: NodeStatus = 'opening';
   incarnation = 0;

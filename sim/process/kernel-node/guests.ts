@@ -8,6 +8,7 @@ import { required } from '../../../runtime/assert.js';
 import { DeadLetterNotices } from '../../../runtime/node/dead-letter-notices.js';
 import type { NodeEvent } from '../../../runtime/node/node-options.js';
 import type { Calendar, NodePorts, WorkPort } from '../../../runtime/ports.js';
+import type { FrameLimit } from '../../network/frame-limit.js';
 import type { Embedding } from '../../world/host/machine.js';
 import { onHost } from '../globals.js';
 import { drainMicrotasks } from '../microtasks.js';
@@ -22,6 +23,8 @@ import { hasSettledPromise, watchPromises } from './settled-promises.js';
 /** The process's side of its node. Every method is called in a turn of the process. */
 export interface GuestListener {
   readonly work: WorkPort;
+  /** Set if the node has a limit of its own. The scenario's limit applies too. */
+  readonly frameLimit: FrameLimit | undefined;
   /** Gets a message for a local client, or the reply to an `ask`. */
   take(envelope: Envelope): void;
   lost(letter: DeadLetter): void;
@@ -201,6 +204,7 @@ export class Guests implements Embedding {
     const sender = nodeOf(envelope.from);
     const isAdmitted = this.#running !== undefined && (this.peers.has(sender) || !host.nodes.includes(sender));
     if (isAdmitted) this.peers.noteReceived(envelope);
+    if (isAdmitted && isKept) this.peers.checkCluster(envelope);
     if (isKept) return true;
     if (isAdmitted && this.#isProcessClient(envelope.to)) this.#passToProcess(envelope);
     else if (isAdmitted || this.#listener === undefined || this.#isResident(envelope)) return false;
@@ -251,6 +255,9 @@ export class Guests implements Embedding {
       if (this.#strangers.has(peer)) return;
       this.#strangers.add(peer);
       return this.#report({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
+    }
+    if (this.#listener?.frameLimit?.isExceededBy(envelope) === true) {
+      return this.#report({ type: 'message-dropped', peer, reason: 'too-large', message: envelope.message.type });
     }
     this.peers.noteSent(envelope);
     ports.network.send(envelope);

@@ -40,6 +40,18 @@ describe('a run fails', () => {
     expect(violation).toMatch(message);
   });
 
+  test('if two peers have different cluster names', async () => {
+    const { violation } = await run(`await startInPair([probe()], { cluster: hostname() });`, ['n1', 'n2']);
+    expect(violation).toMatch(/^process-failed: .*has the cluster "n\d" and its peer n\d has "n\d"/);
+  });
+
+  test("if a handler changes a value that it has sent, and isolation is 'share'", async () => {
+    const { violation } = await run(`
+      const act = (context) => { const list = []; context.observe({ type: 'seen', list }); list.push(1); };
+      await (await start([probe(act)], { isolation: 'share' })).ask('probe', { type: 'act' });`);
+    expect(violation).toContain('object is not extensible');
+  });
+
   test('if its node halts, even if the program ignores that', async () => {
     const { violation } = await run(`await start([probe(), probe()], { halted() {} }).catch(() => {});`);
     expect(violation).toMatch(/^node-halted: .*two actors named probe/);
@@ -128,4 +140,12 @@ test('clockJumped is called when the wall clock jumps', async () => {
   const plan = { faults: [{ ...jump, params: { offsetMs: 5000 } }] };
   const scenario = { ...processScenario(folder, { n1: 'main.mjs' }), faultMs: 3000, healMs: 0 };
   expect((await simulate(scenario, { seed: 1, plan })).lines).toEqual(['"jumped"']);
+});
+
+test("an actor's message that exceeds the node's maxFrameBytes is dropped", async () => {
+  const program = `const act = (context) => context.send('n2/probe', { type: 'work', kind: 'x'.repeat(10_000) });
+    const event = ({ type, reason }) => show([type, reason]);
+    const node = await startInPair([probe(act)], { limits: { maxFrameBytes: 9000 }, event });
+    if (hostname() === 'n1') await node.ask('probe', { type: 'act' });`;
+  expect((await run(program, ['n1', 'n2'])).lines).toEqual(['["message-dropped","too-large"]']);
 });

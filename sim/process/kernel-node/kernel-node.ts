@@ -119,6 +119,9 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.#bind();
     this.#handle = this.process.loop.openHandle();
     this.guests.peers.table = this.peerTable;
+    this.guests.peers.cluster = this.options.cluster;
+    // Copies would hide a change to a value that has been sent, which `share` does not allow.
+    if (this.options.isolation === 'share') this.#actors.isolation = 'freeze';
     this.guests.start(this.process, this.options.actors.map(deployedSpec), this.#listener());
     await this.#afterIo('the node has started');
     if (this.#haltedBecause !== undefined)
@@ -226,6 +229,7 @@ class KernelNode implements RunningNode, WithPeerTable {
         afterJournal: (callback) => callback(),
         event: report,
       }),
+      frameLimit: options.limits?.maxFrameBytes === undefined ? undefined : this.#frameLimit,
       take: (envelope) => void (this.#asks.take(envelope) || this.#clients.take(envelope)),
       lost: (letter) => {
         this.#clients.returnToSender(letter);

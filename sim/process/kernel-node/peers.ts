@@ -5,18 +5,19 @@ import type { PeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { OperatingSystem } from '../process.js';
 
-const KEEP_ALIVE = { type: 'keep-alive' };
+const KEEP_ALIVE = 'keep-alive';
 const KEEP_ALIVE_US = DEFAULT_LIMITS.keepAliveMs * 1000;
 const SILENCE_US = KEEP_ALIVE_US * DEFAULT_LIMITS.maxSilentKeepAlives;
 
 export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
-  return message.type === KEEP_ALIVE.type && to === addressOf(node, PROCESS_ACTOR);
+  return message.type === KEEP_ALIVE && to === addressOf(node, PROCESS_ACTOR);
 }
 
 /** The simulated network has no connections. A peer counts as connected while its messages or keep-alives arrive. */
 export class Peers {
   /** Set once the process has called `startNode`. */
   table: PeerTable | undefined;
+  cluster = '';
   /** In the time of the run. */
   readonly #heardUs = new Map<NodeId, number>();
   readonly #sentSinceKeepAlive = new Set<NodeId>();
@@ -35,6 +36,15 @@ export class Peers {
     this.#heardUs.set(nodeOf(from), this.#nowUs);
   }
 
+  /** Fails the run if a real node would refuse the sender of this keep-alive. A node sends one to each peer at its start. */
+  checkCluster({ from, message }: Envelope): void {
+    const { host } = this.system;
+    if (!('cluster' in message) || message.cluster === this.cluster) return;
+    const [own, other] = [this.cluster, message.cluster].map((name) => JSON.stringify(name));
+    const text = `${host.node} has the cluster ${own} and its peer ${nodeOf(from)} has ${other}, so they cannot connect; pass the same name to startNode()`;
+    host.fail('process-failed', text);
+  }
+
   noteSent({ to }: Envelope): void {
     this.#sentSinceKeepAlive.add(nodeOf(to));
   }
@@ -43,11 +53,12 @@ export class Peers {
   keepAlive(isUp: () => boolean): void {
     if (!isUp()) return;
     const { host, loop } = this.system;
+    const message = { type: KEEP_ALIVE, cluster: this.cluster };
     for (const peer of this.table?.endpoints.keys() ?? []) {
       if (!this.#sentSinceKeepAlive.delete(peer) && host.nodes.includes(peer))
-        host.send(addressOf(peer, PROCESS_ACTOR), KEEP_ALIVE);
+        host.send(addressOf(peer, PROCESS_ACTOR), message);
     }
-    loop.after(KEEP_ALIVE_US, KEEP_ALIVE.type, () => this.keepAlive(isUp));
+    loop.after(KEEP_ALIVE_US, KEEP_ALIVE, () => this.keepAlive(isUp));
   }
 
   get #nowUs(): number {
