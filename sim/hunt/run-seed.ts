@@ -10,6 +10,7 @@ import { prepareRun } from '../world/inputs/prepared-run.js';
 import type { ProgramsOf } from '../world/run-hooks.js';
 import { digestOf } from '../trace/run-digest.js';
 import type { Usage } from '../properties/usage.js';
+import { patternsOf } from '../faults/aiming/service-patterns.js';
 import { usageWithScript } from '../usage/scripted-faults.js';
 import { mistakenLetters } from './outcomes/dead-letter-totals.js';
 import { diedOutcome } from './outcomes/died-seed.js';
@@ -202,6 +203,7 @@ function outcomeOf(result: RunResult, unrepeatable: Explanation | undefined, not
   const verdict: Verdict = unrepeatable !== undefined ? 'nondeterministic' : result.verdict;
   const failureGroup = unrepeatable === undefined ? result.failureGroup : `nondeterminism (${unrepeatable.group})`;
   const deadLetters = mistakenLetters(result.deadLetters);
+  const patterns = patternsOf(plan.faults);
   const run = {
     seed,
     fingerprint,
@@ -213,6 +215,7 @@ function outcomeOf(result: RunResult, unrepeatable: Explanation | undefined, not
     reached,
     faults,
     ...(result.faultHits === undefined ? {} : { faultHits: result.faultHits }),
+    ...(patterns.length === 0 ? {} : { patterns }),
     ...(result.progressNotOwed === undefined ? {} : { progressNotOwed: result.progressNotOwed }),
     ...(failureGroup === undefined ? {} : { failureGroup }),
     ...(unrepeatable === undefined ? {} : { nondeterminism: unrepeatable.text }),

@@ -108,9 +108,21 @@ function reportExemptions(output: Output, { totals }: HuntSummary): void {
 function reportFaults(output: Output, { faults = {}, totals }: HuntSummary): void {
   if (totals.seeds === 0) return;
   const kinds = Object.entries(faults);
-  let line = kinds.length === 0 ? '  no faults were injected' : '  faults injected:';
-  kinds.forEach(([kind, { count }], index) => {
-    const item = ` ${kind} ${formatNumber(count)}${index < kinds.length - 1 ? ',' : ''}`;
+  const counts = kinds.map(([kind, { count }]): Count => [kind, count]);
+  printCounts(output, kinds.length === 0 ? '  no faults were injected' : '  faults injected:', counts);
+  const patterns = Object.entries(totals.patterns ?? {}).toSorted(([a], [b]) => (a < b ? -1 : 1));
+  if (patterns.length > 0) printCounts(output, '  patterns:', patterns);
+  const injected = kinds.reduce((sum, [, { count }]) => sum + count, 0);
+  if (totals.faultHits !== undefined && injected > 0)
+    output.print(`  ${formatNumber(totals.faultHits)} of ${formatCount(injected, 'fault')} hit work in progress`);
+}
+
+type Count = readonly [name: string, count: number];
+
+function printCounts(output: Output, head: string, counts: readonly Count[]): void {
+  let line = head;
+  counts.forEach(([name, count], index) => {
+    const item = ` ${name} ${formatNumber(count)}${index < counts.length - 1 ? ',' : ''}`;
     if (line.length + item.length > LINE_LENGTH) {
       output.print(line);
       line = '   ';
@@ -118,9 +130,6 @@ function reportFaults(output: Output, { faults = {}, totals }: HuntSummary): voi
     line += item;
   });
   output.print(line);
-  const injected = kinds.reduce((sum, [, { count }]) => sum + count, 0);
-  if (totals.faultHits !== undefined && injected > 0)
-    output.print(`  ${formatNumber(totals.faultHits)} of ${formatCount(injected, 'fault')} hit work in progress`);
 }
 
 /** Estimates how much of the system's behaviour is still unexplored, and prints the estimate. */

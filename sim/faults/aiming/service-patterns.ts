@@ -6,6 +6,7 @@ import { mayCrash, pickOne } from '../draws.js';
 import type { FaultParams } from '../fault-entry.js';
 import type { FaultPalette } from '../palette.js';
 import type { FaultTarget, PlannedFault } from '../plan.js';
+import { isAimed } from './activity.js';
 
 /** What is known at the activity that starts a pattern. */
 export interface Scene {
@@ -33,6 +34,25 @@ export type Moment = 'write' | 'call' | 'response';
 
 /** Some seeds only stop the holders of leases and the leaders, and some only make requests time out. */
 export type Focus = 'holder' | 'timeout';
+
+const PATTERN_NAMES = Object.freeze([
+  'cut-off',
+  'late-replies',
+  'late-writes',
+  'leader-crash',
+  'long-pause',
+  'lost-response',
+  'restart',
+  'short-pause',
+  'stale-leader',
+] as const);
+type PatternName = (typeof PATTERN_NAMES)[number];
+
+/** The pattern of each fault that a run has aimed at a service. A fault's name is that of its pattern and a number. */
+export function patternsOf(faults: readonly PlannedFault[]): readonly string[] {
+  const names = faults.filter(isAimed).map(({ name }) => name.replace(/-\d+$/, ''));
+  return names.filter((name) => PATTERN_NAMES.includes(name as PatternName));
+}
 
 const LONG_SCALES_MS = Object.freeze([3_000, 6_000, 15_000, 45_000]);
 const TIMEOUT_SCALES_MS = Object.freeze([600, 1_500, 3_000, 6_000, 12_000]);
@@ -62,12 +82,12 @@ function drawTimeoutMs(scene: Scene): number {
   return drawAtScale(scene, TIMEOUT_SCALES_MS);
 }
 
-function part(name: string, fault: string, target: FaultTarget, forMs: number, params: FaultParams = {}): Part {
+function part(name: PatternName, fault: string, target: FaultTarget, forMs: number, params: FaultParams = {}): Part {
   return { name, fault, target, forMs, params };
 }
 
 function onLinks(
-  name: string,
+  name: PatternName,
   fault: 'hold' | 'partition' | 'reset',
   from: readonly NodeId[],
   to: readonly NodeId[],
@@ -86,13 +106,13 @@ function mayGoDown({ palette }: Scene, node: NodeId): boolean {
   return isBudgeted && palette.context.nodes.some((plan) => plan.id === node && mayCrash(plan));
 }
 
-function pause(scene: Scene, name: string, forMs: number): readonly Part[] {
+function pause(scene: Scene, name: PatternName, forMs: number): readonly Part[] {
   const node = scene.self.id;
   return mayGoDown(scene, node) ? [part(name, 'pause', { kind: 'node', node }, forMs)] : [];
 }
 
 /** A quick restart meets the retries. After a slow one, another node has taken over. */
-function crash(scene: Scene, name: string, node: NodeId): readonly Part[] {
+function crash(scene: Scene, name: PatternName, node: NodeId): readonly Part[] {
   const { random } = scene;
   const forMs = pickOne(random, [20, 20, 200, drawLeaseMs(scene)]);
   const params = { loss: pickOne(random, ['power', 'process']) };
@@ -100,7 +120,7 @@ function crash(scene: Scene, name: string, node: NodeId): readonly Part[] {
 }
 
 /** Clients still reach the node, so that it can serve them with what it wrongly believes. */
-function cutOff(scene: Scene, name: string, node: NodeId): readonly Part[] {
+function cutOff(scene: Scene, name: PatternName, node: NodeId): readonly Part[] {
   if (!scene.palette.servers.has(node)) return [];
   return onLinks(name, 'partition', [node], othersThan(scene, node, mayCrash), drawLeaseMs(scene));
 }

@@ -49,6 +49,7 @@ const document = z.object({
       failureGroup: z.string().optional(),
       exemptions: z.record(z.string(), z.object({ checked: wholeNumber, excused: wholeNumber })).optional(),
       faultHits: wholeNumber.optional(),
+      patterns: z.array(z.string()).optional(),
       deadLetters: z
         .array(z.looseObject({ to: z.string(), type: z.string(), reason: z.string(), count: wholeNumber }))
         .optional(),

@@ -19,6 +19,8 @@ export interface Totals {
   readonly notOwed: number;
   /** For a scenario with processes: how many faults hit work in progress. */
   readonly faultHits?: number;
+  /** For a replicated service: how often each pattern of faults was aimed at it. */
+  readonly patterns?: Readonly<Record<string, number>>;
   /** Undeliverable messages that suggest a bug. Absent if there were none. */
   readonly deadLetters?: readonly DeadLetterTotal[];
   /** The sums of the monitors' `exemptionCounts`, by `property: exemption`. */
@@ -71,6 +73,7 @@ export class Reduction {
   private nondeterministic = 0;
   private notOwed = 0;
   private faultHits: number | undefined;
+  private readonly patterns = new Map<string, number>();
   private exemptions: Record<string, { checked: number; excused: number }> | undefined;
   private readonly deadLetters = new DeadLetterTotals();
 
@@ -110,6 +113,7 @@ export class Reduction {
       ...lost,
       ...(this.exemptions && { exemptions: { ...this.exemptions } }),
       ...(faultHits !== undefined && { faultHits }),
+      ...(this.patterns.size > 0 && { patterns: Object.fromEntries(this.patterns) }),
     };
   }
 
@@ -198,6 +202,7 @@ export class Reduction {
     else if (run.verdict !== 'passed') this.failed++;
     if (run.progressNotOwed !== undefined) this.notOwed++;
     if (run.faultHits !== undefined) this.faultHits = (this.faultHits ?? 0) + run.faultHits;
+    for (const pattern of run.patterns ?? []) this.patterns.set(pattern, (this.patterns.get(pattern) ?? 0) + 1);
     if (run.deadLetters !== undefined) this.deadLetters.add(run.seed, run.deadLetters);
     if (run.verdict !== 'passed') this.countInGroup(outcome);
     if (run.faults !== undefined) this.faults.add(run.faults);

@@ -28,6 +28,8 @@ export interface RunSummary {
   readonly faults?: Readonly<Record<string, number>>;
   /** For a scenario with processes: how many of the faults hit work in progress. */
   readonly faultHits?: number;
+  /** The pattern of each fault that was aimed at a replicated service, such as `long-pause`. */
+  readonly patterns?: readonly string[];
   /**
    * Set if the liveness checks were skipped because too few nodes recovered to make progress. The string gives the
    * reason.
