@@ -2,6 +2,7 @@ import type { AnyAddress } from '../runtime/actor/address.js';
 import type { DeadLetterReason } from '../runtime/actor/dead-letter.js';
 import type { ObservedRecord } from '../runtime/actor/observation.js';
 import type { AccessLog } from './races/access/access.js';
+import type { FirstWrite } from './faults/aiming/first-writes.js';
 import type { FaultPlan } from './faults/plan.js';
 import type { ArrivalPlan } from './network/arrival-plan.js';
 import type { Violation } from './properties/property.js';
@@ -73,6 +74,8 @@ export interface RunResult {
   readonly faults: Readonly<Record<string, number>>;
   /** For a scenario with processes: how many of the faults hit a request, a write or a timer in progress. */
   readonly faultHits?: number;
+  /** @internal With `keepTrace`, for a scenario with processes. */
+  readonly firstWrites?: readonly FirstWrite[];
   readonly trace?: readonly TraceRecord[];
   /** With `keepTrace`: the replies of each database, by node id. */
   readonly recordings?: Readonly<Record<string, DatabaseRecording>>;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { minimalItems } from './delta-debugging.js';
+import { minimalItems, shortPrefix } from './delta-debugging.js';
 
 type Oracle = (kept: readonly number[]) => boolean;
 
@@ -71,3 +71,12 @@ function hash(text: string): number {
   for (const char of text) value = (Math.imul(value ^ char.charCodeAt(0), 0x01000193) >>> 0) % 0x7fffffff;
   return value;
 }
+
+it('finds the prefix that ends with the cause in a few runs', () => {
+  const items = Array.from({ length: 24 }, (_, index) => index);
+  const search = shortPrefix<number, number, never>(items, function* (kept) {
+    yield kept.length;
+    return kept.includes(4);
+  });
+  expect([...search]).toEqual([12, 6, 3, 4, 5]);
+});

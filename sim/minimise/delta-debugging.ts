@@ -23,6 +23,22 @@ export function* minimalItems<T, Asked, Result>(
   }
 }
 
+/**
+ * Finds a short prefix that still fails, by bisection. If the items are in time order, a candidate repeats the failing run
+ * exactly until its first missing item. So unlike other removals, this one cannot hide an earlier cause by chance.
+ * @param items The full list, which must fail.
+ */
+export function* shortPrefix<T, Asked, Result>(
+  items: readonly T[],
+  stillFails: StillFails<T, Asked, Result>,
+): Generator<Asked, void, Result> {
+  for (let [passing, failing] = [0, items.length]; failing - passing > 1;) {
+    const length = Math.floor((passing + failing) / 2);
+    if (yield* stillFails(items.slice(0, length))) failing = length;
+    else passing = length;
+  }
+}
+
 /** Tries to remove each chunk of the given size in turn. */
 function* withoutPieces<T, Asked, Result>(
   items: readonly T[],

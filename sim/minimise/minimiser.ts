@@ -9,9 +9,9 @@ import type { Setup } from '../setup.js';
 import { timingOf } from '../timing.js';
 import { randomSeedOf } from '../world/inputs/prepared-run.js';
 import { faultStartsUs, causalPastOf, isInPast } from './causal-past.js';
-import { minimalItems } from './delta-debugging.js';
+import { minimalItems, shortPrefix } from './delta-debugging.js';
 import { FaultlessControl } from './faultless-control.js';
-import { withNamedRequests } from './named-requests.js';
+import { tryNamedRequests } from './named-requests.js';
 import { otherMoment } from './other-moment.js';
 import { findTarget, withFaults, withSetup, withWorkload, type RunCase, type TargetViolation } from './run-case.js';
 import { listsOf, simplifications, strongerFault } from './simpler-fault.js';
@@ -128,8 +128,13 @@ export class Minimiser {
     yield* this.useOwnLatencies();
     yield* this.useUsualLogs();
     yield* this.cutAfterViolation();
+    const startsUs = faultStartsUs(this.bestResult?.trace ?? []);
     yield* this.leaveOutWhatHadNoPart();
-    for (const candidate of withNamedRequests(this.best, this.violation)) if (yield* this.stillFails(candidate)) break;
+    yield* tryNamedRequests(this.best, this.violation, {
+      trace: (runCase) => this.run(runCase, true),
+      stillFails: (runCase) => this.stillFails(runCase),
+    });
+    if (this.isCostly) yield* this.cutAfterCause(startsUs);
     const cut = this.best;
     yield* this.tryOneFaultOf(cut);
     yield* this.reduceFully();
@@ -348,6 +353,36 @@ export class Minimiser {
     const workload = best.setup.workload.filter(({ atMs }) => atMs <= violation.atMs);
     const isSmaller = faults.length < best.plan.faults.length || workload.length < best.setup.workload.length;
     if (isSmaller) yield* this.stillFails(withFaults(withWorkload(best, workload), faults), true);
+  }
+
+  /** A violation can come long after its cause. This removes the faults and requests in between, in a few runs. */
+  private *cutAfterCause(startsUs: ReadonlyMap<string, number>): Search<void> {
+    const { faults } = this.best.plan;
+    const startUs = ({ name }: PlannedFault): number => startsUs.get(name) ?? 0;
+    this.phase = 'faults';
+    if (faults.length > MANY_FAULTS)
+      yield* shortPrefix(
+        faults.toSorted((a, b) => startUs(a) - startUs(b)),
+        (kept) =>
+          this.stillFails(
+            withFaults(
+              this.best,
+              faults.filter((fault) => kept.includes(fault)),
+            ),
+          ),
+      );
+    const { workload } = this.best.setup;
+    this.phase = 'workload';
+    yield* shortPrefix(
+      workload.toSorted((a, b) => a.atMs - b.atMs),
+      (kept) =>
+        this.stillFails(
+          withWorkload(
+            this.best,
+            workload.filter((item) => kept.includes(item)),
+          ),
+        ),
+    );
   }
 
   /**

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { PlannedFault } from '../faults/plan.js';
 import type { Violation } from '../properties/property.js';
-import { withNamedRequests } from './named-requests.js';
+import { tryNamedRequests } from './named-requests.js';
 import type { RunCase } from './run-case.js';
 
 const at = { on: 'actor:write', subject: 'jobs (complete)', occurrence: 3, node: 'n2' };
@@ -23,6 +23,22 @@ const runCase: RunCase = {
 };
 const violation = { message: 'j2 was completed twice' } as Violation;
 
+/** The candidates that are tried if none fails. */
+function withNamedRequests(failing: RunCase, broken: Violation, firstWrites: readonly object[] = []): RunCase[] {
+  return [
+    ...tryNamedRequests<RunCase, unknown>(failing, broken, {
+      *trace() {
+        yield* [];
+        return { firstWrites };
+      },
+      *stillFails(candidate) {
+        yield candidate;
+        return false;
+      },
+    }),
+  ];
+}
+
 it('keeps the requests that the violation names, and aims the fault at their first activity on each server', () => {
   const candidates = withNamedRequests(runCase, violation);
   for (const { setup } of candidates) expect(setup.workload).toEqual([runCase.setup.workload[1]]);
@@ -31,6 +47,17 @@ it('keeps the requests that the violation names, and aims the fault at their fir
     [{ ...hold, at: { ...at, occurrence: 1, node: 'n1' }, target: { kind: 'links', from: ['n1'], to: ['n2', 'c1'] } }],
     [hold],
   ]);
+});
+
+it('aims a pause at each write of the first request, if the client has made up the ids', () => {
+  const pause = { ...hold, name: 'long-pause-1', fault: 'pause', target: { kind: 'node', node: 'n2' } } as const;
+  const writes = [{ node: 'n1', subject: 'other (complete)', atMs: 5, timeoutMs: 1000 }];
+  const plan = { faults: [pause], processes: {} };
+  const [, long, short] = withNamedRequests({ ...runCase, plan }, { message: 'order2 is lost' } as Violation, writes);
+  expect(long?.setup.workload).toEqual([runCase.setup.workload[0]]);
+  const aimed = { at: { subject: 'other (complete)', occurrence: 1, node: 'n1' }, target: { node: 'n1' } };
+  expect(long?.plan.faults).toMatchObject([{ ...aimed, forMs: 10_000 }]);
+  expect(short?.plan.faults).toMatchObject([{ ...aimed, forMs: 1200 }]);
 });
 
 it('replaces many faults with one partition of a server that the violation names', () => {

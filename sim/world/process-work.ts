@@ -1,6 +1,7 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { isAboutWaiting } from '../faults/aiming/activity.js';
 import { Aimer } from '../faults/aiming/aimer.js';
+import { FirstWrites } from '../faults/aiming/first-writes.js';
 import { Hits } from '../faults/aiming/hits.js';
 import type { FaultLedger } from '../faults/fault-ledger.js';
 import { isForMessage } from '../faults/kinds/database.js';
@@ -25,6 +26,7 @@ const TURNS_MAX_US = 30_000_000;
 /** Follows what the processes of a run do, starts the faults that are aimed at it, and keeps the run going until it is done. */
 export class ProcessWork {
   readonly hits: Hits;
+  readonly firstWrites = new FirstWrites();
   readonly traffic: TrafficControl | undefined;
   private readonly aimer: Aimer | undefined;
   private readonly runningClients: Set<string>;
@@ -95,7 +97,9 @@ export class ProcessWork {
       if (traffic && (phases.allowsLateFaults ? traffic.waitedUs > TURNS_MAX_US : atUs >= faultUs))
         traffic.order = undefined;
       traffic?.note(activity, startUs);
-      ledger.schedule.react(type, prepared.setup.nodes[nodeIndex]!.id, startUs, activity);
+      const { id } = prepared.setup.nodes[nodeIndex]!;
+      this.firstWrites.add(id, activity);
+      ledger.schedule.react(type, id, startUs, activity);
       if (isAboutWaiting(activity)) continue;
       this.pollers.noteActivity(activity);
       this.hits.add(activity, ledger.active);

@@ -200,6 +200,7 @@ export class World {
       plan: this.work?.plan ?? plan,
       faults: { ...this.ledger.counts },
       ...(this.work && { faultHits: this.work.hits.count }),
+      ...(this.work && settings.keepTrace === true && { firstWrites: this.work.firstWrites.all() }),
       ...(prepared.arrivalPlan === undefined ? {} : { arrivals: prepared.arrivalPlan }),
       ...(this.census === undefined ? {} : { states: this.census.states() }),
       ...(this.usage === undefined ? {} : { usage: this.finishUsage(this.usage, final) }),

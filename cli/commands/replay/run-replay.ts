@@ -252,7 +252,7 @@ function documentOf(
   story: Story | undefined,
 ): string {
   const compared = verdict === undefined ? {} : comparisonOf(verdict);
-  const { narration = [], recordings: _recordings, ...fields } = result;
+  const { narration = [], recordings: _recordings, firstWrites: _firstWrites, ...fields } = result;
   const lines = consoleOf(narration);
   const printed = lines.length === 0 ? {} : { console: lines };
   const led = story === undefined ? {} : { story: plainDocument(story.events) };

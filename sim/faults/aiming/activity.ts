@@ -74,6 +74,11 @@ export function isAimed({ at, forMs }: PlannedFault): boolean {
   return 'on' in at && isActivityType(at.on) && forMs !== undefined;
 }
 
+/** The part of a subject that names the operation. The same operation can go to several shards or peers. */
+export function operationOf(subject: string): string {
+  return /\(.*/.exec(subject)?.[0] ?? '';
+}
+
 /** Replaces the parts of a path that look like ids, so that `/orders/17` and `/orders/18` are the same subject. */
 export function withoutIds(path: string): string {
   return path.replace(/[\w-]+/g, (word) => (/\d/.test(word) && !/^v\d$/.test(word) ? '*' : word));

@@ -8,7 +8,8 @@ import { pickOne } from '../draws.js';
 import type { FaultPalette } from '../palette.js';
 import type { OnObservation, PlannedFault } from '../plan.js';
 import { drawEarlySnapshots, FORMED_MS, hasFaultsDuringStart } from '../raft-groups.js';
-import type { ActivityType, PlacedActivity } from './activity.js';
+import { operationOf, type ActivityType, type PlacedActivity } from './activity.js';
+import { timeoutMsAt } from './first-writes.js';
 import { drawPattern, type Focus, type Moment, type Scene } from './service-patterns.js';
 
 const MOMENTS: Readonly<Partial<Record<ActivityType, Moment>>> = Object.freeze({
@@ -122,15 +123,13 @@ export class ServiceAimer {
   private sceneOf({ nodeIndex, peer, atUs }: PlacedActivity, phaseLeftMs: number): Scene {
     const { random, palette, ttlMs } = this;
     const self = required(palette.context.nodes[nodeIndex], 'the node of an activity');
-    const timer = this.timers.get(nodeIndex);
-    const timeoutMs = timer?.atUs === atUs && timer.delayUs ? timer.delayUs / 1000 : undefined;
+    const timeoutMs = timeoutMsAt(atUs, this.timers.get(nodeIndex));
     return { random, palette, self, peer, leaders: [...this.leaders.values()], ttlMs, timeoutMs, phaseLeftMs };
   }
 
   private isChosen({ type, subject }: PlacedActivity, isClientRunning: boolean): boolean {
     const { operations } = this;
-    // The same operation can go to several shards or peers.
-    const operation = `${type} ${/\(.*/.exec(subject)?.[0] ?? ''}`;
+    const operation = `${type} ${operationOf(subject)}`;
     const seen = getOrInsert(operations, operation, () => ({ isSkipped: operations.size < this.skipped, count: 0 }));
     const count = ++seen.count;
     if ((seen.isSkipped && count <= SKIPPED_COUNT) || (count > ROUTINE_COUNT && !isClientRunning)) return false;
