@@ -12,6 +12,7 @@ import { findEvidence, NO_EVIDENCE } from './story/evidence.js';
 import { operationEventsOf, withEvents } from './story/operation-events.js';
 import { Failure } from './story/failure.js';
 import { findHeldAtEnd } from './state/held-at-end.js';
+import { machineHoldings } from './state/machine-holdings.js';
 import type { ExecuteRun } from './what-if/no-return.js';
 import { Origins, type OriginQuery } from './capture/origins.js';
 import { topItems, kindOfPlace, relevanceOf } from './story/relevance.js';
@@ -94,7 +95,7 @@ export function explainRun(
     sentToDownNodes: arrivals.sentToDownNodes(event.turn, failure.trace),
   }));
   const events = [...chosen.filter((event) => !isOfActor(event)), ...turns].sort(inOrder);
-  const heldAtEnd = held.map(({ actor, path, value }) => ({ actor, path, value }));
+  const heldAtEnd = failure.isAtEnd || held.length > 0 ? machineHoldings(held, failure.past, capture.lastStates) : [];
   return { result, violation, story: { subjects: failure.subjects, events, heldAtEnd, ...(cause && { cause }) } };
 }
 

@@ -12,8 +12,9 @@ function reportWith(faults: readonly object[]): string {
   return lines.join('\n');
 }
 
-test('a run that never had a fault says so', () => {
-  expect(reportWith([])).toContain('minimised to 1 of 1 node and no faults');
+test('a run from which nothing was removed is not called minimised, and has no empty column', () => {
+  expect(reportWith([])).toContain('1 node, 0 faults; none could be removed');
+  expect(reportWith([])).not.toContain('fail rate');
 });
 
 test.each([

@@ -54,16 +54,17 @@ export function reportExplanation(output: Output, explanation: Explanation, { br
   );
   output.print('');
   const byTime = new Map(otherSeeds.map((seeds) => [seeds.atUs, seeds]));
-  const sideColumn: StoryTextOptions['sideColumn'] = {
+  const failRates: StoryTextOptions['sideColumn'] = {
     head: 'fail rate',
     // The fail rate is measured per timestamp. If several events have the same timestamp, only the last one shows the
     // bar.
     of: ({ atUs }, next) => (next?.atUs === atUs ? '' : barOf(byTime.get(atUs))),
   };
+  const form = otherSeeds.some(({ tried }) => tried >= LEAST_SEEDS) ? { sideColumn: failRates } : {};
   const { columns: width, rows } = process.stdout;
-  const overflows = output.isTerminal && storyRows(traced.story, { sideColumn, width }).length + ROWS_AROUND > rows;
+  const overflows = output.isTerminal && storyRows(traced.story, { ...form, width }).length + ROWS_AROUND > rows;
   const isBrief = brief ?? (overflows && full !== true);
-  reportStory(output, traced.story, { sideColumn, isBrief });
+  reportStory(output, traced.story, { ...form, isBrief });
   output.print(isBrief ? colours.dim('Use --full to see what each step read, changed and sent.') : '');
   if (explanation.whyNoServer !== undefined)
     return output.print(
@@ -102,11 +103,16 @@ function describeSizes({ found, runCase, isSmall }: Explanation): string {
   ].join(', ');
   if (isSmall || runCase === found) return sizes;
   const [small, whole] = [runCase.setup, found.setup];
+  if (countParts(runCase) === countParts(found)) return `${sizes}; none could be removed`;
   return (
     `minimised to ${small.nodes.length} of ${formatCount(whole.nodes.length, 'node')}` +
     (hasWorkload ? `, ${small.workload.length} of ${formatCount(whole.workload.length, 'request')}` : '') +
     ` and ${describeFaultsLeft(runCase.plan.faults.length, found.plan.faults.length)}`
   );
+}
+
+function countParts({ setup, plan }: RunCase): number {
+  return setup.nodes.length + setup.workload.length + plan.faults.length;
 }
 
 function describeWithout(without: Explanation['withoutFault'], { runCase }: Explanation): string {

@@ -98,7 +98,8 @@ function report(output: Output, before: Artifact, small: Artifact, found: Minimi
     (was.requests === 0 ? '' : `, ${now.requests} of ${formatCount(was.requests, 'request')}`) +
     ` and ${now.nodes} of ${formatCount(was.nodes, 'node')}`;
   const spent = `${formatCount(runs, 'run')}, ${formatDuration(wallMs)}`;
-  output.print(`${colours.green('minimised')} to ${size} in ${spent}: ${ENDED_BY[ending]}`);
+  const isSmaller = now.faults + now.requests + now.nodes < was.faults + was.requests + was.nodes;
+  output.print(`${isSmaller ? `${colours.green('minimised')} to` : 'kept'} ${size} in ${spent}: ${ENDED_BY[ending]}`);
   const rows = small.plan.faults.map((fault) => [
     fault.name,
     fault.fault,

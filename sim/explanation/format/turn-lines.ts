@@ -1,5 +1,5 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
-import type { AppliedCommand } from '../../../runtime/actor/observation.js';
+import { RAFT_ENTRY, type AppliedCommand } from '../../../runtime/actor/observation.js';
 import { topItems, kindOfPlace, relevanceOf } from '../story/relevance.js';
 import { cut, shortValue } from './short-value.js';
 import type { StateChange } from '../state/state-changes.js';
@@ -57,7 +57,7 @@ export class TurnWriter {
     const room = roomOf(event);
     if (event.process !== undefined) {
       const details = stepLines(event.process, room === ROOM.other ? PROCESS_ROOM.other : PROCESS_ROOM.key);
-      return [stepHeadline(event.process), ...details, ...this.observations(event, room)];
+      return [stepHeadline(event.process), ...details, ...this.observations(event, room), ...noteLines(event)];
     }
     if (event.commands !== undefined) return this.commandLines(event, event.commands);
     const parts = [
@@ -71,7 +71,7 @@ export class TurnWriter {
     ];
     return [
       `${actorAddressOf(turn)} ${this.handled(event, room)}`,
-      ...(event.note === undefined ? [] : [`note: ${event.note}`]),
+      ...noteLines(event),
       ...this.observations(event, room),
       ...parts.filter(([, text]) => text !== '').map((part) => part.join(' ')),
       ...(turn.isDone ? [] : ['throws']),
@@ -90,7 +90,7 @@ export class TurnWriter {
 
   /** Formats a message or observation. Short fields are shown in full, and long fields share the remaining space. */
   contents({ type, ...fields }: { readonly type: string }, lengthMax = ROOM.other.contents): string {
-    const entries = Object.entries(fields);
+    const entries = Object.entries(fields).filter(([name]) => name !== RAFT_ENTRY);
     const lengths = entries.map(([name, value]) => name.length + 2 + this.value(value, lengthMax).length);
     const short = lengths.filter((length) => length <= LEAST_FIELD);
     const left = short.reduce((rest, length) => rest - length, lengthMax);
@@ -272,6 +272,10 @@ export class TurnWriter {
 /** Most numbers in a protocol only increase, so a decrease is worth showing. */
 function isFalling(before: unknown, after: unknown): boolean {
   return typeof before === 'number' && typeof after === 'number' && after < before;
+}
+
+function noteLines({ note }: TurnEvent): readonly string[] {
+  return note === undefined ? [] : [`note: ${note}`];
 }
 
 function listed(texts: readonly string[], left: number): string {

@@ -5,7 +5,7 @@ import type { Failure } from '../story/failure.js';
 import { isFinding, OUTCOME_OBSERVATIONS } from '../story/finding.js';
 import type { ProcessDetails, TurnEvent } from '../story/story-event.js';
 import type { ProcessStep } from './process-steps.js';
-import { findOverlap, tasksOf, type Overlap, type Task } from './tasks.js';
+import { findOverlap, mayBeSharedState, tasksOf, type Overlap, type Task } from './tasks.js';
 import type { Transfer } from './traffic.js';
 
 const STEPS_MAX = 14;
@@ -71,17 +71,22 @@ export function chooseProcessSteps(
   });
 }
 
-/** The steps that the property points to, and those of the requests and other tasks in which `callers` sent a command. */
+/** The steps that the property points to, those of stuck requests, and those of the requests and other tasks in which `callers` sent a command. */
 export function chooseStepsOfCallers(failure: Failure, callers: readonly Turn[]): readonly TurnEvent[] {
   const history = new History([...failure.processSteps.values()].filter(({ atUs }) => atUs <= failure.untilUs));
   const observers = [failure.focus, ...failure.evidenceTurns.slice(-EVIDENCE_STEPS_MAX)];
   const steps = callers.flatMap((caller) => history.stepsAround(caller));
-  const turns = new Set([...observers, ...steps.map(({ step }) => failure.turns.get(step))]);
+  const stuck = failure.stuckRequests.flatMap((request) => request.steps);
+  const turns = new Set([
+    ...observers,
+    ...[...steps.map(({ step }) => step), ...stuck].map((step) => failure.turns.get(step)),
+  ]);
   return [...turns].flatMap((turn) => {
     if (turn === undefined || !failure.isOfProcess(turn)) return [];
     const step = history.steps.get(turn.step);
     const process = step === undefined ? emptyStep(turn) : history.detailsOf(step, undefined);
-    return { ...failure.eventOf(turn, false), process };
+    const note = failure.stuckRequests.find((request) => request.steps[0] === turn.step)?.note;
+    return { ...failure.eventOf(turn, false), process, ...(note !== undefined && { note }) };
   });
 }
 
@@ -268,10 +273,12 @@ function isImplied({ lines, notes, received, sent }: ProcessStep, chosen: Readon
 }
 
 function describeOverlap(step: ProcessStep, { first, second }: Overlap): NonNullable<ProcessDetails['overlaps']> {
-  const sameValues = step.lines.flatMap(({ place, value }) => {
-    const same = first.lines.find(({ line }) => line.place === place && line.value === value);
-    return same === undefined || value === undefined ? [] : [{ place, value, step: same.step.step }];
-  });
+  const sameValues = step.lines
+    .filter((line) => mayBeSharedState(line, first, second))
+    .flatMap(({ place, value }) => {
+      const same = first.lines.find(({ line }) => line.place === place && line.value === value);
+      return same === undefined || value === undefined ? [] : [{ place, value, step: same.step.step }];
+    });
   const last = first.steps.findLast(({ atUs }) => atUs <= step.atUs);
   // The first await of a step is the outermost, which the reader is most likely to know.
   const line = step === second.steps[0] ? last?.lines.find(({ waits }) => waits === true) : undefined;

@@ -5,15 +5,23 @@ import { BANK } from '../../process/bank.fixture.js';
 import { fromEventLoop } from '../../process/microtasks.js';
 import { processScenario, writeProject, type Mains } from '../../process/simulate.fixture.js';
 import { runInline } from '../../world/run-inline.js';
+import { endLines } from '../format/story-lines.js';
+import { observedOnce } from '../../../props/observed-once.js';
+import type { Scenario } from '../../scenario.js';
 import { explainRun, pointOfNoReturn, raceRemark, storyLines, tryOtherSeeds, type ExecuteRun } from '../index.js';
 import { isAimed } from '../../faults/aiming/activity.js';
 
 const calendar = createCalendar();
 
 /** Explains the first seed that fails. */
-function explain(files: Record<string, string>, mains: Mains, faults: readonly PlannedFault[] = []) {
+function explain(
+  files: Record<string, string>,
+  mains: Mains,
+  faults: readonly PlannedFault[] = [],
+  fields: Partial<Scenario> = {},
+) {
   const folder = writeProject(files);
-  const scenario = processScenario(folder, mains);
+  const scenario = { ...processScenario(folder, mains), ...fields };
   const execute: ExecuteRun = (runCase, options) => runInline(scenario, runCase, { ...options, calendar });
   return fromEventLoop(() => {
     for (let seed = 1; seed <= 30; seed++) {
@@ -25,9 +33,9 @@ function explain(files: Record<string, string>, mains: Mains, faults: readonly P
       if (violations[0] === undefined) continue;
       const [runCase, target] = [{ seed, setup, plan }, violations[0]];
       const { story } = explainRun(scenario, runCase, target, execute)!;
-      const lines = [...storyLines(story).flatMap((event) => event.lines), raceRemark(story) ?? ''];
+      const lines = [...storyLines(story).flatMap((event) => event.lines), ...endLines(story), raceRemark(story) ?? ''];
       const text = lines.join('\n').replaceAll(`${folder}/`, '').replaceAll(/ +/g, ' ');
-      return { text, otherSeeds: () => [...tryOtherSeeds(scenario, runCase, target, [0], execute)].at(-1)![0]! };
+      return { text, story, otherSeeds: () => [...tryOtherSeeds(scenario, runCase, target, [0], execute)].at(-1)![0]! };
     }
     throw new Error('no seed failed');
   });
@@ -165,6 +173,10 @@ test('the explanation of a replicated service shows its commands and their reque
 
 /** Explains a service in which `GET /NAME/INPUT` runs a command. The nodes n1 and n2 form one group, or one each. */
 async function explainMachine(machine: string, client: string, members = "['n1', 'n2']"): Promise<string> {
+  return (await explainService(machine, client, members)).text;
+}
+
+function explainService(machine: string, client: string, members: string, fields: Partial<Scenario> = {}) {
   const server = `import { createServer } from 'node:http';
     import { hostname } from 'node:os';
     import { startNode } from 'orrery/node';
@@ -180,7 +192,7 @@ async function explainMachine(machine: string, client: string, members = "['n1',
   const prelude = `const call = async (path) => (await fetch('http://' + path)).text();
     await new Promise((resolve) => setTimeout(resolve, 100));`;
   const mains = { n1: 'server.mjs', n2: 'server.mjs', c1: 'client.mjs' };
-  return (await explain({ 'server.mjs': server, 'client.mjs': prelude + client }, mains)).text;
+  return explain({ 'server.mjs': server, 'client.mjs': prelude + client }, mains, [], fields);
 }
 
 test('an explanation shows the commands of two groups whose members have the same name', async () => {
@@ -215,4 +227,39 @@ test('the explanation of replicas that differ shows the first command after whic
   expect(text.match(/applies \S+/g)).toEqual(['applies own(j1)']);
   expect(text).toMatch(/now differs from n(\d): j1 is n\d here and n\1 there/);
   expect(text).not.toContain('append-entries');
+});
+
+test("a violation in a command's observation is marked at that command, without Raft's messages", async () => {
+  const { text, story } = await explainService(
+    "{ init: () => ({}), commands: { pay: (_, id, { observe }) => observe({ type: 'paid', id }) } }",
+    "await call('n1/pay/t1'); await call('n2/pay/t1');",
+    "['n1', 'n2']",
+    { properties: { always: { paidOnce: observedOnce('paid', 'id') } } },
+  );
+  expect(storyLines(story).find(({ kind }) => kind === 'violation')?.lines[0]).toContain('applies pay(t1)');
+  expect(text).not.toMatch(/append-|raftEntry/);
+});
+
+test('a client that never finishes is explained by the request that it repeats, and by the final state', async () => {
+  const { text } = await explainService(
+    `{ init: () => ({ jobs: {} }), commands: { add: ({ jobs }, id) => void (jobs[id] = 'queued') },
+       queries: { look: ({ jobs }, id) => jobs[id] } }`,
+    `for (const id of ['j1', 'j2', 'j3']) await call('n1/add/' + id);
+     while ((await call('n1/look/j1')) !== 'done') await new Promise((resolve) => setTimeout(resolve, 200));`,
+    '[hostname()]',
+    { faultMs: 0, healMs: 4000, properties: { eventually: { finishes: () => ({ end: () => 'c1 did not finish' }) } } },
+  );
+  expect(text.match(/applies \S+/g)).toEqual(['applies add(j1)']);
+  expect(text).toMatch(/note: GET \/look\/j1 was sent \d+ times, until the end of the run/);
+  expect(text).toContain('200 OK queued (for GET /look/j1)');
+  expect(text.match(/.* holds .*/g)).toEqual(['n1/raft holds jobs.j1: queued']);
+});
+
+test('constants that two processes both compute are no sign of a race', async () => {
+  const program = `const limit = 2 * 5;
+    const options = { retries: 3 };
+    await new Promise((resolve) => setTimeout(resolve, 100));
+    throw new Error('failed');`;
+  const { text } = await explain({ 'main.mjs': program }, { n1: 'main.mjs', n2: 'main.mjs' });
+  expect(text).not.toContain('Possible race');
 });

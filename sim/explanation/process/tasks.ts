@@ -18,6 +18,9 @@ export interface Overlap {
 /** A value that more tasks than this got at one line says little about any two of them. */
 const SHARERS_MAX = 3;
 
+/** Matches a line that assigns an empty collection, or a literal without variables. */
+const ASSIGNS_LITERAL = /^[^=]*= (?:new \w+\(\)|'[^']*'|"[^"]*"|true|false|null|\w+:|[\d_.,\s[\]{}-])+;?$/;
+
 /** Groups the lines that ran into tasks. A step can belong to several tasks. */
 export function tasksOf(steps: readonly ProcessStep[]): readonly Task[] {
   const tasks: Task[] = [];
@@ -56,6 +59,16 @@ export function findOverlap(tasks: readonly Task[], keys: ReadonlySet<ProcessSte
     for (const other of tasks) if (ranSameCode(key, other)) credit(key, other, 1);
   const startUs = ({ second }: Overlap): number => second.steps[0]!.atUs;
   return [...scores.values()].sort((a, b) => b.score - a.score || startUs(b) - startUs(a))[0];
+}
+
+/**
+ * Whether two tasks that got the same value at this line may have read it from shared state. Two processes share no
+ * memory, so they must have awaited the value. What a module computes while it loads is its constants.
+ */
+export function mayBeSharedState({ source, resumes }: RanLine, first: Task, second: Task): boolean {
+  const [one, other] = [first.steps[0], second.steps[0]];
+  if (one?.node !== other?.node) return resumes === true && other?.cause !== 'start';
+  return !ASSIGNS_LITERAL.test(source);
 }
 
 /**

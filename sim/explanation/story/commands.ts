@@ -2,12 +2,14 @@
  * A service on a `stateMachine` fails because of its commands, and rarely because of Raft. So its explanation shows each
  * relevant command once, with the step that asked for it, and leaves out the messages that replicated it.
  */
-import type { AppliedCommand } from '../../../runtime/actor/observation.js';
+import { RAFT_ENTRY, type AppliedCommand } from '../../../runtime/actor/observation.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Turn } from '../capture/turn.js';
+import type { Span } from './choose-faults.js';
 import type { Failure } from './failure.js';
 import type { TurnEvent, Twin } from './story-event.js';
 import { findSubjects } from '../../properties/subjects.js';
+import { protocolProperty } from '../../protocol-checks/automatic.js';
 
 const COMMANDS_MAX = 6;
 
@@ -21,6 +23,7 @@ export interface CommandStory {
   readonly events: readonly TurnEvent[];
   /** The turns of processes and other actors that asked for the commands. */
   readonly callers: readonly Turn[];
+  readonly calls: readonly Span[];
   /** Whether a turn only replicates commands, and is left out. */
   isFolded(turn: Turn): boolean;
 }
@@ -37,8 +40,10 @@ export function commandStoryOf(failure: Failure, divergence: Divergence | undefi
   if (all.length === 0) return undefined;
   const replicas = new Set(all.map(({ turn }) => turn.actor));
   const { violating } = failure;
+  const isByCommand = divergence === undefined && isCausedByCommand(failure);
   // Any other failure in a replica may be Raft's own.
-  const isKept = (turn: Turn): boolean => (divergence ? turn === violating : turn.actor === violating?.actor);
+  const isKept = (turn: Turn): boolean =>
+    !isByCommand && (divergence ? turn === violating : turn.actor === violating?.actor);
   const isFolded = (turn: Turn): boolean => replicas.has(turn.actor) && !isKept(turn);
   const chosen = divergence ? firstApplied([divergence.turn]).slice(-COMMANDS_MAX) : relevantOf(all, failure);
   const callerOf = ({ command, turn: { actor } }: FirstApplied): Turn | undefined => {
@@ -47,11 +52,23 @@ export function commandStoryOf(failure: Failure, divergence: Divergence | undefi
   };
   const events = [...Map.groupBy(chosen, ({ turn }) => turn)].map(([turn, applied]) => ({
     ...failure.eventOf(turn, false),
-    isViolation: false,
+    isViolation: isByCommand && turn === violating,
     commands: applied.map(({ command }) => command),
     ...(divergence && { twin: divergence.twin }),
   }));
-  return { events, callers: chosen.flatMap((applied) => callerOf(applied) ?? []), isFolded };
+  const calls = chosen.flatMap((applied) => {
+    const caller = callerOf(applied);
+    return caller === undefined ? [] : { caller, fromUs: caller.atUs, untilUs: applied.turn.atUs };
+  });
+  return { events, callers: calls.map(({ caller }) => caller), calls, isFolded };
+}
+
+/** Whether one of the user's properties has failed at what a command observed. */
+function isCausedByCommand(failure: Failure): boolean {
+  const { violating, violation } = failure;
+  if (violating?.commands === undefined || violation.kind !== 'always') return false;
+  const isObserved = failure.observed(violating).some((observation) => RAFT_ENTRY in observation);
+  return isObserved && protocolProperty(violation.property) === undefined;
 }
 
 /** Identifies a log entry on all replicas. The members of several groups may have one name, so the index is not enough. */
@@ -59,11 +76,15 @@ export function entryIdOf({ actor }: Turn, { index, name, requestId }: AppliedCo
   return `${actor} ${index} ${name} ${requestId}`;
 }
 
-/** The commands that mention an id from the violation, and the last command, whose result the failing check has probably read. */
-function relevantOf(all: readonly FirstApplied[], { subjects }: Failure): readonly FirstApplied[] {
+/**
+ * The commands that mention an id from the violation, and the last command, whose result the failing check has probably
+ * read. The last command says nothing about a request that is stuck.
+ */
+function relevantOf(all: readonly FirstApplied[], { subjects, stuckRequests }: Failure): readonly FirstApplied[] {
   const ids = subjects.named.filter(({ value }) => typeof value === 'string');
   const mentioning = all.filter(({ command: { input, outcome } }) => findSubjects([input, outcome], ids).size > 0);
-  return (mentioning.length > 0 ? [...new Set([...mentioning, ...all.slice(-1)])] : all).slice(-COMMANDS_MAX);
+  const last = stuckRequests.length > 0 ? [] : all.slice(-1);
+  return (mentioning.length > 0 ? [...new Set([...mentioning, ...last])] : all).slice(-COMMANDS_MAX);
 }
 
 function firstApplied(past: readonly Turn[]): readonly FirstApplied[] {

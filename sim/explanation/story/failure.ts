@@ -6,6 +6,7 @@ import type { Violation } from '../../properties/property.js';
 import type { RunResult, TraceRecord } from '../../run.js';
 import type { Cause } from '../../races/access/cause.js';
 import type { Evidence } from './evidence.js';
+import { findStuckRequests, type StuckRequest } from './stuck-requests.js';
 import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from '../../properties/subjects.js';
 import type { Suspect } from '../state/suspects.js';
@@ -56,6 +57,8 @@ export class Failure {
   readonly nodes: ReadonlySet<NodeId>;
   readonly processNodes: ReadonlySet<NodeId>;
   readonly processSteps: ProcessSteps;
+  /** For a liveness violation: what the nodes that it names were still asking for. */
+  readonly stuckRequests: readonly StuckRequest[];
   /** Set only if the cause is known. */
   readonly cause: Cause | undefined;
   /** The steps that issued the report's key statements, even if it proves no cause. */
@@ -80,9 +83,12 @@ export class Failure {
     this.observations = observationsOf(this.trace);
     const disagreeing = suspects.filter(({ disagrees }) => disagrees);
     const prime = disagreeing.length > 0 ? disagreeing : suspects.slice(0, 1);
-    this.subjects = withSuspects(subjects, prime, suspects);
-    this.sources = this.sourcesOf(prime, origins);
     this.isAtEnd = violation.foundAtEnd === 'last-step';
+    const isStuck = this.isAtEnd && violation.kind === 'eventually';
+    this.stuckRequests = isStuck ? findStuckRequests(this.processSteps, subjects.nodes, this.untilUs) : [];
+    const named = [...subjects.named, ...this.stuckRequests.flatMap(({ ids }) => ids)];
+    this.subjects = withSuspects({ ...subjects, named }, prime, suspects);
+    this.sources = this.sourcesOf(prime, origins);
     const last = turns.get(violation.step);
     this.violating = this.isAtEnd || last === undefined || this.isOfEarlierIncarnation(last) ? undefined : last;
     this.evidenceTurns = this.past.filter((turn) => this.observed(turn).some((one) => evidence.needed.has(one)));
@@ -92,8 +98,8 @@ export class Failure {
     this.focus = this.isAtEnd ? atEnd() : this.violating;
     const there = this.isAtEnd ? this.focus?.node : violation.step.slice(0, violation.step.lastIndexOf(':'));
     // If the message names no node, use the nodes whose observations make the property fail.
-    const named = this.subjects.nodes.size > 0 ? this.subjects.nodes : this.evidenceTurns.map(({ node }) => node);
-    this.nodes = new Set([...named, ...(there === undefined ? [] : [there])]);
+    const involved = this.subjects.nodes.size > 0 ? this.subjects.nodes : this.evidenceTurns.map(({ node }) => node);
+    this.nodes = new Set([...involved, ...(there === undefined ? [] : [there])]);
   }
 
   /** Whether the failure concerns a node's recovery from its disk. */

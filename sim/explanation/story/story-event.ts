@@ -74,7 +74,7 @@ export interface TurnEvent {
   readonly sinceLastIncarnation?: readonly StateChange[];
   /** For a liveness violation: how often the actor handled a similar input near the end of the run. */
   readonly repeats?: number;
-  /** For a violation of linearizability: what this event means for one of the operations involved. */
+  /** What this event means for an operation that is not linearizable, or for a request that is stuck. */
   readonly note?: string;
   /** Set if the event stands for these commands of a user's state machine, and not for the rest of its turn. */
   readonly commands?: readonly AppliedCommand[];

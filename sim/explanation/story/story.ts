@@ -1,5 +1,6 @@
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
+import { chooseFaults } from './choose-faults.js';
 import { chooseTurns } from './choose-turns.js';
 import type { DiskLog } from '../capture/disk-log.js';
 import type { Turn } from '../capture/turn.js';
@@ -21,20 +22,20 @@ import { isBetweenProcesses } from '../process/process-steps.js';
  * `explainRun` may add up to three more, which show where values were written.
  */
 const EVENTS_MAX = 16;
-const FAULTS_MAX = 4;
 const LOSSES_MAX = 1;
 const NODE_EVENTS_MAX = 4;
+const LEADER_CHANGES_MAX = 2;
 /** A service whose leaders conflict before its first command is explained by its elections, and not by its start. */
-const NO_COMMANDS: CommandStory = Object.freeze({ events: [], callers: [], isFolded: () => false });
+const NO_COMMANDS: CommandStory = Object.freeze({ events: [], callers: [], calls: [], isFolded: () => false });
 const LEADERSHIP = Object.freeze(['elected', 'deposed', 'member-dead']);
 
 /**
  * The events that led to a violation: faults, dropped messages, crashes, restarts and the most relevant actor turns.
  */
 export function eventsOf(failure: Failure, disks: DiskLog, divergence?: Divergence): readonly StoryEvent[] {
-  const faults = faultsOf(failure);
   const commands =
     commandStoryOf(failure, divergence) ?? (leadershipTurnsOf(failure).length > 0 ? NO_COMMANDS : undefined);
+  const faults = chooseFaults(failure, commands?.calls ?? []);
   const isFolded = (turn: Turn | undefined): boolean => turn !== undefined && commands?.isFolded(turn) === true;
   const losses = lossesOf(failure).filter(({ step }) => !isFolded(failure.turns.get(step)));
   const around = [...faults, ...losses, ...nodeEventsOf(failure, disks, failure.nodes)];
@@ -51,23 +52,46 @@ export function eventsOf(failure: Failure, disks: DiskLog, divergence?: Divergen
     commands === undefined
       ? [...ofActors, ...chooseProcessSteps(failure, crashes, hits)]
       : withCommands(failure, ofActors, commands);
-  return [...around, ...ofOthers, ...turns].sort(inOrder);
+  return [...around, ...ofOthers, ...leaderChangesOf(failure, commands), ...turns].sort(inOrder);
 }
 
 /** Replaces the turns of replicas with the commands and their callers. */
 function withCommands(failure: Failure, ofActors: readonly TurnEvent[], story: CommandStory): readonly TurnEvent[] {
-  const others = ofActors.filter(({ turn }) => !story.isFolded(turn));
+  // At the end of a run, the other turns are mostly the heartbeats of the service's protocols.
+  const isRoutine = ({ isKey, repeats }: TurnEvent): boolean =>
+    failure.isAtEnd && failure.processNodes.size > 0 && (isKey !== true || repeats !== undefined);
+  const others = ofActors.filter((event) => !story.isFolded(event.turn) && !isRoutine(event));
   const isMissing = (turn: Turn): boolean => !failure.isOfProcess(turn) && !others.some((one) => one.turn === turn);
   const shown = new Set([...story.callers, ...leadershipTurnsOf(failure)]);
   const callers = [...shown].filter(isMissing).map((turn) => failure.eventOf(turn, false));
   return [...others, ...callers, ...story.events, ...chooseStepsOfCallers(failure, story.callers)];
 }
 
-/** For a violation in a process: the last turns in which the nodes that it names were elected or deposed, or gave up on a member. */
+/** Work often gets stuck when its group changes leaders. Returns the last such changes after the first command shown. */
+function leaderChangesOf(failure: Failure, story: CommandStory | undefined): readonly NodeEvent[] {
+  const [first] = story?.events ?? [];
+  if (first === undefined || failure.stuckRequests.length === 0) return [];
+  const later = failure.past.filter(({ actor, atUs }) => actor === first.turn.actor && atUs > first.atUs);
+  const changes = later.flatMap((turn) => {
+    const { atUs, node, step } = turn;
+    const elections = failure.observed(turn).filter(({ type }) => type === 'raft-became-leader');
+    return elections.map((observation): NodeEvent => ({
+      kind: 'node',
+      atUs,
+      node,
+      step,
+      observation,
+      isViolation: false,
+    }));
+  });
+  return changes.slice(-LEADER_CHANGES_MAX);
+}
+
+/** For a violation in a process: the last turns in which its nodes were elected or deposed, or gave up on a member. */
 function leadershipTurnsOf(failure: Failure): readonly Turn[] {
   if (failure.focus === undefined || !failure.isOfProcess(failure.focus)) return [];
   const last = new Map<string, Turn>();
-  for (const turn of failure.past.filter(({ node }) => failure.subjects.nodes.has(node)))
+  for (const turn of failure.past.filter(({ node }) => failure.nodes.has(node)))
     for (const { type } of failure.observed(turn))
       if (LEADERSHIP.includes(type)) last.set(`${turn.node} ${type}`, turn);
   return [...last.values()];
@@ -83,18 +107,6 @@ function countOf(event: StoryEvent): number {
   if (event.kind === 'fault') return 0;
   const step = event.kind === 'turn' ? event.turn.step : event.step;
   return Number(step.slice(step.lastIndexOf(':') + 1));
-}
-
-function faultsOf({ result: { plan }, trace, untilUs, focus }: Failure): readonly FaultEvent[] {
-  const planned = new Map(plan.faults.map((fault) => [fault.name, fault]));
-  const events: FaultEvent[] = [];
-  for (const record of trace) {
-    if (record.kind !== 'fault' || record.what === 'undo' || record.atUs > untilUs) continue;
-    const { atUs, name, fault, triggeredBy } = record;
-    const trigger = triggeredBy === undefined ? {} : { triggeredBy };
-    events.push({ kind: 'fault', atUs, name, fault, planned: planned.get(name), ...trigger });
-  }
-  return nearest(events, focus?.atUs ?? untilUs, FAULTS_MAX);
 }
 
 function nodesHitBy({ planned, triggeredBy }: FaultEvent): readonly NodeId[] {

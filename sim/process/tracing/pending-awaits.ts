@@ -48,5 +48,18 @@ function stateOf(value: unknown): string | undefined {
 }
 
 export function describeWait(site: number): string {
-  return `${describeSite(site)} (${sourceOfSite(site)})`;
+  return `${describeSite(site)} (${quotedAwait(sourceOfSite(site))})`;
+}
+
+/** Returns the line, unless it opens a block or a call. Its brackets would then not match, so only its `await` is quoted. */
+export function quotedAwait(line: string): string {
+  const start = line.search(/\bawait\b(?! \()/);
+  if (start < 0 || !/[{([]$/.test(line)) return line.replace(/ \{$/, '');
+  let depth = 0;
+  for (let at = start; at < line.length; at++) {
+    const character = line.charAt(at);
+    depth += Number('([{'.includes(character)) - Number(')]}'.includes(character));
+    if (depth < 0 || (depth === 0 && character === ';')) return line.slice(start, at);
+  }
+  return `${line.slice(start)}…`;
 }
