@@ -257,6 +257,7 @@ export class Guests implements Embedding {
       return this.#report({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
     }
     if (this.#listener?.frameLimit?.isExceededBy(envelope) === true) {
+      host.dropTooLarge(envelope);
       return this.#report({ type: 'message-dropped', peer, reason: 'too-large', message: envelope.message.type });
     }
     this.peers.noteSent(envelope);

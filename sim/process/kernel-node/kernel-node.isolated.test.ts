@@ -147,5 +147,7 @@ test("an actor's message that exceeds the node's maxFrameBytes is dropped", asyn
     const event = ({ type, reason }) => show([type, reason]);
     const node = await startInPair([probe(act)], { limits: { maxFrameBytes: 9000 }, event });
     if (hostname() === 'n1') await node.ask('probe', { type: 'act' });`;
-  expect((await run(program, ['n1', 'n2'])).lines).toEqual(['["message-dropped","too-large"]']);
+  const { lines, result } = await run(program, ['n1', 'n2']);
+  expect(lines).toEqual(['["message-dropped","too-large"]']);
+  expect(result.deadLetters).toMatchObject([{ reason: 'too-large' }]);
 });

@@ -181,6 +181,8 @@ export interface MachineHost {
   callActors(delayUs: number, call: (actors: ActorNode) => void): void;
   /** Crashes the node and starts it again immediately. Call it only from `callActors`. */
   reboot(): void;
+  /** Counts a message as a dead letter, like one that exceeds the scenario's `maxFrameBytes`. */
+  dropTooLarge(envelope: Envelope): void;
 }
 
 /** Connects a node's process to the other actors of the node. */

@@ -382,6 +382,7 @@ export class NodeHost {
         this.machineHost?.callActors(0, (actors) => this.deliverTo(actors, envelope, sentAtUs));
       },
       callActors: (delayUs, call) => this.scheduleOwn(delayUs, event.EVENT_CALL, this.generation, 0, call),
+      dropTooLarge: (envelope) => this.deadLetters.add({ reason: 'too-large', ...envelope }),
       reboot: () => {
         this.crash('process');
         this.start();
