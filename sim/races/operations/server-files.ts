@@ -7,13 +7,19 @@
 // calls. Any other file is *data*, and is compared whole. Orrery cannot restore data, so each trial then needs a fresh boot. That
 // also holds for a file that idle servers write, because only trials on fresh boots meet the same rounds of their job.
 import { groupBy } from '../../../runtime/collections/lists.js';
-import type { Check } from './checks.js';
 import type { AcceptList } from './outcome/accept-list.js';
 import { allRows, withoutReplicas } from './outcome/collector.js';
 import type { Comparison } from './outcome/comparison.js';
 import { FileNoise, type FileText } from './outcome/file-noise.js';
 import type { FileChange } from './trials/file-watch.js';
 import { hasFailed, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
+
+/** The part of a `Check` (`checks.ts`) that says what its trials are compared with. */
+interface Check {
+  readonly name: string;
+  readonly kind: string;
+  orders(isAcross: boolean): readonly Trial[];
+}
 
 /** A file in which a trial differs from the nearest serial order. */
 export interface WrongFile {
