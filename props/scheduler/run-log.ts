@@ -103,7 +103,7 @@ export class RunLog implements Observer {
       const { input, nodeMs: startedNodeMs } = fact;
       const work: Work = { input, node, incarnation, startedMs: atMs, startedNodeMs, endedMs: Infinity };
       if (this.#abortedEarly.delete(`${node} ${incarnation} ${fact.workId}`)) work.abortedMs = atMs;
-      this.#runOf(input.executionId).works.push(work);
+      this.#start(work);
       this.#running.set(`${node} ${fact.workId}`, work);
     } else if (fact?.type === 'work-aborted') {
       const work = this.#running.get(`${node} ${fact.workId}`);
@@ -168,6 +168,17 @@ export class RunLog implements Observer {
     const { states } = this.#runOf(seen.executionId);
     const at = states.findLastIndex(({ revision }) => revision <= seen.revision);
     if (states[at]?.revision !== seen.revision) states.splice(at + 1, 0, seen);
+  }
+
+  /** A durable function that has returned is replayed under the same attempt number if a message has come meanwhile. */
+  #start(work: Work): void {
+    const { works, snoozes } = this.#runOf(work.input.executionId);
+    const replayed = works.findIndex(
+      ({ input, result, report }) =>
+        input.durable !== undefined && input.attempt === work.input.attempt && result?.ok === true && !report,
+    );
+    if (replayed !== -1) snoozes.push(...works.splice(replayed, 1));
+    works.push(work);
   }
 
   #finish(work: Work, result: AttemptResult): void {

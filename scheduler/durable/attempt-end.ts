@@ -31,7 +31,7 @@ export const NEEDS_DISPATCHER =
   'a durable function needs a dispatcher, and a gossip cluster has none; use the coordinator raft, lease or etcd';
 
 const WAS_NOT_DURABLE =
-  'its handler was not durable in an earlier attempt, so it would get other idempotency keys; check its effects, and retry with `fresh`, or name the step in `repeat`';
+  'its handler was not durable in an earlier attempt, so it would get other idempotency keys; if its effects should happen again, retry with `fresh`, or name the step in `repeat`';
 
 /** `hasUnreadSignal` looks for this in stored runs. */
 const UNREAD_SIGNAL = 'the function returned without reading a signal';

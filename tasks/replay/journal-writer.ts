@@ -115,15 +115,15 @@ export class JournalWriter {
 
   /**
    * Returns the records that have become durable since the last call.
-   * @param mayBeEarly Returns a step's success before it is written, if it is the only record to write. It can then share
+   * @param mayBeEarly Returns a step's small result before it is written, if it is the only record to write. It can then share
    * an append with the start of the next step.
    */
   take(mayBeEarly: boolean): readonly JournalRecord[] {
     if (this.#durable.length > 0 || !mayBeEarly) return this.#durable.splice(0);
     const record = this.#queued.length === 1 ? this.#queued[0]?.record : undefined;
     if (record?.type !== 'ended' || record.kind !== 'step' || record.error !== undefined) return [];
-    // During a shortage, the append could replace the result.
-    if (record === this.#early || this.#isAppending || this.attachment.port.shortage !== undefined) return [];
+    // A large result could be left out for lack of room. A remote worker also downloads its last append at each wake-up.
+    if (record === this.#early || this.#isAppending || jsonLength(record) > SMALL_RECORD_LENGTH) return [];
     this.#early = record;
     return [record];
   }
