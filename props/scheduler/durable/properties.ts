@@ -1,4 +1,3 @@
-import { AFTER_RETURNING, failedAfterReturning } from '../workers/real-work.js';
 import { plainEqual } from '../../../protocols/store/index.js';
 import { isTerminal } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/model/index.js';
@@ -77,15 +76,11 @@ const sleepsNeverEndEarly = ofEachRun(({ executionId, attempts }, { log, ofTask 
 });
 
 /** A run that fails or is cancelled has compensated all its recorded steps, and has waited for its child. */
-const compensationsAreComplete = ofEachRun(({ executionId, attempts, isReportedUnread }, { log, excuses }) => {
-  const { states = [], works = [] } = log.get(executionId) ?? {};
+const compensationsAreComplete = ofEachRun(({ executionId, attempts }, { log }) => {
+  const { states = [] } = log.get(executionId) ?? {};
   const state = states.at(-1)?.state;
   const last = attempts.findLast(({ loaded }) => loaded !== undefined);
   if ((state !== 'FAILED' && state !== 'CANCELLED') || last === undefined) return undefined;
-  // All its steps are wanted, and its retry finishes it.
-  const hasReturned = works.some(failedAfterReturning);
-  if (excuses(AFTER_RETURNING, hasReturned && isReportedUnread === true)) return undefined;
-  if (hasReturned) return 'it failed after its function had returned, without an unread signal';
   const left = stepsToUndo({ script: scriptOf(executionId, log), records: last.records });
   if (left.length > 0) return `it is ${state}, but step ${left.at(-1)} was not compensated`;
   const openChild = attempts

@@ -119,26 +119,15 @@ function retryDelayOf(retry: Retry, spent: number, result: AttemptResult): { min
   return { min: Math.max(leastMs, retryAfterMs), max: Math.max(backoffMs, retryAfterMs) };
 }
 
-/** The name of the exemption for `failedAfterReturning`. */
-export const AFTER_RETURNING = 'failed after returning';
-
-/** A durable run fails although its function has returned if it has not read a signal. The durable properties check that. */
-export function failedAfterReturning({ input, result, report }: Work): boolean {
-  return (
-    input.durable !== undefined && result?.ok === true && report?.state === 'FAILED' && report.outcome === 'failed'
-  );
-}
-
 /**
  * A failure is retried if and only if the retry policy allows it. The retry waits for the backoff, or for the delay
  * that the failed attempt requested.
  */
-const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { log, definition, excuses }) => {
+const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { log, definition }) => {
   const { input, result, report } = work;
   const stored = states.find(({ state, attempt }) => state === report?.state && attempt === input.attempt);
   if (result === undefined || stored === undefined || definition === undefined) return undefined;
   if (stored.outcome !== 'failed' && stored.outcome !== 'timed-out') return undefined;
-  if (excuses(AFTER_RETURNING, failedAfterReturning(work))) return undefined;
   const delay = retryDelayOf(definition.retry, input.attempt - (stored.handOvers ?? 0), result);
   // A durable run that is cancelled while it compensates a failure ends as CANCELLED.
   const hasEnded = stored.state === 'FAILED' || (stored.state === 'CANCELLED' && input.durable !== undefined);
@@ -158,14 +147,13 @@ const retriesFollowPolicy = ofEachWork((work, { executionId, states, works }, { 
  * The stored outcome of an attempt matches its actual result. No attempt starts twice, or starts after the run's final
  * outcome was reported.
  */
-const outcomesMatchWork = ofEachWork((work, { works }, { excuses }) => {
+const outcomesMatchWork = ofEachWork((work, { works }) => {
   const { input, result, report, tookNodeMs = 0 } = work;
   if (works.some((other) => other !== work && other.input.attempt === input.attempt)) return 'was started twice';
   if (report === undefined) return undefined;
   const { outcome, state } = report;
   if (isTerminal(state) && works.some((other) => other.input.attempt > input.attempt))
     return 'ended the run but was followed by another attempt';
-  if (excuses(AFTER_RETURNING, failedAfterReturning(work))) return undefined;
   if (result?.ok === true || outcome === 'succeeded') {
     return result?.ok === true && state === 'SUCCEEDED'
       ? undefined
