@@ -76,6 +76,8 @@ export interface Ending {
 }
 
 export interface Modules {
+  /** Whether a module of a package other than Orrery has been loaded. */
+  readonly hasPackages: boolean;
   /** The files that have been loaded, in order. */
   readonly files: readonly string[];
   readonly commonJs: { readonly Module: object; readonly main: object | undefined; readonly mainFile: string };
@@ -148,6 +150,7 @@ export interface Process {
   local<T>(type: new (process: Process) => T): T;
   /** Returns the process's version of a built-in module. The name has no `node:` prefix. */
   builtin<T = Record<string, unknown>>(name: string): T;
+  hasLoaded(builtin: string): boolean;
   /** Returns the `require` function of a module at this path. */
   createRequire(file: string): NodeJS.Require;
   /**

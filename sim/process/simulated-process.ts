@@ -228,6 +228,10 @@ export class SimulatedProcess implements Process {
     return this.builtins.get(name) as T;
   }
 
+  hasLoaded(builtin: string): boolean {
+    return this.builtins.has(builtin);
+  }
+
   createRequire(file: string): NodeJS.Require {
     return this.modules.commonJs.createRequire(file);
   }

@@ -17,6 +17,7 @@ import type { Device, OperatingSystem, Process } from '../process.js';
 import { EarlyMail } from './early-mail.js';
 import { Inbox, type Origin } from './inbox.js';
 import { Outbox } from './outbox.js';
+import { OwnActors } from './own-actors.js';
 import { isKeepAlive, Peers } from './peers.js';
 import { hasSettledPromise, watchPromises } from './settled-promises.js';
 
@@ -62,6 +63,9 @@ export class Guests implements Embedding {
   readonly packages: Embedding['packages'];
   readonly inbox: Inbox;
   readonly peers: Peers;
+  readonly ownActors = new OwnActors(() => {
+    if (this.#isOwnTurn) this.#lendGlobals();
+  });
   readonly #early: EarlyMail;
   readonly #outbox: Outbox;
   #ports: NodePorts | undefined;
@@ -69,6 +73,10 @@ export class Guests implements Embedding {
   #running: Process | undefined;
   #listener: GuestListener | undefined;
   #roots: ReadonlySet<string> = new Set();
+  /** The roots that are `ownActors`. */
+  #ownRoots: ReadonlySet<string> = new Set();
+  /** Set from a turn of one of them until the next turn or the end of the event. */
+  #isOwnTurn = false;
   /** Set while the process's globals are installed for its actors. */
   #restoreGlobals: (() => void) | undefined;
   #actorInTurn = '';
@@ -101,6 +109,7 @@ export class Guests implements Embedding {
     const { host } = this.system;
     const actors = host.actors();
     this.#roots = new Set(specs.map(({ name }) => name));
+    this.#ownRoots = new Set(specs.filter((spec) => this.ownActors.has(spec)).map(({ name }) => name));
     this.#listener = listener;
     this.#running = process;
     this.system.device(GuestHistory).hasGuests = true;
@@ -213,6 +222,7 @@ export class Guests implements Embedding {
   }
 
   afterEvent(): void {
+    this.#isOwnTurn = false;
     this.#returnGlobals();
     if (this.#isHalting) dropGuests(this.system.host.actors());
     this.#isHalting = false;
@@ -221,9 +231,14 @@ export class Guests implements Embedding {
   /** A guest sees its process's globals, such as `process.env`. They stay installed until the process or the simulator runs. */
   #startTurn(actor: string): void {
     this.#actorInTurn = actor;
+    this.#isOwnTurn = this.#running !== undefined && this.#ownRoots.has(actor);
     if (this.#running === undefined || actor === PROCESS_ACTOR || !this.#isGuest(actor)) return this.#returnGlobals();
-    this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
+    if (!this.#isOwnTurn) this.#lendGlobals();
     watchPromises();
+  }
+
+  #lendGlobals(): void {
+    this.#restoreGlobals ??= this.#running?.lendGlobals((record) => this.#narrate(record));
   }
 
   /** Whether a message may be for a guest that has not started yet. */

@@ -142,6 +142,19 @@ test('clockJumped is called when the wall clock jumps', async () => {
   expect((await simulate(scenario, { seed: 1, plan })).lines).toEqual(['"jumped"']);
 });
 
+test("a state machine's functions get the globals of their process", async () => {
+  const program = `const commands = { region: () => process.env.REGION };
+    const init = () => ({ region: process.env.REGION });
+    const machine = stateMachine({ init, commands, queries: { look: ({ region }) => region + process.env.REGION } });
+    const clone = structuredClone;
+    const client = raftClient(await start([raftMember(machine, { members: ['n1'] })]), machine);
+    show([await client.region(), await client.look(), structuredClone === clone]);`;
+  const hostClone = structuredClone;
+  const { lines } = await run(program, ['n1'], { env: { REGION: 'eu' } });
+  expect(lines).toEqual(['["eu","eueu",true]']);
+  expect(structuredClone).toBe(hostClone);
+});
+
 test("an actor's message that exceeds the node's maxFrameBytes is dropped", async () => {
   const program = `const act = (context) => context.send('n2/probe', { type: 'work', kind: 'x'.repeat(10_000) });
     const event = ({ type, reason }) => show([type, reason]);

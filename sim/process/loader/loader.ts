@@ -36,6 +36,7 @@ export class ModuleLoader implements Modules {
   isMainPending = false;
   readonly files: string[] = [];
   readonly commonJs: CommonJs;
+  hasPackages = false;
   private readonly importables = new Map<string, Importable>();
   private readonly strictImports = new Map<string, Importable>();
   private readonly rules: Strictness;
@@ -202,7 +203,9 @@ export class ModuleLoader implements Modules {
     this.files.push(file);
     this.obstacles.loading.push(file);
     this.obstacles.codeByFile.set(file, code);
-    if (isPackage && !isOwnFile(file)) this.process.local(SharedObjects).expectAnyChange();
+    if (!isPackage || isOwnFile(file)) return;
+    this.hasPackages = true;
+    this.process.local(SharedObjects).expectAnyChange();
   }
 
   private leave(): void {

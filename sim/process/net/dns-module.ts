@@ -27,10 +27,12 @@ const SERVICES: Readonly<Record<number, string>> = { 22: 'ssh', 80: 'http', 443:
 
 /** Node's `net` calls `lookup` on the real module. */
 export function dnsReplacements(): readonly Replacement[] {
-  const lookup = (...args: unknown[]): unknown =>
-    currentProcess()
-      .builtin<{ lookup: Query }>('dns')
-      .lookup(...(args as [string]));
+  const lookup = (...args: unknown[]): unknown => {
+    const process = currentProcess();
+    // The program may have replaced the function in its module. Building that module is slow.
+    const owner = process.hasLoaded('dns') ? process.builtin<{ lookup: Query }>('dns') : process.local(Resolver);
+    return Reflect.apply(owner.lookup, owner, args);
+  };
   return [[hostModule('dns'), 'lookup', lookup]];
 }
 

@@ -25,7 +25,10 @@ const files = new Map<string, readonly string[]>();
 
 /** The lines of packages that made the current call, innermost first. Empty if the user's own code made it. */
 export function callingPackageLines(): readonly RanLine[] {
-  const frames = framesOf(runningProcess()?.local(StackTraces).current() ?? '').slice(0, LINES_MAX);
+  const process = runningProcess();
+  // Reading the stack is slow.
+  if (process?.modules.hasPackages !== true) return [];
+  const frames = framesOf(process.local(StackTraces).current()).slice(0, LINES_MAX);
   const firstOwn = frames.findIndex(({ file }) => !IN_PACKAGE.test(file));
   return frames.slice(0, firstOwn < 0 ? LINES_MAX : firstOwn).map(lineOf);
 }
