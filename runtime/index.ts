@@ -10,6 +10,7 @@ export {
   type Actor,
   type ActorDefinition,
   type ActorSpec,
+  type DeployedHost,
   type AnyActorDefinition,
   type Durable,
   type Handlers,

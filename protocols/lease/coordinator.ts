@@ -53,6 +53,8 @@ export const leaseCoordinator: Coordinator = Object.freeze({
   storeActors(_node: NodeId, { stores }: CoordinatorCluster, options: Plain) {
     assert(stores.length <= 1, 'several store nodes need replicatedLeaseCoordinator of orrery/lease-replicated');
     const { store = null } = leaseOptions(options);
-    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params: store, deployedParams: { isDeployed: true } }];
+    return [
+      { name: LEASE_STORE_ACTOR, definition: leaseStore, params: store, deployedParams: () => ({ isDeployed: true }) },
+    ];
   },
 });

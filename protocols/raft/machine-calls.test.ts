@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemberUnderTest } from './member.fixture.js';
+import { beginSession, proposalIn, takeNumber } from './sessions/client-session.js';
 import { stateMachine } from './state-machine/state-machine.js';
 
 /** The leader of a group of one. `propose` and `read` return the reply. */
@@ -14,6 +15,7 @@ function leaderOf(machine, options = {}) {
     return member.answerTo(questions);
   };
   return Object.assign(member, {
+    request: ask,
     propose: (command, requestId = `r${questions}`) => ask({ type: 'propose', requestId, command }),
     read: (query = null) => ask({ type: 'read', query }),
   });
@@ -39,13 +41,29 @@ describe("a user's state machine does not stop its member", () => {
     expect(leaderOf({ apply: () => undefined }).propose(1)).toMatchObject({ type: 'proposed', result: null });
   });
 
-  it('with a result or notice that cannot be sent', () => {
-    const member = leaderOf({ apply: () => ({ result: new Date(0), notice: [NaN] }) });
-    expect(member.propose(1)).toMatchObject({ type: 'proposed', result: null });
-    expect(member.driven.warnings).toEqual([
-      expect.stringContaining('result: an instance of Date'),
-      expect.stringContaining('notice[0]: number is not finite'),
-    ]);
+  it('with a result that cannot be sent, which the caller learns in every retry', () => {
+    const member = leaderOf({ apply: () => ({ result: new Date(0) }) }, { compactAfterEntries: 2, keepEntries: 0 });
+    const detail = expect.stringMatching(/the command was applied.*result: an instance of Date/);
+    const failure = { type: 'propose-failed', error: 'unknown', reason: 'result-unsendable', detail };
+    const session = beginSession(member.request({ type: 'register-session', requestId: 's' }).result);
+    const proposals = [{ type: 'propose', requestId: 'id', command: 1 }, proposalIn(session, takeNumber(session), 2)];
+    expect(proposals.map(member.request)).toMatchObject([failure, failure]);
+    for (let n = 0; n < 4; n++) member.propose(n);
+    const restarted = member.crashed();
+    for (const [index, proposal] of proposals.entries()) restarted.ask(index + 1, proposal);
+    restarted.sync();
+    expect([restarted.answerTo(1), restarted.answerTo(2)]).toMatchObject([failure, failure]);
+  });
+
+  it('with a notice that cannot be sent, which subscribers learn as they do of a snapshot', () => {
+    const member = leaderOf({ apply: (_state, n) => ({ result: n, notice: n || NaN }), summary: () => 'all' });
+    member.driven.tell('n1/raft', { type: 'subscribe' }, { from: 'n1.local/client' });
+    const before = member.driven.sent.length;
+    for (const n of [1, 0]) member.ask(100 + n, { type: 'propose', requestId: `n${n}`, command: n });
+    member.propose(2);
+    const sent = member.driven.sent.slice(before).filter(({ to }) => to === 'n1.local/client');
+    expect(sent.flatMap(({ message }) => message.notices ?? message.summary)).toEqual([1, 'all', 2]);
+    expect(member.driven.warnings).toEqual([expect.stringContaining('notice: number is not finite')]);
   });
 
   it.each([
@@ -57,19 +75,25 @@ describe("a user's state machine does not stop its member", () => {
     expect(member.propose(1).type).toBe('proposed');
   });
 
-  it('with a pack or summary that throws', () => {
-    const member = leaderOf({ pack: (_state, command) => (command === 'bad' ? fail() : undefined), summary: fail });
+  it('with a pack that throws', () => {
+    const member = leaderOf({ pack: (_state, command) => (command === 'bad' ? fail() : undefined) });
     expect(member.propose('bad')).toMatchObject({ type: 'propose-failed', error: 'invalid' });
     expect(member.propose('good').type).toBe('proposed');
-    member.driven.tell('n1/raft', { type: 'subscribe' }, { from: 'n1.local/client' });
-    expect(member.driven.sent.at(-1).message).toEqual({ type: 'raft-restored', index: 2, summary: null });
   });
 
   it('with a result that release 0.4.0 put into a snapshot', () => {
     const member = leaderOf({});
     member.state.replica.requests.set('old', { index: 1, result: undefined });
     expect(member.propose(1, 'old')).toMatchObject({ type: 'proposed', result: null });
+    member.state.replica.requests.set('older', { index: 1, result: NaN });
+    expect(member.propose(1, 'older')).toMatchObject({ type: 'propose-failed', reason: 'result-unsendable' });
   });
+});
+
+it('a member halts if it cannot give a subscriber the summary', () => {
+  const { driven } = leaderOf({ summary: fail });
+  driven.tell('n1/raft', { type: 'subscribe' }, { from: 'n1.local/client' });
+  expect([driven.node.status, driven.errors]).toEqual(['halted', [expect.stringContaining('summary() threw')]]);
 });
 
 it('pack shares neither its argument nor its result with the log', () => {

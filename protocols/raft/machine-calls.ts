@@ -40,8 +40,11 @@ export function isOwnMachine(machine: AnyStateMachine): boolean {
 export const OBSERVED = Symbol('observations of a command');
 export type ObservedApplied = Applied & { readonly [OBSERVED]?: readonly Observation[] | undefined };
 
+/** What a command has returned. A result that cannot be sent is replaced by null, and `unsendable` says why. */
+export type CommandEffect = ObservedApplied & { readonly unsendable?: string; readonly isNoticeLost?: boolean };
+
 /** Applies a committed command. An exception stops the member, because the state may be half changed. */
-export function applyCommand(turn: MachineTurn, command: Plain, index: number): ObservedApplied {
+export function applyCommand(turn: MachineTurn, command: Plain, index: number): CommandEffect {
   const { state, machine } = turn;
   const original = state.originals.get(index);
   if (isOwnMachine(machine)) return machine.apply(state.replica.machine, command, index, original);
@@ -51,13 +54,18 @@ export function applyCommand(turn: MachineTurn, command: Plain, index: number): 
     index,
     copyPlain(original),
   );
-  const own = { result: plainOrNull(turn, applied?.result, 'result'), [OBSERVED]: applied?.[OBSERVED] };
-  return applied?.notice === undefined ? own : { ...own, notice: plainOrNull(turn, applied.notice, 'notice') };
+  const result = sendable(turn, applied?.result, 'result');
+  const own = result.ok
+    ? { result: result.value, [OBSERVED]: applied?.[OBSERVED] }
+    : { result: null, unsendable: result.reason };
+  if (applied?.notice === undefined) return own;
+  const notice = sendable(turn, applied.notice, 'notice');
+  return notice.ok ? { ...own, notice: notice.value } : { ...own, isNoticeLost: true };
 }
 
 /** Returns a result from a snapshot. A stored snapshot can hold results that were never validated. */
-export function storedResult(turn: MachineTurn, result: Plain): Plain {
-  return isOwnMachine(turn.machine) || isPlain(result) ? result : plainOrNull(turn, result, 'result');
+export function storedResult(turn: MachineTurn, result: Plain): Converted {
+  return isOwnMachine(turn.machine) || isPlain(result) ? { ok: true, value: result } : sendable(turn, result, 'result');
 }
 
 export function runQuery({ state, machine }: MachineTurn, query: Plain): Converted {
@@ -77,12 +85,12 @@ export function packCommand({ state, machine }: MachineTurn, command: Plain): Co
   return packed === undefined ? undefined : converted;
 }
 
-export function summaryOf({ context, state, machine }: MachineTurn): Plain {
+/** Throws if the machine fails, because a subscriber could not tell any other value from the summary. */
+export function summaryOf({ state, machine }: MachineTurn): Plain {
   if (isOwnMachine(machine)) return machine.summary?.(state.replica.machine) ?? null;
   const summary = attempt('summary', () => machine.summary?.(state.replica.machine));
   if (summary.ok) return summary.value;
-  warnOfBug(context, 'summary', `subscribers get null as the summary: ${summary.reason}`);
-  return null;
+  throw new TypeError(summary.reason);
 }
 
 /** Returns the state as plain data. Throws if a part of it would not come back as it is. */
@@ -111,16 +119,11 @@ function storable<T>(value: T, path: string): T {
   return value;
 }
 
-/** The command has taken effect, so a value that cannot be sent must not fail the request or stop the member. */
-function plainOrNull({ context }: MachineTurn, value: unknown, name: 'result' | 'notice'): Plain {
+/** The command has taken effect on every member, so a value that cannot be sent must not stop them. */
+function sendable({ context }: MachineTurn, value: unknown, name: 'result' | 'notice'): Converted {
   const converted = toPlain(value, name);
-  if (converted.ok) return converted.value;
-  warnOfBug(
-    context,
-    name,
-    `apply() returned a ${name} that cannot be sent, so null is sent instead: ${converted.reason}`,
-  );
-  return null;
+  if (!converted.ok) warnOfBug(context, name, `apply() returned a ${name} that cannot be sent: ${converted.reason}`);
+  return converted;
 }
 
 /** Calls a method that does not change the state, so its failure need not stop the member. */

@@ -39,7 +39,7 @@ export interface StateMachine<State> {
   readonly inParts?: ImageInParts<State>;
   /**
    * Returns a summary of the state. Subscribers receive it after a snapshot is restored, because they get no
-   * notifications (`notice`) for the entries in the snapshot. Default: null.
+   * notifications (`notice`) for the entries in the snapshot. If it throws, the member halts. Default: null.
    */
   summary?(state: State): Plain;
   /**

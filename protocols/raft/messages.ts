@@ -92,6 +92,9 @@ const peerMessages = {
   introduce: { disk: t.string },
   /** The reply to `introduce`: the disk id that the sender has durably recorded for the receiver. */
   introduced: { disk: t.string },
+  /** From a sole founder with an empty disk. A member of its group that has seen a term replies `group-exists`. */
+  'orrery-probe': {},
+  'group-exists': {},
   /** Asks the sender of `introduce` for its `members`. */
   'get-founders': {},
   founders: { members: t.array(t.string), disk: t.string },
@@ -165,6 +168,7 @@ const answers = {
    * - `session-expired`: the session has ended. With `invalid`, no attempt of this proposal took effect or will; with
    *   `unknown`, one may have.
    * - `answer-dropped`: the client has acknowledged this proposal's result, so it is no longer stored.
+   * - `result-unsendable`: the command was applied, but its result is not plain data. A retry fails in the same way.
    * - `over-quota`: the uncommitted or forwarded bytes exceed `maxUncommittedBytes`.
    * - `learner-lags`: the learner to promote is behind, is unreachable, or has an unrecognised disk.
    * - `disk-unknown`: the other members do not recognise this member's disk, and may never do so. Try another member.
@@ -172,7 +176,9 @@ const answers = {
   'propose-failed': {
     requestId: t.string,
     error: t.oneOf('unavailable', 'unknown', 'invalid'),
-    reason: t.optional(t.oneOf('session-expired', 'answer-dropped', 'over-quota', 'learner-lags', 'disk-unknown')),
+    reason: t.optional(
+      t.oneOf('session-expired', 'answer-dropped', 'result-unsendable', 'over-quota', 'learner-lags', 'disk-unknown'),
+    ),
     detail: t.string,
   },
   /** The result reflects the log up to `index`, which includes everything acknowledged before the read was sent. */
@@ -196,6 +202,7 @@ const timers = {
   'votes-due': {},
   'heartbeat-due': {},
   'introductions-due': {},
+  'listening-due': {},
   'snapshot-due': {},
   'apply-due': {},
 };
@@ -214,7 +221,8 @@ export const raftAnswerFields = Object.freeze({
    */
   'raft-applied': { index: t.int, notices: t.array(t.plain), isFull: t.optional(t.bool) },
   /**
-   * The state machine was restored to `index` from a snapshot. `summary` is the result of `machine.summary`, or null.
+   * The state machine was restored to `index` from a snapshot, or the notice of that entry is not plain data.
+   * `summary` is the result of `machine.summary`, or null.
    */
   'raft-restored': { index: t.int, summary: t.plain },
   /**

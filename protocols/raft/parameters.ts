@@ -1,3 +1,4 @@
+import type { DeployedHost } from '../../runtime/actor/actor.js';
 import { isNodeId, type NodeId } from '../../runtime/actor/address.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
@@ -152,7 +153,37 @@ export function isDeployed(parameters: RaftParameters): boolean {
   return parameters['isDeployed'] === true;
 }
 
-const NAMES = Object.freeze(['members', ...Object.keys(RAFT_DEFAULTS), 'sleepsWhenIdle', 'witnesses', 'isDeployed']);
+/** See `identity/first-start.ts`. */
+type FirstStart = { readonly peers: readonly NodeId[]; readonly listenMs: number };
+
+export function firstStartOf(parameters: RaftParameters): FirstStart | undefined {
+  return parameters['firstStart'] as FirstStart | undefined;
+}
+
+/** The time for a connection and its first message. */
+const CONNECT_MS = 500;
+/** Leaves a client's first call enough of its timeout. */
+const REDIAL_MAX_MS = 5000;
+
+/** Returns the parameter `firstStart` for a sole founder without witnesses that another node could reach. */
+export function firstStartFor(parameters: RaftParameters, host: DeployedHost): { firstStart?: FirstStart } {
+  const { members, electionTimeoutMs } = parameters;
+  const { node, peers, hasFixedPort, redialMs } = host;
+  const isAlone = members.length === 1 && members[0] === node && witnessesOf(parameters).length === 0;
+  if (!isAlone || (peers.length === 0 && !hasFixedPort)) return {};
+  // A follower is silent until its election timeout.
+  const listenMs = Math.max(Math.min(redialMs, REDIAL_MAX_MS), electionTimeoutMs.max) + CONNECT_MS;
+  return { firstStart: { peers, listenMs } };
+}
+
+const NAMES = Object.freeze([
+  'members',
+  ...Object.keys(RAFT_DEFAULTS),
+  'sleepsWhenIdle',
+  'witnesses',
+  'isDeployed',
+  'firstStart',
+]);
 
 export const MEMBERS_MAX = 15;
 

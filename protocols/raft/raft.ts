@@ -18,13 +18,14 @@ import {
   onYouAccepted,
   onYouLed,
 } from './identity/identity.js';
+import { onGroupExists, onListeningDue, onProbe, startListening } from './identity/first-start.js';
 import { onWatermarks, reportWatermarks } from './identity/watermarks.js';
 import { advanceDurableIndex } from './log/durability.js';
 import type { AnyStateMachine } from './machine.js';
 import { checkMachine, summaryOf } from './machine-calls.js';
 import { raftMessages, type RaftAnswer, type RaftMessage } from './messages.js';
 import { narrateDurable, narrateReceipt, narrateStart, narrateTurn } from './narration/narration.js';
-import { raftParameters, type RaftParameters } from './parameters.js';
+import { firstStartFor, raftParameters, type RaftParameters } from './parameters.js';
 import { onForwardAnswered, onForwardTimedOut, onPropose, onRegisterSession } from './proposals.js';
 import { honourLeaseAfterRestart } from './reads/lease.js';
 import { answerAppliedReads, onRead, onReadIndex, onReadIndexConfirmed } from './reads/reads.js';
@@ -88,6 +89,9 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),
       watermarks: (context, state, message) => onWatermarks(turnOf(context, state), message),
       'introductions-due': (context, state) => onIntroductionsDue(turnOf(context, state)),
+      'orrery-probe': (context, state) => onProbe(turnOf(context, state)),
+      'group-exists': (context, state) => onGroupExists(turnOf(context, state)),
+      'listening-due': (context, state) => onListeningDue(turnOf(context, state)),
       'snapshot-due'(context, state) {
         const turn = turnOf(context, state);
         onSnapshotDue(turn);
@@ -136,6 +140,7 @@ function start(turn: RaftTurn, given: RaftParameters): void {
   honourLeaseAfterRestart(turn);
   recordFounders(turn, given);
   introduce(turn);
+  startListening(turn);
   reportWatermarks(turn);
   postponeElection(turn);
   armElectionTimer(turn);
@@ -182,12 +187,13 @@ export function raftMember(
   name: string = RAFT_ACTOR,
 ): ActorSpec {
   const extension = extensionOf(machine);
+  const params = raftParameters({ ...extension?.defaults, ...parameters });
   return {
     name,
     definition: raft(machine),
-    params: raftParameters({ ...extension?.defaults, ...parameters }),
-    // A `stateMachine` starts these precautions with its own switch to cluster version 15.
-    ...(extension === undefined && { deployedParams: { isDeployed: true } }),
+    params,
+    // A `stateMachine` starts the precautions of `isDeployed` with its own switch to cluster version 15.
+    deployedParams: (host) => ({ isDeployed: extension === undefined, ...firstStartFor(params, host) }),
     supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
   };
 }

@@ -1,7 +1,6 @@
-import { leaderTimeoutMs } from './election/election-timer.js';
 import type { NodeId } from '../../runtime/actor/address.js';
 import { isVoter, membersOf } from './configuration/configuration.js';
-import { HEARTBEAT_TIMER } from './election/election-timer.js';
+import { HEARTBEAT_TIMER, leaderTimeoutMs } from './election/election-timer.js';
 import { summaryOf } from './machine-calls.js';
 import { sleepsWhenIdle } from './parameters.js';
 import type { RaftState, RaftTurn } from './state.js';

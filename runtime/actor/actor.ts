@@ -1,4 +1,4 @@
-import type { Address, AnyAddress } from './address.js';
+import type { Address, AnyAddress, NodeId } from './address.js';
 import type { Context } from './context.js';
 import type { Message, Plain, PlainOf } from '../schema/data.js';
 import type { WorkResult } from '../ports.js';
@@ -191,10 +191,10 @@ export interface ActorSpec {
    */
   readonly params: Plain | object;
   /**
-   * Fields that are added to `params` under `startNode`, also in a simulated process. A protocol uses it for precautions that only a node
+   * Returns fields that are added to `params` under `startNode`, also in a simulated process. A protocol uses it for precautions that only a node
    * with a data directory needs, because an operator can replace that directory.
    */
-  readonly deployedParams?: object;
+  readonly deployedParams?: (host: DeployedHost) => object;
   /**
    * How failures of this actor are handled. By default it is restarted up to 5 times within 10 seconds, and then the
    * node halts.
@@ -202,11 +202,15 @@ export interface ActorSpec {
   readonly supervision?: Supervision;
 }
 
-/** Returns the spec as `startNode` runs it. */
-export function deployedSpec({ deployedParams, ...spec }: ActorSpec): ActorSpec {
-  return deployedParams === undefined
-    ? spec
-    : { ...spec, params: { ...(spec.params as object | null), ...deployedParams } };
+/** The node on which `startNode` runs an actor. */
+export interface DeployedHost {
+  readonly node: NodeId;
+  /** The other nodes in `peers`. */
+  readonly peers: readonly NodeId[];
+  /** Whether the node listens on the same port in every start, so that a node outside `peers` may know its address. */
+  readonly hasFixedPort: boolean;
+  /** The longest pause between two attempts to connect to a peer. */
+  readonly redialMs: number;
 }
 
 /**

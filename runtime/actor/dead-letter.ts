@@ -42,6 +42,8 @@ const MISTAKES: ReadonlySet<DeadLetterReason> = new Set(['no-such-actor', 'mailb
  * some of its declared types. But if the actor also has a handler for an undeclared type, that handler's name is
  * probably misspelt. `detail` then names the handler.
  */
-export function isMistake({ reason, detail }: Pick<DeadLetter, 'reason' | 'detail'>): boolean {
+export function isMistake({ reason, detail }: Pick<DeadLetter, 'reason' | 'detail'>, type: string): boolean {
+  // This message asks whether the actor exists.
+  if (type === 'orrery-probe') return false;
   return MISTAKES.has(reason) || (reason === 'unhandled' && detail !== '');
 }

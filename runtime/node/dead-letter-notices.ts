@@ -31,7 +31,8 @@ export class DeadLetterNotices {
   note({ reason, from, to, message, detail }: DeadLetter): void {
     const type = String((message as { readonly type?: unknown } | null)?.type);
     const kind = `${reason} ${to} ${type}`;
-    if (!isMistake({ reason, detail }) || this.#reported.has(kind) || this.#reported.size >= KINDS_REPORTED_MAX) return;
+    if (!isMistake({ reason, detail }, type) || this.#reported.has(kind) || this.#reported.size >= KINDS_REPORTED_MAX)
+      return;
     this.#reported.add(kind);
     this.report({ type: 'dead-letter', reason, from, to, message: type, detail });
   }

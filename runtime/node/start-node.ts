@@ -1,7 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
-import { deployedSpec } from '../actor/actor.js';
 import type { ActorNode } from '../actor/actor-node.js';
 import type { NodeId } from '../actor/address.js';
 import type { DeadLetterReason } from '../actor/dead-letter.js';
@@ -29,7 +28,7 @@ import {
   type ClientMessage,
   type LocalClient,
 } from './local-clients.js';
-import type { NodeEvent, NodeOptions, StartOptions } from './node-options.js';
+import { deployedActors, type NodeEvent, type NodeOptions, type StartOptions } from './node-options.js';
 import { PendingAsks } from './pending-asks.js';
 import { seededStreams } from './randomness.js';
 import { performance, queueMicrotask, setTimeout, waitUntil } from './real-time.js';
@@ -39,7 +38,7 @@ import { STOP_GRACE_MS, type RunningNode } from './running-node.js';
 import { NodeSetupError } from './setup-error.js';
 import { FIRST_VERSION, StoredVersion } from './stored-version.js';
 import { SystemTimers } from './timers.js';
-import type { TransportCounters } from './transport/events.js';
+import type { TransportCounters, TransportEvent } from './transport/events.js';
 import type { Identity } from './transport/handshake.js';
 import type { PeerTable, WithPeerTable } from './transport/peer-table.js';
 import type { TlsOptions } from './transport/security.js';
@@ -223,7 +222,7 @@ class NodeHost implements RunningNode, WithPeerTable {
     const watched = leakSearch.getStore()?.();
     const deployment: Deployment = {
       node: options.node,
-      actors: options.actors.map(deployedSpec),
+      actors: deployedActors(options),
       ports,
       isolation: options.isolation ?? 'copy',
       stepsBefore: this.#journal.tail.step,
@@ -404,8 +403,17 @@ class NodeHost implements RunningNode, WithPeerTable {
       ...(limits === undefined ? {} : { limits }),
       random,
       received: (envelope) => void (this.#asks.take(envelope) || this.#entrance.receive(envelope)),
-      event: (event) => this.#report(event),
+      event: (event) => this.#transportEvent(event),
     });
+  }
+
+  /** An actor that looks for an earlier life of this node cannot ask a peer that refuses the node because of that life. */
+  #transportEvent(event: TransportEvent): void {
+    this.#report(event);
+    if (event.type === 'refused-by-peer' && event.code === 'stale-incarnation' && this.peerTable.hearsStrangers)
+      this.#halt(
+        `${this.node} has lost data: its disk was empty, but ${event.peer} knows an earlier incarnation; put back its data directory, or give it a new id`,
+      );
   }
 
   #identity(): Identity {

@@ -13,3 +13,9 @@ export type AddressesObservation = {
   readonly type: 'orrery-peer-addresses';
   readonly addresses: readonly LearnedAddress[];
 };
+
+/**
+ * While `isHeard`, the node accepts authenticated nodes of its cluster that are not its peers. It delivers only their
+ * messages from the actor at the same path to this actor, and sends them nothing.
+ */
+export type StrangersObservation = { readonly type: 'orrery-strangers'; readonly isHeard: boolean };

@@ -1,3 +1,4 @@
+import { onGroupExists } from '../identity/first-start.js';
 import { saveHardState } from '../log/durability.js';
 import { isUpToDate } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
@@ -15,7 +16,7 @@ export function onRequestVote(turn: RaftTurn, message: RaftMessageOf<'request-vo
   const { context, state } = turn;
   const candidate = sendingMember(context, state);
   if (candidate === '') return;
-  if (!state.identity.isKnown) return;
+  if (!state.identity.isKnown) return onGroupExists(turn);
   if (!message.transfer && hasRecentLeader(turn)) return;
   observeTerm(turn, message.term);
   const granted = mayVoteFor(state, candidate, message);
@@ -68,7 +69,8 @@ export function onVote(turn: RaftTurn, message: RaftMessageOf<'vote'>): void {
 export function onRequestPreVote(turn: RaftTurn, message: RaftMessageOf<'request-pre-vote'>): void {
   const { context, state } = turn;
   const candidate = sendingMember(context, state);
-  if (candidate === '' || !state.identity.isKnown) return;
+  if (candidate === '') return;
+  if (!state.identity.isKnown) return onGroupExists(turn);
   const { term, lastIndex, lastTerm } = message;
   const granted = term > state.term && !hasRecentLeader(turn) && isUpToDate(state.log, lastIndex, lastTerm);
   const answer = { type: 'pre-vote', term: granted ? term : state.term, granted } as const;

@@ -16,6 +16,8 @@ export interface Identity {
   readonly knownBy: Set<NodeId>;
   /** The first disk id announced by each peer. A recorded id never changes. */
   readonly acquaintances: Map<NodeId, string>;
+  /** How long this member, as a sole founder on an empty disk, has listened for an existing group. */
+  listenedMs: number;
   /** This member cannot have led a later term, unless it has lost data. */
   ledTermMax: number;
   /** The leader that this member last followed. */
@@ -53,6 +55,7 @@ export function newIdentity(): Identity {
     isDisowned: false,
     knownBy: new Set(),
     acquaintances: new Map(),
+    listenedMs: 0,
     ledTermMax: 0,
     lastLeader: undefined,
     loss: undefined,

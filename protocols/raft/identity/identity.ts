@@ -6,7 +6,7 @@ import { recordPendingWrite } from '../log/durability.js';
 import { lastIndex, termAt } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
-import { witnessesOf } from '../parameters.js';
+import { firstStartOf, witnessesOf } from '../parameters.js';
 import type { Progress } from '../replication/progress.js';
 import { originOf, type Identity } from './identity-state.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
@@ -58,13 +58,15 @@ export function introduce(turn: RaftTurn): void {
   const { identity } = state;
   const isNew = identity.disk === '';
   // The witnesses may have been removed from the parameters since the last start.
-  const needsNobody = !identity.isKnown && introducesTo(state).length === 0 && (isNew || state.term === 0);
+  const needsNobody =
+    !identity.isKnown && !isListening(state) && introducesTo(state).length === 0 && (isNew || state.term === 0);
   if (isNew) identity.disk = newId(context, 'disk');
   if (needsNobody) identity.isKnown = true;
   if (isNew || needsNobody) saveIdentity(turn);
   // Report the recorded disk ids again, in case the member crashed after writing one but before emitting its
   // observation.
   for (const [member, disk] of identity.acquaintances) observeRaft(context, { type: 'raft-disk-noted', member, disk });
+  if (isListening(state)) return;
   if (!identity.isKnown) askForRecognition(turn);
   // Without a term, nothing else shows that this founder no longer waits for its witnesses.
   else if (state.term === 0 && witnessesOf(state.parameters).length > 0)
@@ -83,7 +85,12 @@ function introducesTo(state: RaftState): readonly NodeId[] {
   return voters.filter((node) => node !== self);
 }
 
-function isSoleFounder({ parameters: { members } }: RaftState, node: NodeId): boolean {
+/** Whether this member is a sole founder that does not know yet if its group exists. See `first-start.ts`. */
+export function isListening({ identity, parameters }: RaftState): boolean {
+  return !identity.isKnown && !identity.isDisowned && firstStartOf(parameters) !== undefined;
+}
+
+export function isSoleFounder({ parameters: { members } }: RaftState, node: NodeId): boolean {
   return members.length === 1 && members[0] === node;
 }
 
@@ -219,13 +226,19 @@ export function onIntroduced(turn: RaftTurn, { disk }: RaftMessageOf<'introduced
  * one that is down may be the only one that has kept its disk.
  */
 function noteMajority(turn: RaftTurn): void {
-  const { context, state } = turn;
+  const { state } = turn;
   const { identity } = state;
   if (identity.isKnown || identity.isDisowned) return;
   const others = introducesTo(state);
   const known = others.filter((other) => identity.knownBy.has(other)).length;
   if (2 * known <= others.length) return;
   if (state.parameters.members.includes(state.self) && known < others.length) return;
+  trustDisk(turn);
+}
+
+export function trustDisk(turn: RaftTurn): void {
+  const { context } = turn;
+  const { identity } = turn.state;
   identity.isKnown = true;
   context.cancelTimer(INTRODUCTIONS_TIMER);
   saveIdentity(turn);
@@ -320,9 +333,12 @@ export function onYouLed(turn: RaftTurn, { term }: RaftMessageOf<'you-led'>): vo
 }
 
 export function recordLoss(turn: RaftTurn, loss: string): void {
-  const { context, state } = turn;
-  const { identity } = state;
-  if (sendingMember(context, state) === '' || !identity.isKnown) return;
+  if (sendingMember(turn.context, turn.state) !== '' && turn.state.identity.isKnown) storeLoss(turn, loss);
+}
+
+export function storeLoss(turn: RaftTurn, loss: string): void {
+  const { context } = turn;
+  const { identity } = turn.state;
   // The member must not vote while it waits for the write.
   Object.assign(identity, { isKnown: false, isDisowned: true });
   context.storage.put(LOST_DATA_CELL, loss);
@@ -333,7 +349,7 @@ export function recordLoss(turn: RaftTurn, loss: string): void {
 /** Throws if a loss of data has been recorded by the write `durableLsn`, or in an earlier incarnation. */
 export function haltAfterLoss({ state: { identity, self } }: RaftTurn, durableLsn = 0): void {
   if (identity.loss === undefined || identity.loss.lsn > durableLsn) return;
-  const cause = 'its data directory is a backup, or its disk does not honour syncs';
+  const cause = 'its data directory is a backup or was replaced, or its disk does not honour syncs';
   throw new Error(`${self} has lost data: ${identity.loss.text}. Probably ${cause}; ${remedyFor(self)}`);
 }
 

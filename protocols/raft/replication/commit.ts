@@ -6,7 +6,15 @@ import { observeBeforeDurable, warn } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { Digest } from '../log/digest.js';
 import { entryAt, lastIndex, prefixHashAt, requestBytesAt, termAt, type LogEntry } from '../log/log.js';
-import { applyCommand, showCommand, inputHashOf, OBSERVED, stepsOf, storedResult } from '../machine-calls.js';
+import {
+  applyCommand,
+  showCommand,
+  inputHashOf,
+  OBSERVED,
+  stepsOf,
+  storedResult,
+  summaryOf,
+} from '../machine-calls.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
 import { configurationIndex } from '../configuration/active.js';
@@ -168,7 +176,12 @@ export function answerOf(
   outcome: Applied | Refusal,
 ): RaftMessageOf<'proposed'> | RaftMessageOf<'propose-failed'> {
   if ('error' in outcome) return { type: 'propose-failed', requestId, ...outcome };
-  return { type: 'proposed', requestId, index: outcome.index, result: storedResult(turn, outcome.result) };
+  const { index, unsendable } = outcome;
+  const result =
+    unsendable === undefined ? storedResult(turn, outcome.result) : { ok: false as const, reason: unsendable };
+  if (result.ok) return { type: 'proposed', requestId, index, result: result.value };
+  const detail = `the command was applied at log index ${index}, but its result cannot be sent: ${result.reason}`;
+  return { type: 'propose-failed', requestId, error: 'unknown', reason: 'result-unsendable', detail };
 }
 
 /**
@@ -182,9 +195,9 @@ function applyEntry(turn: RaftTurn, entry: LogEntry, index: number, notices: Pla
   if (session?.kind === 'propose') return applyInSession(turn, entry, session, index, notices);
   const first = replica.requests.get(requestId);
   if (first !== undefined) return first;
-  const result = effectOf(turn, entry, index, notices);
+  const applied = effectOf(turn, entry, index, notices);
   const inputHash = inputHashOf(turn.machine, entry.command);
-  const outcome = inputHash === undefined ? { index, result } : { index, result, inputHash };
+  const outcome = inputHash === undefined ? applied : Object.assign(applied, { inputHash });
   remember(replica, requestId, outcome);
   const digest = new Digest(replica.stateHash);
   digest.text(requestId);
@@ -214,7 +227,7 @@ function applyInSession(
   digest.text(entry.requestId);
   digest.integer(replica.sessions.open.size);
   if ('session' in admitted) {
-    const outcome = { index, result: effectOf(turn, entry, index, notices) };
+    const outcome = effectOf(turn, entry, index, notices);
     recordSessionResult(admitted.session, proposal.number, outcome);
     digest.plain(outcome.result);
     replica.stateHash = digest.value();
@@ -226,18 +239,34 @@ function applyInSession(
   return 'first' in admitted ? admitted.first : admitted.refusal;
 }
 
-function effectOf(turn: RaftTurn, entry: LogEntry, index: number, notices: Plain[]): Plain {
+function effectOf(turn: RaftTurn, entry: LogEntry, index: number, notices: Plain[]): Applied {
   const { replica } = turn.state;
-  if (entry.configuration !== undefined) return entry.configuration;
+  if (entry.configuration !== undefined) return { index, result: entry.configuration };
   if (entry.session?.kind === 'register') {
     registerSession(replica.sessions, index, entry.session.idleEntries);
-    return index;
+    return { index, result: index };
   }
-  const { result, notice, [OBSERVED]: observations } = applyCommand(turn, entry.command, index);
+  const {
+    result,
+    unsendable,
+    notice,
+    isNoticeLost,
+    [OBSERVED]: observations,
+  } = applyCommand(turn, entry.command, index);
   if (observations !== undefined) observeCommand(turn, index, observations);
   showCommand(turn, entry, index, result);
   if (notice !== undefined) notices.push(notice);
-  return result;
+  else if (isNoticeLost === true) reportLostNotice(turn, index, notices.splice(0));
+  return unsendable === undefined ? { index, result } : { index, result, unsendable };
+}
+
+/** Subscribers learn of a missed notice as they do after a snapshot. `earlier` has the notices before it. */
+function reportLostNotice(turn: RaftTurn, index: number, earlier: readonly Plain[]): void {
+  const { context, state } = turn;
+  for (const subscriber of state.subscribers) {
+    if (earlier.length > 0) context.send(subscriber, { type: 'raft-applied', index: index - 1, notices: earlier });
+    context.send(subscriber, { type: 'raft-restored', index, summary: summaryOf(turn) });
+  }
 }
 
 /**

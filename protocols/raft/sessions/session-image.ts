@@ -13,8 +13,12 @@ type SessionImage = {
   readonly lastIndex: number;
   readonly acknowledged: number;
   readonly highest: number;
-  readonly answers: readonly (readonly [number: number, index: number, result: Plain])[];
+  readonly answers: readonly AnswerImage[];
 };
+
+type AnswerImage =
+  | readonly [number: number, index: number, result: Plain]
+  | readonly [number: number, index: number, result: Plain, unsendable: string];
 
 export function imageOfSessions({ open, ended }: SessionTable): SessionsImage {
   return { open: [...open].map(([id, session]) => imageOfSession(id, session)), ended: [...ended] };
@@ -24,7 +28,9 @@ function imageOfSession(id: number, { answers, ...session }: Session): SessionIm
   return {
     id,
     ...session,
-    answers: [...answers].map(([number, { index, result }]) => [number, index, result] as const),
+    answers: [...answers].map(([number, { index, result, unsendable }]) =>
+      unsendable === undefined ? [number, index, result] : [number, index, result, unsendable],
+    ),
   };
 }
 
@@ -36,5 +42,10 @@ export function sessionsOfImage({ open, ended }: SessionsImage): SessionTable {
 }
 
 function answersOfImage(answers: SessionImage['answers']): Session['answers'] {
-  return new Map(answers.map(([number, index, result]) => [number, { index, result }]));
+  return new Map(
+    answers.map(([number, index, result, unsendable]) => [
+      number,
+      unsendable === undefined ? { index, result } : { index, result, unsendable },
+    ]),
+  );
 }

@@ -23,6 +23,8 @@ export interface Applied {
   readonly result: Plain;
   /** Tells a retry from another command with the same request id. Sessions and Orrery's own machines have none. */
   readonly inputHash?: number;
+  /** Why the result cannot be sent. `result` is then null. */
+  readonly unsendable?: string;
 }
 
 /**

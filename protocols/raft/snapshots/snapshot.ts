@@ -5,6 +5,7 @@ import type { AnyStateMachine } from '../machine.js';
 import { imageOf, imagePartsOf, SnapshotPostponed } from '../machine-calls.js';
 import { Digest } from '../log/digest.js';
 import { imageOfSessions, sessionsOfImage, type SessionsImage } from '../sessions/session-image.js';
+import type { Applied } from '../sessions/sessions.js';
 import type { RaftTurn, Replica } from '../state.js';
 import { withoutParts } from './image-in-parts.js';
 import { splitImage } from './image-reading.js';
@@ -12,10 +13,21 @@ import type { Snapshot, SnapshotHead } from './types.js';
 import { warn } from '../../../runtime/actor/turn.js';
 import { observeRaft } from '../observations.js';
 
-/** Release 0.5.0 writes no `inputHash`, and ignores one. */
+/** Release 0.5.0 writes only the first three items, and ignores the others. */
 type RequestImage =
   | readonly [requestId: string, index: number, result: Plain]
-  | readonly [requestId: string, index: number, result: Plain, inputHash: number];
+  | readonly [requestId: string, index: number, result: Plain, inputHash: number]
+  | readonly [requestId: string, index: number, result: Plain, inputHash: number | null, unsendable: string];
+
+function imageOfRequest([requestId, { index, result, inputHash, unsendable }]: [string, Applied]): RequestImage {
+  if (unsendable !== undefined) return [requestId, index, result, inputHash ?? null, unsendable];
+  return inputHash === undefined ? [requestId, index, result] : [requestId, index, result, inputHash];
+}
+
+function requestOfImage([requestId, index, result, inputHash, unsendable]: RequestImage): [string, Applied] {
+  const applied = typeof inputHash === 'number' ? { index, result, inputHash } : { index, result };
+  return [requestId, unsendable === undefined ? applied : { ...applied, unsendable }];
+}
 
 /** Throws if the state cannot be stored. */
 export function makeSnapshot(
@@ -31,9 +43,7 @@ export function makeSnapshot(
 
 /** Returns the replicated state other than the state machine. It shares no mutable data with the replica. */
 export function imageWithoutMachine(replica: Replica): PlainObject {
-  const requests: RequestImage[] = [];
-  for (const [requestId, { index, result, inputHash }] of replica.requests)
-    requests.push(inputHash === undefined ? [requestId, index, result] : [requestId, index, result, inputHash]);
+  const requests = [...replica.requests].map(imageOfRequest);
   return { requests, sessions: imageOfSessions(replica.sessions), stateHash: replica.stateHash };
 }
 
@@ -68,12 +78,7 @@ export function replicaOf(
   return {
     machine:
       restoring && split ? restoring.restore(decoded.machine, split.parts) : ofImage.call(machine, decoded.machine),
-    requests: new Map(
-      decoded.requests.map(([requestId, index, result, inputHash]) => [
-        requestId,
-        inputHash === undefined ? { index, result } : { index, result, inputHash },
-      ]),
-    ),
+    requests: new Map(decoded.requests.map(requestOfImage)),
     // Set explicitly, so that installing this replica clears the member's old ring buffer.
     requestRing: undefined,
     sessions: sessionsOfImage(decoded.sessions),

@@ -28,7 +28,7 @@ export interface AcceptorRules {
    * a newer version, in which case the refusal is not reported as an event.
    */
   isNegotiating(said: Introduction): boolean;
-  received(envelope: Envelope): void;
+  received(envelope: Envelope, peer: NodeId): void;
   closed(connection: IncomingConnection): void;
 }
 
@@ -131,7 +131,7 @@ export class IncomingConnection {
     }
     this.setting.counters.received++;
     this.setting.counters.receivedBytes += body.length;
-    this.rules.received(envelope);
+    this.rules.received(envelope, peer);
   }
 
   #refusedByPeer(body: Uint8Array): void {

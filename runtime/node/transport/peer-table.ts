@@ -1,6 +1,7 @@
-import type { NodeId } from '../../actor/address.js';
+import { actorPathOf, type NodeId } from '../../actor/address.js';
+import type { Envelope } from '../../actor/envelope.js';
 import type { ObservedRecord } from '../../actor/observation.js';
-import type { AddressesObservation, LearnedAddress } from '../../observations/addresses.js';
+import type { AddressesObservation, LearnedAddress, StrangersObservation } from '../../observations/addresses.js';
 import { NodeSetupError } from '../setup-error.js';
 import { findInsecurity, type TlsOptions } from './security.js';
 
@@ -36,6 +37,8 @@ export function isSameEndpoint(one: Endpoint, other: Endpoint | undefined): bool
 export class PeerTable {
   #configured: ReadonlyMap<NodeId, Endpoint> = new Map();
   readonly #learnedByActor = new Map<string, readonly LearnedAddress[]>();
+  /** The paths of the actors that hear nodes outside this table. */
+  readonly #listeners = new Set<string>();
   #endpoints: ReadonlyMap<NodeId, readonly Endpoint[]> = new Map();
 
   constructor(
@@ -65,8 +68,21 @@ export class PeerTable {
     return this.#endpoints.has(peer) && !this.#configured.has(peer);
   }
 
-  /** Takes the addresses from an `AddressesObservation`. Returns false for any other observation. */
+  get hearsStrangers(): boolean {
+    return this.#listeners.size > 0;
+  }
+
+  /** Whether a message is delivered although its sender is not a peer. */
+  isHeard({ from, to }: Envelope): boolean {
+    return this.#listeners.has(actorPathOf(to)) && actorPathOf(from) === actorPathOf(to);
+  }
+
+  /** Follows an `AddressesObservation` or a `StrangersObservation`. Returns false for any other observation. */
   learn({ actor, observation }: ObservedRecord, report: (event: Warning) => void): boolean {
+    if (observation.type === ('orrery-strangers' satisfies StrangersObservation['type'])) {
+      this.#listeners[(observation as StrangersObservation).isHeard ? 'add' : 'delete'](actor);
+      return true;
+    }
     if (observation.type !== ('orrery-peer-addresses' satisfies AddressesObservation['type'])) return false;
     const usable = (observation as AddressesObservation).addresses.filter((address) => {
       const insecurity = this.findInsecurity(address);

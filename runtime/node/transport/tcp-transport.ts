@@ -104,14 +104,18 @@ export class TcpTransport implements Network, AcceptorRules {
       if (endpoints !== undefined && link.adopt(endpoints)) continue;
       link.close(0);
       this.#links.delete(peer);
-      if (endpoints === undefined) this.#admitted.get(peer)?.connection.end(0);
     }
+    for (const [peer, { connection }] of this.#admitted) if (!this.#accepts(peer)) connection.end(0);
     for (const [peer, endpoints] of wanted) {
       if (this.#links.has(peer)) continue;
       const link = new OutgoingLink(this.#setting, peer, endpoints);
       this.#links.set(peer, link);
       if (this.#server?.listening === true) link.dial();
     }
+  }
+
+  #accepts(node: NodeId): boolean {
+    return this.peerTable.endpoints.has(node) || this.peerTable.hearsStrangers;
   }
 
   get counters(): TransportCounters {
@@ -168,7 +172,11 @@ export class TcpTransport implements Network, AcceptorRules {
     const link = this.#links.get(peer);
     if (link !== undefined) return link.send(envelope);
     this.#counters.dropped['unknown-peer']++;
-    if (!this.#unknownPeers.has(peer) && this.#unknownPeers.size < UNKNOWN_PEERS_NAMED) {
+    if (
+      !this.peerTable.hearsStrangers &&
+      !this.#unknownPeers.has(peer) &&
+      this.#unknownPeers.size < UNKNOWN_PEERS_NAMED
+    ) {
       this.#unknownPeers.add(peer);
       this.#setting.event({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
     }
@@ -219,7 +227,7 @@ export class TcpTransport implements Network, AcceptorRules {
 
   admit(connection: IncomingConnection, said: Introduction): Refusal | undefined {
     const { node, incarnation } = said;
-    if (!this.#links.has(node)) {
+    if (!this.#accepts(node)) {
       return refusal(
         'unknown-peer',
         `${node} is not among the peers of ${this.options.identity.node}; add it under "peers", or call addMember(id, address) if it joins a stateMachine`,
@@ -234,7 +242,7 @@ export class TcpTransport implements Network, AcceptorRules {
     }
     this.#outdated.delete(node);
     const earlier = this.#admitted.get(node);
-    this.#newestIncarnation.set(node, incarnation);
+    if (this.#links.has(node)) this.#newestIncarnation.set(node, incarnation);
     this.#admitted.set(node, { connection, incarnation });
     earlier?.connection.end(0);
     return undefined;
@@ -255,8 +263,8 @@ export class TcpTransport implements Network, AcceptorRules {
     return !isStuck;
   }
 
-  received(envelope: Envelope): void {
-    if (!this.#isClosed) this.options.received(envelope);
+  received(envelope: Envelope, peer: NodeId): void {
+    if (!this.#isClosed && (this.#links.has(peer) || this.peerTable.isHeard(envelope))) this.options.received(envelope);
   }
 
   closed(connection: IncomingConnection): void {

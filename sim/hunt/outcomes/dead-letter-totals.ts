@@ -10,10 +10,10 @@ const KINDS_MAX = 64;
  * restart or a late reply are normal.
  */
 export function mistakenLetters(counts: readonly DeadLetterCount[] | undefined): readonly DeadLetterCount[] {
-  return (counts ?? []).filter(({ reason, from, detail }) => {
+  return (counts ?? []).filter(({ reason, from, detail, type }) => {
     if (reason === 'unknown-peer' || reason === 'too-large') return true;
     // An unhandled message from the workload is always a mistake in the scenario.
-    return (reason === 'unhandled' && from === WORKLOAD_ADDRESS) || isMistake({ reason, detail });
+    return (reason === 'unhandled' && from === WORKLOAD_ADDRESS) || isMistake({ reason, detail }, type);
   });
 }
 

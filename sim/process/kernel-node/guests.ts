@@ -211,7 +211,9 @@ export class Guests implements Embedding {
       return true;
     }
     const sender = nodeOf(envelope.from);
-    const isAdmitted = this.#running !== undefined && (this.peers.has(sender) || !host.nodes.includes(sender));
+    const isHeard =
+      this.peers.has(sender) || !host.nodes.includes(sender) || this.peers.table?.isHeard(envelope) === true;
+    const isAdmitted = this.#running !== undefined && isHeard;
     if (isAdmitted) this.peers.noteReceived(envelope);
     if (isAdmitted && isKept) this.peers.checkCluster(envelope);
     if (isKept) return true;
@@ -267,7 +269,7 @@ export class Guests implements Embedding {
     const { host } = this.system;
     if (peer === localEdgeOf(host.node)) return this.#passToProcess(envelope);
     if (!this.peers.has(peer) && host.nodes.includes(peer)) {
-      if (this.#strangers.has(peer)) return;
+      if (this.#strangers.has(peer) || this.peers.table?.hearsStrangers === true) return;
       this.#strangers.add(peer);
       return this.#report({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
     }

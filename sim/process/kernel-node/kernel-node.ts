@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import { resolve } from 'node:path';
-import { deployedSpec } from '../../../runtime/actor/actor.js';
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { DeadLetterReason } from '../../../runtime/actor/dead-letter.js';
@@ -13,7 +12,12 @@ import {
   type ClientMessage,
   type LocalClient,
 } from '../../../runtime/node/local-clients.js';
-import type { NodeEvent, NodeOptions, StartOptions } from '../../../runtime/node/node-options.js';
+import {
+  deployedActors,
+  type NodeEvent,
+  type NodeOptions,
+  type StartOptions,
+} from '../../../runtime/node/node-options.js';
 import { PendingAsks } from '../../../runtime/node/pending-asks.js';
 import { waitUntil } from '../../../runtime/node/real-time.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
@@ -122,7 +126,7 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.guests.peers.cluster = this.options.cluster;
     // Copies would hide a change to a value that has been sent, which `share` does not allow.
     if (this.options.isolation === 'share') this.#actors.isolation = 'freeze';
-    this.guests.start(this.process, this.options.actors.map(deployedSpec), this.#listener());
+    this.guests.start(this.process, deployedActors(this.options), this.#listener());
     await this.#afterIo('the node has started');
     if (this.#haltedBecause !== undefined)
       throw new NodeSetupError(`data directory ${this.options.dataDirectory}: ${this.#haltedBecause}`);
