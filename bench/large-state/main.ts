@@ -130,13 +130,16 @@ interface Round {
   readonly elections: number;
 }
 
-/** Each build runs the same number of commands, so it owes the same snapshots. A warm-up would hide the first of them. */
+/**
+ * Each build runs about the same number of commands, so it owes the same snapshots. A warm-up would hide the first of
+ * them, and a round that ended during a background snapshot would hide the rest of that one.
+ */
 async function runRound(group: Group): Promise<Round> {
   const [first] = await group.order({ kind: 'load', entries }, 1);
   const startMs = performance.now();
   let reports: Report[] = [];
   let [count, cpuUs] = [0, 0];
-  while (count < flags.commands) {
+  while (count < flags.commands || reports.some(({ isTaking }) => isTaking)) {
     reports = await group.order({ kind: 'visit', entries, forMs: STEP_MS, padding: 0 });
     for (const report of reports) [count, cpuUs] = [count + report.commands, cpuUs + report.cpuUs];
   }
@@ -162,10 +165,12 @@ if (flags.sections.includes('speed')) {
   const release = builtClone(flags.against ?? LAST_RELEASE, console.error);
   const [own, other]: [number[], number[]] = [[], []];
   for (let round = 1; round <= flags.rounds; round++) {
-    for (const [name, build, speeds] of [
+    const builds = [
       ['this build', THIS_BUILD, own],
       ['the release', release, other],
-    ] as const) {
+    ] as const;
+    // The second build finds the disk busy with the files of the first.
+    for (const [name, build, speeds] of round % 2 === 0 ? builds : builds.toReversed()) {
       const { perSecond, cpuUs, snapshots, elections } = await withGroup(build, runRound);
       speeds.push(perSecond);
       console.error(

@@ -2,6 +2,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type * as RaftExports from '../../protocols/node/raft/index.js';
+import type { RaftState } from '../../protocols/raft/state.js';
 import type * as NodeExports from '../../runtime/node/index.js';
 
 export interface Settings {
@@ -22,6 +23,8 @@ export interface Report {
   readonly term: number;
   readonly leader: string | undefined;
   readonly snapshots: number;
+  /** Whether a snapshot is being written in the background. */
+  readonly isTaking: boolean;
   /** The longest time for which the event loop was blocked during the order. */
   readonly pauseMs: number;
   /** The CPU time that the member used during the order. */
@@ -87,7 +90,8 @@ async function carryOut(order: Order): Promise<Report> {
   clearInterval(probe);
   const { term, leader } = group.status();
   const { user, system } = process.cpuUsage(cpuBefore);
-  return { commands, term, leader, snapshots, pauseMs, cpuUs: user + system };
+  const isTaking = node.stateOf('raft', ({ taking }: RaftState) => taking !== undefined) === true;
+  return { commands, term, leader, snapshots, isTaking, pauseMs, cpuUs: user + system };
 }
 
 process.on('message', (order: Order) => void carryOut(order).then((report) => process.send?.(report)));
