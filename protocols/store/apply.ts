@@ -30,7 +30,7 @@ const CLOCK_REVISION_MIN = 1e12;
  */
 export function skipToClock(store: Store, wallMs: number, isNew: boolean): StoreCommand | undefined {
   if (!isNew && store.revision < CLOCK_REVISION_MIN) return undefined;
-  return { kind: 'skip-revisions', revision: Math.floor(wallMs) * REVISIONS_PER_MS };
+  return { kind: 'skip-revisions', revision: Math.max(CLOCK_REVISION_MIN, Math.floor(wallMs) * REVISIONS_PER_MS) };
 }
 
 /**

@@ -8,7 +8,7 @@ import { emptyKeys, type SortedKeys } from './data/sorted-keys.js';
  * `applyCommand`, which is deterministic: the same commands in the same order produce the same store everywhere.
  *
  * Invariants:
- * - `revision` increases by one for each command that changes a key, and never otherwise.
+ * - `revision` increases by one for each command that changes a key. Otherwise it only skips ahead, without an event.
  * - An entry's `leaseId` is '' or names a live lease whose `keys` include the entry's key.
  * - `history` holds all events from `compactedRevision` to `revision`, in order.
  * - `past` and `superseded` hold exactly the versions superseded after `compactedRevision`, oldest first.

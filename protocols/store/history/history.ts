@@ -66,19 +66,18 @@ function forgetDropped(store: Store, dropped: readonly Change[]): void {
   forgetVersions(store, [...dropped, ...store.history.slice(0, 1)]);
 }
 
-/** The first revision whose events are retained, or the next revision if the history is empty. */
+/** The first revision whose events are retained. A revision that the store has skipped has none. */
 export function firstKeptRevision(store: ChangeHistory): number {
-  // Revisions that the store has skipped had no events.
-  if (store.compactedRevision === 0) return 1;
-  return store.history[0]?.revision ?? store.revision + 1;
+  return Math.max(1, store.compactedRevision);
 }
 
 /** The history index of the first change at or after `revision`, or the history's length if there is none. */
-export function changeIndexFrom(store: ChangeHistory, revision: number): number {
-  const { history } = store;
-  // Revisions are consecutive, except where the store has skipped some. So counting back from the newest change is
-  // exact after the last skip, and too low before it.
-  let index = Math.min(Math.max(0, history.length - 1 - (store.revision - revision)), history.length);
-  while (index < history.length && (history[index] as Change).revision < revision) index += 1;
-  return index;
+export function changeIndexFrom({ history }: ChangeHistory, revision: number): number {
+  let [low, high] = [0, history.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((history[middle] as Change).revision < revision) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

@@ -10,6 +10,8 @@ import {
   type Outcome,
   type Store,
 } from '../index.js';
+import { skipToClock } from '../apply.js';
+import { addWatch, emptyHub, isCompacted } from '../watch-hub.js';
 import { indexPast } from './versions.js';
 
 function put(store: Store, ...keys: string[]): void {
@@ -118,4 +120,26 @@ it('a restored store still rejects evicted requests', () => {
   const restored = storeOfImage(structuredClone(imageOfStore(store)));
   expect(ask(restored, 2)).toMatchObject({ kind: 'failed', error: 'unknown' });
   expect(ask(restored, 4)).toMatchObject({ kind: 'txn-done', revision: 4 });
+});
+
+describe('a store that skips revisions', () => {
+  it('serves a watch from the revision that it has compacted at', () => {
+    const store = emptyStore();
+    put(store, 'a');
+    applyCommand(store, { kind: 'skip-revisions', revision: 100 });
+    compact(store, 100);
+    applyCommand(store, { kind: 'skip-revisions', revision: 200 });
+    put(store, 'b');
+    expect([1, 100, 101].map((from) => isCompacted(store, addWatch(emptyHub(), store, 'w', '', from)))).toEqual([
+      true,
+      false,
+      false,
+    ]);
+  });
+
+  it('follows the clock again after a first start in 1970', () => {
+    const store = emptyStore();
+    applyCommand(store, skipToClock(store, 5000, true));
+    expect(skipToClock(store, 2e12, false)).toMatchObject({ revision: 2e13 });
+  });
 });
