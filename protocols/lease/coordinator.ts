@@ -29,6 +29,8 @@ export function leaseOptions(given: Plain): LeaseCoordinatorOptions {
   return options;
 }
 
+const deployedParams = (): object => ({ isDeployed: true });
+
 /** Lease-based coordination on one durable store node. It has etcd's semantics, without replication. */
 export const leaseCoordinator: Coordinator = Object.freeze({
   name: 'lease',
@@ -48,13 +50,11 @@ export const leaseCoordinator: Coordinator = Object.freeze({
     assert(stores.length > 0, 'the lease coordinator needs a store node; name one in `stores`');
     const { member = null } = leaseOptions(options);
     const params = { stores, members: cluster.members, options: member };
-    return [{ name: COORDINATOR_ACTOR, definition: leaseMember, params }];
+    return [{ name: COORDINATOR_ACTOR, definition: leaseMember, params, deployedParams }];
   },
   storeActors(_node: NodeId, { stores }: CoordinatorCluster, options: Plain) {
     assert(stores.length <= 1, 'several store nodes need replicatedLeaseCoordinator of orrery/lease-replicated');
     const { store = null } = leaseOptions(options);
-    return [
-      { name: LEASE_STORE_ACTOR, definition: leaseStore, params: store, deployedParams: () => ({ isDeployed: true }) },
-    ];
+    return [{ name: LEASE_STORE_ACTOR, definition: leaseStore, params: store, deployedParams }];
   },
 });

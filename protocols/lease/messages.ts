@@ -31,8 +31,11 @@ export type WatchSpec = Infer<typeof watchSpecType>;
  * that makes it safe to retry and identifies its response. Responses go to the sender.
  */
 export const storeRequests = messages('store-request', {
-  /** `command.requestId` must not be empty. Only the store itself issues `lease-expire`. Response: `store-executed`. */
-  'store-execute': { command: storeCommandType },
+  /**
+   * `command.requestId` must not be empty. Only the store itself issues `lease-expire`. Response: `store-executed`.
+   * `after` stands in for a position in the request id. Only a store that has reported a position understands it.
+   */
+  'store-execute': { command: storeCommandType, after: t.optional(t.int) },
   /** Linearizable. Response: `store-read-done`, or `store-read-failed` for an invalid read. */
   'store-read': { readId: t.string, operations: t.array(operationType) },
   /**

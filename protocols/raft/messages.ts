@@ -121,10 +121,14 @@ const clientMessages = {
    * `session` places the proposal in a client session: `id` is the session, `number` is the proposal's sequence number,
    * and the client has received all results up to `acknowledged`. `requestId` must then come from `sessionRequestId`,
    * and duplicates are detected however late they arrive (thesis, §6.3). See `client-session.ts`.
+   *
+   * `after` is a log index that was applied before the proposal was first sent. If the group may have forgotten a copy
+   * since then, this one fails with `unavailable`. Release 0.5.0 drops a message with this field.
    */
   propose: {
     requestId: t.string,
     command: t.plain,
+    after: t.optional(t.int),
     session: t.optional(t.object({ id: t.int, number: t.int, acknowledged: t.int })),
     direct: t.optional(t.bool),
   },

@@ -160,3 +160,12 @@ describe('a packed command', () => {
     expect(applied).toEqual([[0, undefined]]);
   });
 });
+
+it('refuses a proposal whose first copy may have been forgotten since `after`', () => {
+  const member = new MemberUnderTest(['n1']).lead([]);
+  member.ask(1, { type: 'propose', requestId: 'late', command: 1, after: -1 });
+  member.ask(2, { type: 'propose', requestId: 'in time', command: 1, after: 0 });
+  member.sync();
+  member.sync();
+  expect([member.answerTo(1), member.answerTo(2)]).toMatchObject([{ error: 'unavailable' }, { type: 'proposed' }]);
+});

@@ -127,7 +127,7 @@ export function admitProposal(turn: RaftTurn, message: Request, bytes: number, r
   else if (waiting !== undefined) joinWaiting(turn, waiting, requestId, replyTo);
   else {
     const refusal =
-      findLateRequest(state, positionIn(requestId)) ?? findOverload(state, bytes) ?? findSessionExpiry(state, message);
+      findLateRequest(state, positionOf(message)) ?? findOverload(state, bytes) ?? findSessionExpiry(state, message);
     if (refusal === undefined) return true;
     failProposal(turn, replyTo, requestId, refusal);
   }
@@ -180,6 +180,10 @@ function pendingHashOf({ machine, state }: RaftTurn, requestId: string): number 
     if (entry.requestId === requestId) return inputHashOf(machine, entry.command);
   }
   return undefined;
+}
+
+function positionOf(message: Request): number | undefined {
+  return (message.type === 'propose' ? message.after : undefined) ?? positionIn(message.requestId);
 }
 
 /**
@@ -252,7 +256,7 @@ function forward(turn: RaftTurn, message: Request, bytes: number, replyTo: Reply
     'forwardedBytes must be 0 when no request is in flight',
   );
   // A leader of release 0.5.0 would not refuse a late request.
-  const refusal = whyNotForward(state, message, bytes) ?? findLateRequest(state, positionIn(requestId));
+  const refusal = whyNotForward(state, message, bytes) ?? findLateRequest(state, positionOf(message));
   if (refusal !== undefined) return failProposal(turn, replyTo, requestId, { error: 'unavailable', ...refusal });
   state.forwardedCount++;
   state.forwardedBytes += bytes;

@@ -19,11 +19,11 @@ export function propose(
   requestId: string,
   entry: StoreEntry,
   continuation: object,
-  { direct }: { readonly direct: boolean },
+  { direct, after }: { readonly direct: boolean; readonly after?: number | undefined },
 ): void {
   context.ask(
     raftAddress(context),
-    { type: 'propose', requestId, command: entry, direct },
+    { type: 'propose', requestId, command: entry, direct, ...(after !== undefined && { after }) },
     { timeoutMs: options.raftTimeoutMs, tag: continuation },
   );
 }

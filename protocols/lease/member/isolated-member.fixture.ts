@@ -13,12 +13,12 @@ export class IsolatedMember {
   readonly node: HandDrivenNode;
 
   constructor(
-    options: object = {},
+    { isDeployed = false, ...options }: { readonly isDeployed?: boolean } = {},
     stores: readonly string[] = PARAMS.stores,
     members = PARAMS.members,
     clients: readonly ActorSpec[] = [],
   ) {
-    const params = { ...PARAMS, stores, members, options: { ...PARAMS.options, ...options } };
+    const params = { ...PARAMS, stores, members, isDeployed, options: { ...PARAMS.options, ...options } };
     this.node = new HandDrivenNode([{ name: 'coordinator', definition: leaseMember, params }, ...clients]);
   }
 

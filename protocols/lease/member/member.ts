@@ -40,7 +40,15 @@ import { proclaim, readLeader, handleLeaderRead, handleProclaimOutcome } from '.
 import { listLeases, readTimeToLive, replyToLeaseQuery, type LeaseReading } from './lease-requests.js';
 import { readMembers, handleRegistration, handleMembersRead, handleMemberEvents, watchMembers } from './membership.js';
 import { memberOptions } from './options.js';
-import { outcomeOfAllCopies, retryIfUnknown, retryDue, sendAgain, takePending } from './requests.js';
+import {
+  handleProbed,
+  outcomeOfAllCopies,
+  probeId,
+  retryIfUnknown,
+  retryDue,
+  sendAgain,
+  takePending,
+} from './requests.js';
 import { followRedirection, leadingServer, recordResponse, recordWatchAck, spreadWatches } from './servers.js';
 import {
   startSession,
@@ -73,6 +81,8 @@ export type MemberParams = {
    * requests.
    */
   readonly changesBy?: AnyAddress;
+  /** Set by `startNode`. The member then keeps its own retries of a client's transaction from applying twice. */
+  readonly isDeployed?: boolean;
 };
 
 /** A member's coordinator actor. It implements the coordinator API as a network client of a lease store. */
@@ -111,7 +121,9 @@ export const leaseMember: Actor<Member, MemberMessage, MemberParams> = actor(mem
 
 function memberOf(params: MemberParams): Member {
   const servers = params.stores.map((store) => addressOf(store, LEASE_STORE_ACTOR));
-  return newMember(servers, params.members, memberOptions(params.options), params.changesBy);
+  const member = newMember(servers, params.members, memberOptions(params.options), params.changesBy);
+  if (params.isDeployed === true) member.probing = 'waiting';
+  return member;
 }
 
 type Handlers = NonNullable<typeof leaseMember.on>;
@@ -245,6 +257,8 @@ function handleExecuted(
 ): void {
   const { requestId, outcome } = executed;
   member.storePosition = executed.position ?? member.storePosition;
+  if (member.probing !== 'off' && requestId === probeId(member))
+    return handleProbed(context, member, executed.position);
   const pending = takePending(member, requestId);
   if (pending === undefined || retryIfUnknown(context, member, pending, outcome)) return;
   const { continuation } = pending;

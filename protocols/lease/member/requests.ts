@@ -1,8 +1,8 @@
 import { assert } from '../../../runtime/assert.js';
-import { LATE_REQUEST } from '../../coordinator/index.js';
+import { LATE_REQUEST, positionIn, requestIdAfter, UNKNOWN_POSITION } from '../../coordinator/index.js';
 import type { Outcome, StoreCommand } from '../../store/index.js';
 import type { StoreRequest } from '../messages.js';
-import { addresseeOf, rotateIfSilent } from './servers.js';
+import { addresseeOf, leadingServer, rotateIfSilent } from './servers.js';
 import { nextRequestId, type Member, type MemberContext, type Pending, type Continuation } from './state.js';
 
 /**
@@ -77,9 +77,10 @@ export function readOwn(context: MemberContext, member: Member, prefix: string, 
 
 function transmit(context: MemberContext, member: Member, pending: Pending): void {
   if (pending.attempts > 0) rotateIfSilent(context, member, pending.lastSentMs);
-  context.send(addresseeOf(member, pending.request), pending.request);
-  pending.lastSentMs = context.nowMs();
-  pending.attempts += 1;
+  if (!isHeld(member, pending)) {
+    sendCopy(context, member, pending);
+    pending.attempts += 1;
+  }
   const quarter = Math.floor(pending.retryAfterMs / 4);
   const jitterMs = context.random('retry').between(0, 2 * quarter) - quarter;
   // Round to an integer, so that the retry timer can fire at exactly this time.
@@ -91,9 +92,55 @@ function transmit(context: MemberContext, member: Member, pending: Pending): voi
 /** Resends all in-flight requests to a new leader, without changing their retry schedule. */
 export function sendAgain(context: MemberContext, member: Member): void {
   for (const pending of member.pending.values()) {
-    context.send(addresseeOf(member, pending.request), pending.request);
-    pending.lastSentMs = context.nowMs();
+    if (isHeld(member, pending)) continue;
+    sendCopy(context, member, pending);
     pending.wasRedirected = true;
+  }
+}
+
+/*
+ * A store could take the member's late retry of an actor's transaction for a new one. The id must stay as it is, because
+ * the actor may use it again. So under `startNode`, each further copy carries the store's position in a field. See `isLate`.
+ */
+
+function sendCopy(context: MemberContext, member: Member, pending: Pending): void {
+  const { request: message, after, attempts } = pending;
+  const position = member.probing === 'on' ? member.storePosition : null;
+  const isGuarded = position !== null && after !== undefined;
+  context.send(addresseeOf(member, message), isGuarded ? { ...message, after } : message);
+  pending.lastSentMs = context.nowMs();
+  if (position !== null && attempts === 0 && needsPosition(pending)) pending.after = position;
+}
+
+function needsPosition({ id, request: message, continuation }: Pending): boolean {
+  const isTransaction = message.type === 'store-execute' && message.command.kind === 'txn';
+  return isTransaction && continuation.for === 'client' && positionIn(id) === undefined;
+}
+
+/** Reads wait too, so that they do not overtake a write. */
+function isHeld({ probing }: Member, { continuation }: Pending): boolean {
+  return probing === 'waiting' && continuation.for === 'client';
+}
+
+export function probeId({ name }: Member): string {
+  return requestIdAfter(UNKNOWN_POSITION, name);
+}
+
+/** Sends an empty transaction that the store refuses with its position, without writing to its disk. */
+export function probePosition(context: MemberContext, member: Member): void {
+  if (member.probing === 'off') return;
+  const command = { kind: 'txn', requestId: probeId(member), compare: [], then: [], else: [] } as const;
+  context.send(leadingServer(member), { type: 'store-execute', command });
+}
+
+/** A store of release 0.5.0 reports no position. It takes all further probes for duplicates of the first. */
+export function handleProbed(context: MemberContext, member: Member, position: number | undefined): void {
+  const held = [...member.pending.values()].filter((pending) => isHeld(member, pending));
+  member.probing = 'on';
+  member.storePosition = position ?? null;
+  for (const pending of held) {
+    pending.retryAfterMs = member.options.retryAfterMs;
+    transmit(context, member, pending);
   }
 }
 

@@ -5,7 +5,7 @@ import type { StoreAnswer, StoreRequest } from '../messages.js';
 import type { MemberObservation } from '../../../runtime/observations/lease.js';
 import { endCandidacies, enterWaiting } from './elections.js';
 import { endLease, register } from './membership.js';
-import { executeOwn } from './requests.js';
+import { executeOwn, probePosition } from './requests.js';
 import { leadingServer, rotateIfSilent } from './servers.js';
 import { liveSession, type LiveSession, type Member, type MemberContext, type Pending } from './state.js';
 
@@ -66,6 +66,7 @@ function armDeadline(context: MemberContext, session: LiveSession): void {
 
 export function sendKeepAlive(context: MemberContext, member: Member): void {
   context.setTimer('keep-alive', member.options.keepAliveEveryMs, { type: 'keep-alive-due' });
+  probePosition(context, member);
   const session = liveSession(member);
   if (session === undefined) return;
   const lastSentMs = [...session.sentMs.values()].at(-1);

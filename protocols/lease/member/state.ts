@@ -37,8 +37,10 @@ export interface Member {
   name: string;
   /** The counter for ids of requests, watches and candidacies. */
   counter: number;
-  /** The position that the store last reported, for `coordinatorClient`. Null until it has reported one. */
+  /** The position that the store last reported. Null until it has reported one. */
   storePosition: number | null;
+  /** Whether the member asks the store for its position. While it is `waiting` for the first reply, it holds its clients' requests. */
+  probing: 'off' | 'waiting' | 'on';
   /** In-flight requests, by id. */
   readonly pending: Map<string, Pending>;
   retryAtMs: number | undefined;
@@ -124,6 +126,8 @@ export interface Pending {
   nextSendMs: number;
   retryAfterMs: number;
   attempts: number;
+  /** The store's position before the first copy of a client's transaction was sent. */
+  after?: number;
   /** Set once a redirect has sent another copy, which does not count in `attempts`. */
   wasRedirected?: true;
   /** When the request times out, or undefined if it never does. */
@@ -208,6 +212,7 @@ export function newMember(
     name: '',
     counter: 0,
     storePosition: null,
+    probing: 'off',
     pending: new Map(),
     retryAtMs: undefined,
     session: { phase: 'none' },

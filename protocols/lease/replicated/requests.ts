@@ -16,7 +16,7 @@ import { sizeFields } from '../server/state-size.js';
 export function onExecute(
   context: ReplicaContext,
   server: ReplicaServer,
-  { command }: ServerMessageOf<'store-execute'>,
+  { command, after }: ServerMessageOf<'store-execute'>,
 ): void {
   const replyTo = context.replyTo();
   if (server.role !== 'leader') return redirectToLeader(context, server, replyTo);
@@ -27,7 +27,7 @@ export function onExecute(
   if (problem !== undefined) return answerExecuted(context, replyTo, requestId, failedAs(problem));
   const { applied } = server;
   const continuation: Continuation = { for: 'execute', replyTo, requestId, kind: command.kind, applied };
-  propose(context, server, requestId, command, continuation, { direct: true });
+  propose(context, server, requestId, command, continuation, { direct: true, after });
 }
 
 function failedAs(detail: string): Outcome {

@@ -26,7 +26,12 @@ import { loggedForm } from './stored.js';
  * Logs and applies a command. The caller can send the outcome immediately, because the runtime holds back all outgoing
  * messages and observations until the log entry is durable (output commit).
  */
-export function execute(context: Context<ServerMessage>, server: LeaseServer, command: StoreCommand): Outcome {
+export function execute(
+  context: Context<ServerMessage>,
+  server: LeaseServer,
+  command: StoreCommand,
+  after?: number,
+): Outcome {
   const requestId = 'requestId' in command ? command.requestId : '';
   const first = repeatedOutcome(server.store, requestId);
   if (first !== undefined) {
@@ -36,7 +41,7 @@ export function execute(context: Context<ServerMessage>, server: LeaseServer, co
   const problem = findCommandFault(command, server.store.limits);
   if (problem !== undefined) return { kind: 'failed', error: 'invalid', detail: problem };
   const forgottenUpTo = context.storage.lastIndex() - unnumberedWindow(server.store);
-  if (isLate(positionIn(requestId), forgottenUpTo))
+  if (isLate(after ?? positionIn(requestId), forgottenUpTo))
     return { kind: 'failed', error: 'unavailable', detail: LATE_REQUEST };
   append(context, server, command);
   // A watch whose keys have not changed still points at an old revision, and would fail as `compacted`. Move all

@@ -55,12 +55,14 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
     if (skip !== undefined) execute(context, server, skip);
   },
   on: {
-    'store-execute'(context, server, { command }) {
+    'store-execute'(context, server, { command, after }) {
       processDueLeases(context, server);
       const requestId = 'requestId' in command ? command.requestId : '';
       const detail = `${command.kind}: the request needs a unique requestId, and only the store can issue "lease-expire"`;
       const outcome =
-        requestId === '' ? ({ kind: 'failed', error: 'invalid', detail } as const) : execute(context, server, command);
+        requestId === ''
+          ? ({ kind: 'failed', error: 'invalid', detail } as const)
+          : execute(context, server, command, after);
       const usage = usageOf(server);
       const revision = revisionToCompact(server.store, usage.maxBytes);
       if (revision !== undefined) execute(context, server, { kind: 'compact', requestId: '', revision });

@@ -1,5 +1,6 @@
 import { required } from '../../../runtime/assert.js';
 import type { KeyValue } from '../../coordinator/index.js';
+import { isLateRefusal } from '../write-once.js';
 import type { Claim, Right } from './claim.js';
 import { keepLease, RENEW_AGAIN_AFTER } from './lease.js';
 import { ask, isLeaseGone, newRequestId, readPrefix } from './requests.js';
@@ -20,10 +21,13 @@ export async function acquireLock(claim: Claim, prefix: string): Promise<Right> 
   // A late retry needs no guard: it leaves the key's create revision as it is, or fails because the lease has ended.
   const put = { kind: 'put', key, value: node.node, leaseId } as const;
   const txn = { type: 'txn', requestId: newRequestId(), compare: [], then: [put], else: [] } as const;
-  await ask(node, what, txn, waiting).catch((error: unknown) => {
-    if (isLeaseGone(error)) claim.lose('the store has ended its lease');
-    throw error;
-  });
+  const enter = (): Promise<unknown> =>
+    ask(node, what, txn, waiting).catch((error: unknown) => {
+      if (isLateRefusal(error)) return enter();
+      if (isLeaseGone(error)) claim.lose('the store has ended its lease');
+      throw error;
+    });
+  await enter();
   const { createRevision: token } = await reachFront(claim, prefix, key);
   // Wait for a renewal if little of the lease is left, as after an outage. The work would otherwise be aborted as soon
   // as it starts.
