@@ -80,18 +80,7 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       'install-snapshot': (context, state, message) => onInstallSnapshot(turnFor(context, state, message), message),
       'snapshot-received': (context, state, message) => onSnapshotReceived(turnOf(context, state), message),
       'append-rejected': (context, state, message) => onAppendRejected(turnFor(context, state, message), message),
-      introduce: (context, state, { disk }) => onIntroduce(turnOf(context, state), disk),
-      'get-founders': (context, { parameters, identity }) =>
-        context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
-      founders: (context, state, { members, disk }) => onIntroduce(turnOf(context, state), disk, members),
-      introduced: (context, state, message) => onIntroduced(turnOf(context, state), message),
-      'you-accepted': (context, state, message) => onYouAccepted(turnOf(context, state), message),
-      'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),
-      watermarks: (context, state, message) => onWatermarks(turnOf(context, state), message),
-      'introductions-due': (context, state) => onIntroductionsDue(turnOf(context, state)),
-      'orrery-probe': (context, state) => onProbe(turnOf(context, state)),
-      'group-exists': (context, state) => onGroupExists(turnOf(context, state)),
-      'listening-due': (context, state) => onListeningDue(turnOf(context, state)),
+      ...identityHandlers(turnOf),
       'snapshot-due'(context, state) {
         const turn = turnOf(context, state);
         onSnapshotDue(turn);
@@ -128,6 +117,23 @@ function raftActor(machine: AnyStateMachine): RaftActor {
       askTimedOut: (context, state, question) => onForwardTimedOut(turnOf(context, state), question),
     },
   });
+}
+
+function identityHandlers(turnOf: (context: Context<RaftMessage>, state: RaftState) => RaftTurn): RaftActor['on'] {
+  return {
+    introduce: (context, state, { disk }) => onIntroduce(turnOf(context, state), disk),
+    'get-founders': (context, { parameters, identity }) =>
+      context.reply({ type: 'founders', members: parameters.members, disk: identity.disk }),
+    founders: (context, state, { members, disk }) => onIntroduce(turnOf(context, state), disk, members),
+    introduced: (context, state, message) => onIntroduced(turnOf(context, state), message),
+    'you-accepted': (context, state, message) => onYouAccepted(turnOf(context, state), message),
+    'you-led': (context, state, message) => onYouLed(turnOf(context, state), message),
+    watermarks: (context, state, message) => onWatermarks(turnOf(context, state), message),
+    'introductions-due': (context, state) => onIntroductionsDue(turnOf(context, state)),
+    'orrery-probe': (context, state) => onProbe(turnOf(context, state)),
+    'group-exists': (context, state) => onGroupExists(turnOf(context, state)),
+    'listening-due': (context, state) => onListeningDue(turnOf(context, state)),
+  };
 }
 
 function start(turn: RaftTurn, given: RaftParameters): void {
