@@ -3,7 +3,7 @@ import { compactChanges, forgetDeadline, recordChange } from '../store/index.js'
 import type { Lessor, LessorContext } from './lessor.js';
 import type { StoreNotice, StoreSummary } from './machine.js';
 import { setTimeLeft } from './lease-clock.js';
-import { proposeCompaction } from './compaction.js';
+import { propose } from './raft-requests.js';
 
 /** Handles an applied log entry. Updates the leases and the watch history in the lease manager (lessor). */
 export function applyNotice(context: LessorContext, lessor: Lessor, notice: StoreNotice): void {
@@ -32,6 +32,17 @@ export function applyNotice(context: LessorContext, lessor: Lessor, notice: Stor
   if (notice.compactAt !== undefined) proposeCompaction(context, lessor, notice.compactAt);
   store.revision = revision;
   if (events.length > 0) recordChange(store, events);
+}
+
+/**
+ * The leader proposes to compact the history at `revision`. A proposal that fails is not retried, because the next
+ * write reports again that the history is too large.
+ */
+function proposeCompaction(context: LessorContext, lessor: Lessor, revision: number): void {
+  if (lessor.role !== 'leader' || context.nowMs() < lessor.compactingUntilMs) return;
+  lessor.compactingUntilMs = context.nowMs() + lessor.options.raftTimeoutMs;
+  const command = { kind: 'compact', requestId: '', revision } as const;
+  propose(context, lessor, context.uniqueId(), command, { for: 'compaction' }, { direct: true });
 }
 
 /**

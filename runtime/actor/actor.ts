@@ -213,6 +213,15 @@ export interface DeployedHost {
   readonly redialMs: number;
 }
 
+/** Returns the specs as `startNode` runs them. */
+export function deployedActors(actors: readonly ActorSpec[], host: DeployedHost): ActorSpec[] {
+  return actors.map(({ deployedParams, ...spec }) =>
+    deployedParams === undefined
+      ? spec
+      : { ...spec, params: { ...(spec.params as object | null), ...deployedParams(host) } },
+  );
+}
+
 /**
  * A function that returns a node's root actors. It depends only on the node id and plain parameters, so any thread,
  * process or machine can rebuild the node.

@@ -1,11 +1,11 @@
-import type { ActorSpec, DeployedHost } from '../actor/actor.js';
+import type { ActorSpec } from '../actor/actor.js';
 import type { NodeId } from '../actor/address.js';
 import type { ObservedRecord } from '../actor/observation.js';
 import type { WorkPort, WorkResult } from '../ports.js';
 import type { DeadLetterEvent } from './dead-letter-notices.js';
 import type { RecordingEnded, RecordingOptions } from './recording/recorder.js';
 import type { TransportEvent } from './transport/events.js';
-import { DEFAULT_LIMITS, type TransportLimits } from './transport/limits.js';
+import type { TransportLimits } from './transport/limits.js';
 import type { Endpoint } from './transport/peer-table.js';
 import type { TlsOptions } from './transport/security.js';
 
@@ -142,18 +142,3 @@ export type NodeEvent =
   | { readonly type: 'journal-repaired'; readonly tornBytes: number }
   /** The cluster version was raised. Peers with an older version are now rejected. */
   | { readonly type: 'version-raised'; readonly version: number };
-
-/** Returns the actors with their `deployedParams`. */
-export function deployedActors({ node, actors, listen, peers, limits }: StartOptions): ActorSpec[] {
-  const host: DeployedHost = {
-    node,
-    peers: Object.keys(peers).filter((peer) => peer !== node),
-    hasFixedPort: listen.port !== 0,
-    redialMs: limits?.maxBackoffMs ?? DEFAULT_LIMITS.maxBackoffMs,
-  };
-  return actors.map(({ deployedParams, ...spec }) =>
-    deployedParams === undefined
-      ? spec
-      : { ...spec, params: { ...(spec.params as object | null), ...deployedParams(host) } },
-  );
-}

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
+import { deployedActors } from '../actor/actor.js';
 import type { ActorNode } from '../actor/actor-node.js';
 import type { NodeId } from '../actor/address.js';
 import type { DeadLetterReason } from '../actor/dead-letter.js';
@@ -28,7 +29,7 @@ import {
   type ClientMessage,
   type LocalClient,
 } from './local-clients.js';
-import { deployedActors, type NodeEvent, type NodeOptions, type StartOptions } from './node-options.js';
+import type { NodeEvent, NodeOptions, StartOptions } from './node-options.js';
 import { PendingAsks } from './pending-asks.js';
 import { seededStreams } from './randomness.js';
 import { performance, queueMicrotask, setTimeout, waitUntil } from './real-time.js';
@@ -40,7 +41,7 @@ import { FIRST_VERSION, StoredVersion } from './stored-version.js';
 import { SystemTimers } from './timers.js';
 import type { TransportCounters, TransportEvent } from './transport/events.js';
 import type { Identity } from './transport/handshake.js';
-import type { PeerTable, WithPeerTable } from './transport/peer-table.js';
+import { deployedHostOf, type PeerTable, type WithPeerTable } from './transport/peer-table.js';
 import type { TlsOptions } from './transport/security.js';
 import { TcpTransport } from './transport/tcp-transport.js';
 import { workPort } from './work.js';
@@ -222,7 +223,7 @@ class NodeHost implements RunningNode, WithPeerTable {
     const watched = leakSearch.getStore()?.();
     const deployment: Deployment = {
       node: options.node,
-      actors: deployedActors(options),
+      actors: deployedActors(options.actors, deployedHostOf(options)),
       ports,
       isolation: options.isolation ?? 'copy',
       stepsBefore: this.#journal.tail.step,

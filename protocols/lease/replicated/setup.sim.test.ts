@@ -35,7 +35,9 @@ it.each(['replicatedLeaseCoordinator', 'raftCoordinator'])(
       ['n1', 'n2', 'n3'],
     );
     expect(lines).toHaveLength(1);
-    expect(observations.filter(({ type }) => type === 'raft-disk-known')).toEqual([]);
+    // Only the first node's disk becomes known.
+    expect(lines.join()).toContain('n1');
+    expect(observations.filter(({ type }) => type === 'raft-disk-known')).toHaveLength(1);
   },
 );
 

@@ -1,4 +1,3 @@
-import { observeBeforeDurable } from '../../../runtime/actor/turn.js';
 import type { StrangersObservation } from '../../../runtime/observations/addresses.js';
 import { armElectionTimer } from '../election/election-timer.js';
 import { firstStartOf } from '../parameters.js';
@@ -29,8 +28,8 @@ export function onListeningDue(turn: RaftTurn): void {
   const { identity, parameters } = state;
   if (context.sender !== context.self || !isListening(state)) return;
   if (state.term > 0) return onGroupExists(turn, state.leader || 'another node');
-  // It counts timers and not time, because a blocked process hears nothing.
-  identity.listenedMs += parameters.heartbeatMs;
+  // It counts timers and not time, because a blocked process hears nothing. Nor does the node before the disk's id is durable.
+  if (state.pendingWrites.length === 0) identity.listenedMs += parameters.heartbeatMs;
   if (identity.listenedMs < (firstStartOf(parameters)?.listenMs ?? 0)) return askPeers(turn);
   hearStrangers(turn, false);
   trustDisk(turn);
@@ -51,5 +50,5 @@ export function onGroupExists(turn: RaftTurn, member = sendingMember(turn.contex
 }
 
 function hearStrangers({ context }: RaftTurn, isHeard: boolean): void {
-  observeBeforeDurable(context, { type: 'orrery-strangers', isHeard } satisfies StrangersObservation);
+  context.observe({ type: 'orrery-strangers', isHeard } satisfies StrangersObservation);
 }

@@ -66,7 +66,7 @@ export function introduce(turn: RaftTurn): void {
   // Report the recorded disk ids again, in case the member crashed after writing one but before emitting its
   // observation.
   for (const [member, disk] of identity.acquaintances) observeRaft(context, { type: 'raft-disk-noted', member, disk });
-  if (isListening(state)) return;
+  if (isListening(state)) return isNew ? recordPendingWrite(turn) : undefined;
   if (!identity.isKnown) askForRecognition(turn);
   // Without a term, nothing else shows that this founder no longer waits for its witnesses.
   else if (state.term === 0 && witnessesOf(state.parameters).length > 0)

@@ -1,8 +1,10 @@
+import type { DeployedHost } from '../../actor/actor.js';
 import { actorPathOf, type NodeId } from '../../actor/address.js';
 import type { Envelope } from '../../actor/envelope.js';
 import type { ObservedRecord } from '../../actor/observation.js';
 import type { AddressesObservation, LearnedAddress, StrangersObservation } from '../../observations/addresses.js';
 import { NodeSetupError } from '../setup-error.js';
+import { DEFAULT_LIMITS, type TransportLimits } from './limits.js';
 import { findInsecurity, type TlsOptions } from './security.js';
 
 /** A host name or IP address, and a port. */
@@ -24,6 +26,22 @@ interface OwnSettings {
   readonly listen: Endpoint;
   readonly tls?: TlsOptions | undefined;
   readonly allowPlaintext?: boolean | undefined;
+}
+
+interface HostSettings extends OwnSettings {
+  readonly node: NodeId;
+  readonly peers: Peers;
+  readonly limits?: Partial<TransportLimits> | undefined;
+}
+
+/** What the options of `startNode` say about the nodes that can reach this one. */
+export function deployedHostOf({ node, listen, peers, limits }: HostSettings): DeployedHost {
+  return {
+    node,
+    peers: Object.keys(peers).filter((peer) => peer !== node),
+    hasFixedPort: listen.port !== 0,
+    redialMs: limits?.maxBackoffMs ?? DEFAULT_LIMITS.maxBackoffMs,
+  };
 }
 
 export function isSameEndpoint(one: Endpoint, other: Endpoint | undefined): boolean {

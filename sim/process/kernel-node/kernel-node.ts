@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { resolve } from 'node:path';
+import { deployedActors } from '../../../runtime/actor/actor.js';
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { DeadLetterReason } from '../../../runtime/actor/dead-letter.js';
@@ -12,12 +13,7 @@ import {
   type ClientMessage,
   type LocalClient,
 } from '../../../runtime/node/local-clients.js';
-import {
-  deployedActors,
-  type NodeEvent,
-  type NodeOptions,
-  type StartOptions,
-} from '../../../runtime/node/node-options.js';
+import type { NodeEvent, NodeOptions, StartOptions } from '../../../runtime/node/node-options.js';
 import { PendingAsks } from '../../../runtime/node/pending-asks.js';
 import { waitUntil } from '../../../runtime/node/real-time.js';
 import { RequestError, type RequestOptions } from '../../../runtime/node/request-error.js';
@@ -27,7 +23,7 @@ import { FIRST_VERSION } from '../../../runtime/node/stored-version.js';
 import type { DropReason } from '../../../runtime/node/transport/events.js';
 import { RELEASE } from '../../../runtime/node/transport/handshake.js';
 import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
-import { PeerTable, type WithPeerTable } from '../../../runtime/node/transport/peer-table.js';
+import { deployedHostOf, PeerTable, type WithPeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { workPort } from '../../../runtime/node/work.js';
 import { copyIfPlain, NOT_PLAIN, type Message } from '../../../runtime/schema/data.js';
 import { FrameLimit } from '../../network/frame-limit.js';
@@ -126,7 +122,11 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.guests.peers.cluster = this.options.cluster;
     // Copies would hide a change to a value that has been sent, which `share` does not allow.
     if (this.options.isolation === 'share') this.#actors.isolation = 'freeze';
-    this.guests.start(this.process, deployedActors(this.options), this.#listener());
+    this.guests.start(
+      this.process,
+      deployedActors(this.options.actors, deployedHostOf(this.options)),
+      this.#listener(),
+    );
     await this.#afterIo('the node has started');
     if (this.#haltedBecause !== undefined)
       throw new NodeSetupError(`data directory ${this.options.dataDirectory}: ${this.#haltedBecause}`);
