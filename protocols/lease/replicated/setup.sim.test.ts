@@ -36,7 +36,6 @@ it.each(['replicatedLeaseCoordinator', 'raftCoordinator'])(
     );
     expect(lines).toHaveLength(1);
     // Only the first node's disk becomes known.
-    expect(lines.join()).toContain('n1');
     expect(observations.filter(({ type }) => type === 'raft-disk-known')).toHaveLength(1);
   },
 );

@@ -172,11 +172,7 @@ export class TcpTransport implements Network, AcceptorRules {
     const link = this.#links.get(peer);
     if (link !== undefined) return link.send(envelope);
     this.#counters.dropped['unknown-peer']++;
-    if (
-      !this.peerTable.hearsStrangers &&
-      !this.#unknownPeers.has(peer) &&
-      this.#unknownPeers.size < UNKNOWN_PEERS_NAMED
-    ) {
+    if (!this.#unknownPeers.has(peer) && this.#unknownPeers.size < UNKNOWN_PEERS_NAMED) {
       this.#unknownPeers.add(peer);
       this.#setting.event({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
     }
@@ -243,6 +239,8 @@ export class TcpTransport implements Network, AcceptorRules {
     this.#outdated.delete(node);
     const earlier = this.#admitted.get(node);
     if (this.#links.has(node)) this.#newestIncarnation.set(node, incarnation);
+    // An actor's replies to a stranger are dropped without a report.
+    else if (this.#unknownPeers.size < UNKNOWN_PEERS_NAMED) this.#unknownPeers.add(node);
     this.#admitted.set(node, { connection, incarnation });
     earlier?.connection.end(0);
     return undefined;

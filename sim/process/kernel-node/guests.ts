@@ -211,9 +211,11 @@ export class Guests implements Embedding {
       return true;
     }
     const sender = nodeOf(envelope.from);
-    const isHeard =
-      this.peers.has(sender) || !host.nodes.includes(sender) || this.peers.table?.isHeard(envelope) === true;
-    const isAdmitted = this.#running !== undefined && isHeard;
+    const isPeer = this.peers.has(sender) || !host.nodes.includes(sender);
+    const isHeardStranger = !isPeer && this.peers.table?.isHeard(envelope) === true;
+    // An actor's replies to a stranger are dropped without a report.
+    if (isHeardStranger) this.#strangers.add(sender);
+    const isAdmitted = this.#running !== undefined && (isPeer || isHeardStranger);
     if (isAdmitted) this.peers.noteReceived(envelope);
     if (isAdmitted && isKept) this.peers.checkCluster(envelope);
     if (isKept) return true;
@@ -269,7 +271,7 @@ export class Guests implements Embedding {
     const { host } = this.system;
     if (peer === localEdgeOf(host.node)) return this.#passToProcess(envelope);
     if (!this.peers.has(peer) && host.nodes.includes(peer)) {
-      if (this.#strangers.has(peer) || this.peers.table?.hearsStrangers === true) return;
+      if (this.#strangers.has(peer)) return;
       this.#strangers.add(peer);
       return this.#report({ type: 'message-dropped', peer, reason: 'unknown-peer', message: envelope.message.type });
     }
