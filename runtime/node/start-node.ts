@@ -112,6 +112,8 @@ class NodeHost implements RunningNode, WithPeerTable {
   readonly #disk: DirectoryDisk;
   readonly #storedVersion: StoredVersion;
   #haltedBecause: string | undefined;
+  /** A peer that has refused this node's incarnation as stale. */
+  #knowsEarlierDisk: NodeId | undefined;
   #stopping: Promise<void> | undefined;
   #isStopping = false;
   /**
@@ -205,7 +207,9 @@ class NodeHost implements RunningNode, WithPeerTable {
 
   #observed(record: ObservedRecord): void {
     this.#journal.record(record);
-    if (this.peerTable.learn(record, (event) => this.#report(event))) this.#transport.followPeerTable();
+    if (!this.peerTable.learn(record, (event) => this.#report(event))) return;
+    this.#transport.followPeerTable();
+    this.#haltIfReplaced();
   }
 
   #report(event: NodeEvent): void {
@@ -408,13 +412,18 @@ class NodeHost implements RunningNode, WithPeerTable {
     });
   }
 
-  /** An actor that looks for an earlier life of this node cannot ask a peer that refuses the node because of that life. */
   #transportEvent(event: TransportEvent): void {
     this.#report(event);
-    if (event.type === 'refused-by-peer' && event.code === 'stale-incarnation' && this.peerTable.hearsStrangers)
-      this.#halt(
-        `${this.node} has lost data: its disk was empty, but ${event.peer} knows an earlier incarnation; put back its data directory, or give it a new id`,
-      );
+    if (event.type !== 'refused-by-peer' || event.code !== 'stale-incarnation') return;
+    this.#knowsEarlierDisk = event.peer;
+    this.#haltIfReplaced();
+  }
+
+  /** An actor that listens for signs of a lost disk cannot ask a peer that refuses the node because of that loss. */
+  #haltIfReplaced(): void {
+    if (this.#knowsEarlierDisk === undefined || !this.peerTable.hearsStrangers) return;
+    const loss = `its disk was empty, but ${this.#knowsEarlierDisk} knows an earlier incarnation`;
+    this.#halt(`${this.node} has lost data: ${loss}; put back its data directory, or give it a new id`);
   }
 
   #identity(): Identity {
