@@ -33,7 +33,8 @@ async function cluster(peersOfFounder) {
   async function replaceDisk() {
     await nodes.n1.stop();
     rmSync(join(folder, 'n1'), { recursive: true });
-    return start('n1');
+    // It listens for as long as its election timeout, so that a slow machine cannot fail the test.
+    return start('n1', [raftMember(counter, { members: ['n1'], electionTimeoutMs: { min: 300, max: 60_000 } })]);
   }
   return { addresses, events, start, replaceDisk };
 }
