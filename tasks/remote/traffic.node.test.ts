@@ -29,7 +29,7 @@ test('a worker does not download the results of its steps when a run wakes up', 
   let starts = 0;
   const waiting = scheduler.durable('waiting', async (_input: null, run) => {
     starts++;
-    const text = await run.step('load', () => 'a large document'.padEnd(1_000));
+    const text = await run.step('load', () => 'a large document');
     await run.waitFor('go');
     return text.length;
   });
@@ -37,7 +37,7 @@ test('a worker does not download the results of its steps when a run wakes up', 
   const run = await waiting.submit(null);
   await vi.waitUntil(async () => starts > 0 && (await run.state()) === 'PENDING', 30_000);
   await run.signal('go', null);
-  expect(await run.result()).toBe(1_000);
+  expect(await run.result()).toBe(16);
   expect(starts).toBeGreaterThan(1);
   expect(received('a large document')).toBe(0);
 });

@@ -82,10 +82,6 @@ export class JournalWriter {
   /** The ids of inbox messages that no call needs. An append removes them if it has room for more changes. */
   readonly #obsolete: string[] = [];
   #isAppending = false;
-  /** Resolves when the latest append has been handled. */
-  #append: Promise<void> | undefined;
-  /** The latest record that was taken before it was durable. */
-  #early: JournalRecord | undefined;
   /** Set once an append with several children was refused. Sending them one by one shows which are invalid. */
   #isolatesChildren = false;
 
@@ -113,27 +109,9 @@ export class JournalWriter {
     this.#obsolete.push(id);
   }
 
-  /**
-   * Returns the records that have become durable since the last call.
-   * @param mayBeEarly Returns a step's small result before it is written, if it is the only record to write. It can then share
-   * an append with the start of the next step.
-   */
-  take(mayBeEarly: boolean): readonly JournalRecord[] {
-    if (this.#durable.length > 0 || !mayBeEarly) return this.#durable.splice(0);
-    const record = this.#queued.length === 1 ? this.#queued[0]?.record : undefined;
-    if (record?.type !== 'ended' || record.kind !== 'step' || record.error !== undefined) return [];
-    // A large result could be left out for lack of room. A remote worker also downloads its last append at each wake-up.
-    if (record === this.#early || this.#isAppending || jsonLength(record) > SMALL_RECORD_LENGTH) return [];
-    this.#early = record;
-    return [record];
-  }
-
-  /** Writes the record that was taken early if it is not durable yet, and drops the queued records after it. */
-  async finishEarly(): Promise<void> {
-    if (this.#early === undefined) return;
-    this.#queued = this.#queued.filter(({ record }) => record === this.#early);
-    this.flush(false);
-    await this.#append;
+  /** Returns the records that have become durable since the last call. */
+  takeDurable(): readonly JournalRecord[] {
+    return this.#durable.splice(0);
   }
 
   /** Starts the next append, unless one is in flight. */
@@ -144,10 +122,10 @@ export class JournalWriter {
     const [append, entries] = this.#nextAppend();
     this.unwrittenChildren -= append.children.length;
     this.#isAppending = true;
-    this.#append = this.attachment.port.append(append).then(
+    this.attachment.port.append(append).then(
       () => {
         this.#isAppending = false;
-        this.#durable = this.#durable.concat(append.records.filter((record) => record !== this.#early));
+        this.#durable = this.#durable.concat(append.records);
         for (const record of append.records)
           if ('error' in record && 'startedMs' in record) this.attachment.port.stepFailed?.(record);
         this.appended();

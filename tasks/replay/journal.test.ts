@@ -4,7 +4,6 @@ import { fail, ONCE } from '../../testing/durable/trial.fixture.js';
 import type { DurableContext } from './context.js';
 import { describeJournal } from '../../service/journal/describe-journal.js';
 import { TestJournal } from './port.fixture.js';
-import type { Append } from './port.js';
 import { readSteps } from '../../service/journal/read-steps.js';
 
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
@@ -323,30 +322,4 @@ test('a compensation does not run once its omitted result is lost, and a retry c
   journal.records.push({ type: 'undo-resumed', runId: 'retry' });
   expect(await journal.execute(saga(undo))).toMatchObject({ undo: { state: 'UNDO_FAILED' } });
   expect(undo.mock.calls).toEqual([['small', expect.anything()]]);
-});
-
-test('the outcome of a step shares an append with the start of the next one', async () => {
-  const journal = new TestJournal();
-  const lengths: number[] = [];
-  await journal.execute(async (run) => {
-    for (const name of 'abc') await run.step(name, () => lengths.push(journal.records.length));
-  });
-  expect([journal.appends.map(({ records }) => records.length), lengths]).toEqual([
-    [1, 2, 2, 1],
-    [1, 3, 5],
-  ]);
-});
-
-test('a run that pauses right after a step waits until its outcome is written', async () => {
-  const journal = new TestJournal();
-  const turn = (): Promise<void> => new Promise(setImmediate);
-  const append = async ({ records }: Append): Promise<void> => {
-    for (let count = 0; count < 3; count++) await turn();
-    journal.records.push(...records);
-  };
-  const body = async (run: DurableContext) => {
-    await run.step('a', () => 1);
-    await Promise.all([run.step('b', () => 2), turn().then(() => run.step('late', () => 3))]);
-  };
-  expect([(await journal.execute(body, { append })).type, journal.records[1]?.type]).toEqual(['paused', 'ended']);
 });

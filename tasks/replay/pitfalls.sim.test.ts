@@ -162,8 +162,8 @@ test('a run can have a step for each of 10,000 elements, and the last step write
     for (let index = 0; index < 10_000; index++) await run.step(`item ${10_000 + index}`, () => true);
     return run.shouldContinueAsNew;
   });
-  expect([outcome, journal.appends.length]).toEqual([{ type: 'returned', value: true }, 10_001]);
-  expect(JSON.stringify(journal.appends.at(-2))).toHaveLength(JSON.stringify(journal.appends[99]).length);
+  expect([outcome, journal.appends.length]).toEqual([{ type: 'returned', value: true }, 20_000]);
+  expect(JSON.stringify(journal.appends.at(-1))).toHaveLength(JSON.stringify(journal.appends[99]).length);
 });
 
 test('a worker that has lost the run cannot record its step, and does not start the next', async () => {

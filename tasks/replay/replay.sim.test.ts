@@ -78,17 +78,6 @@ class Execution {
     this.startMs = +run.now();
   }
 
-  /** A crash can lose the success of a step that the function has just got, but then nothing may have depended on it. */
-  dropUnwritten(journal: readonly unknown[][]): void {
-    const count = this.outcomes.length;
-    const [id, value] = this.outcomes.at(-1) ?? [];
-    const isSuccessOfStep = this.world.calls.get(`${this.run.id} step ${id}`)?.includes(value as number) === true;
-    if (!isSuccessOfStep || journal[count - 1]?.[1] === value) return;
-    expect(this.outcomesAtStep).toBeLessThan(count);
-    this.outcomes.pop();
-    for (const list of [this.trace, this.patches]) while (list.at(-1)?.[0] === count) list.pop();
-  }
-
   async evaluate(program: Program): Promise<unknown> {
     const value = await this.#evaluate(program);
     this.trace.push([this.outcomes.length, `${program.type} gave ${JSON.stringify(value)} at ${+this.run.now()}`]);
@@ -221,7 +210,6 @@ function expectAgreement(world: World, trial: Trial): void {
     const journal = ended
       .filter(({ kind }) => kind !== 'undo')
       .map((record) => [record.step, record.error?.message ?? restoreValue(record)]);
-    for (const execution of executions) execution.dropUnwritten(journal);
     const last = executions.reduce((best, one) => (one.outcomes.length >= best.outcomes.length ? one : best));
     for (const { outcomes, trace, startMs, outcomesAtStep, patches } of executions) {
       if (startMs !== last.startMs) {

@@ -49,13 +49,12 @@ export function runDurable<Input, Child extends PreparedChild>(
 }
 
 /**
- * One execution of a durable function. Its state changes only when a record is applied, and `#apply` does not
+ * One execution of a durable function. Its state changes only when a durable record is applied, and `#apply` does not
  * know whether the record is old or new. That is why a replay reaches the same state as the first execution.
  *
  * A call such as `run.step('charge', …)` becomes an `Operation` (`#requested`). Unless the journal has its outcome, the
  * launcher runs it (`#advance`) and the writer appends a record. Once that record is durable, it is applied (`#apply`),
- * and the function gets the outcome (`#deliver`). The success of the only open step is applied before it is durable,
- * which saves an append for each step of a sequence.
+ * and the function gets the outcome (`#deliver`).
  *
  * A run that fails, is cancelled, or returns with open operations first writes a `stopped` record (`#stopIfNeeded`). It then
  * ends those operations (`windDown`), and runs any compensations (`#compensateOrEnd`). A step that has failed in
@@ -173,21 +172,15 @@ class Execution {
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
       this.#changes.reset();
-      const records = this.#writer.take(this.#awaitsOneStep());
+      const records = this.#writer.takeDurable();
       if (records.length > 0) await this.#applyAll(records);
       else if (this.#deliveries.retried === undefined || this.#function.isInTurn) await this.#advance();
       // A retry first delivers the outcomes that it has kept.
       else await this.#deliver().then(() => this.#advance());
     }
-    if (this.#outcome.type === 'paused') await this.#writer.finishEarly();
     port.signal.removeEventListener('abort', interrupt);
     port.closing?.removeEventListener('abort', this.#changes.notify);
     return this.#outcome;
-  }
-
-  /** Whether the function can get an outcome that is not durable yet. Nothing can then start without a later record. */
-  #awaitsOneStep(): boolean {
-    return this.#open.size === 1 && this.#isResumable() && !this.#compensations.owesUnwanted;
   }
 
   #isOver(): boolean {

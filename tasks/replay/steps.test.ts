@@ -12,11 +12,9 @@ describe('run.step', () => {
       { crashes: ['after write 2'] },
     );
     expect(outcome).toMatchObject({ state: 'SUCCEEDED', result: [true, true], effects: ['a', 'b'] });
-    expect(writes).toEqual([
-      'the start of step "a"',
-      'the outcome of step "a" and the start of step "b"',
-      'the outcome of step "b"',
-    ]);
+    expect(writes).toEqual(
+      ['a', 'b'].flatMap((name) => [`the start of step "${name}"`, `the outcome of step "${name}"`]),
+    );
   });
 
   test('keeps its key and gets a higher fencing token after a crash', async () => {

@@ -2,9 +2,6 @@ import { labelOf, NEWER_FORMAT, type JournalRecord } from '../../service/journal
 
 /** Describes a journal write for a report, such as `the outcome of step "charge"`. */
 export function describeWrite(records: readonly JournalRecord[]): string {
-  const [first, second] = records;
-  if (records.length === 2 && first?.type === 'ended' && second?.type === 'started')
-    return `${describeRecord(first)} and ${describeRecord(second)}`;
   const record = records.find((one) => 'step' in one) ?? records[0]!;
   const more = records.length > 1 ? ` and ${records.length - 1} more` : '';
   return describeRecord(record) + more;

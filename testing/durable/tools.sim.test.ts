@@ -28,7 +28,7 @@ describe('checkCrashes', () => {
 
   test('passes a function whose effects are idempotent', async () => {
     const { points, undisturbed } = await checkCrashes({ define: ordering(true), signals, now: '2030-01-01' });
-    expect(points).toHaveLength(14);
+    expect(points).toHaveLength(16);
     expect(undisturbed).toMatchObject({
       result: [expect.stringMatching(/^[\da-f-]{36}$/), new Set([1n]), 'label', new Date('2030-01-02')],
       effects: ['charged', 'shipped'],
@@ -39,12 +39,12 @@ describe('checkCrashes', () => {
   test('finds an effect that a crash repeats, and the point repeats the failure', async () => {
     const { message, failures } = await failureOf(checkCrashes({ define: ordering(false), signals }));
     expect(message.split('\n').filter((line) => !line.includes('Run:'))).toEqual([
-      'checkCrashes: 1 of 14 crash points failed.',
+      'checkCrashes: 1 of 16 crash points failed.',
       '',
-      'Crash before write 6 (the outcome of child ship):',
+      'Crash before write 7 (the outcome of child ship):',
       "  The effect 'shipped' happened 2 times, but once in the undisturbed run.",
       "  Effects: [ 'charged', 'shipped', 'shipped' ]",
-      "  To repeat only this trial, pass point: 'before write 6'.",
+      "  To repeat only this trial, pass point: 'before write 7'.",
     ]);
     const again = await failureOf(checkCrashes({ define: ordering(false), signals, ...failures[0]!.repeat }));
     expect([again.message.split('\n')[0], again.failures]).toEqual([
@@ -177,13 +177,13 @@ describe('checkDeploy', () => {
       await run.step('thank', () => effect('thanked'));
     });
     const { points, undisturbed } = await checkDeploy({ from, to });
-    expect([points.length, undisturbed.effects]).toEqual([6, ['screened', 'charged', 'thanked']]);
+    expect([points.length, undisturbed.effects]).toEqual([8, ['screened', 'charged', 'thanked']]);
   });
 
   test('reports each point at which a new step without a patch pauses the run', async () => {
     const to = versionWith((run, effect) => screen(run, effect).then(() => charge(run, effect)));
     const { message, failures } = await failureOf(checkDeploy({ from, to }));
-    expect(message).toContain('checkDeploy: a deploy at 5 of 6 points failed.');
+    expect(message).toContain('checkDeploy: a deploy at 7 of 8 points failed.');
     expect(message).toContain('the journal has step "charge" next, but the function is at step "screen"');
     expect(failures[0]).toMatchObject({ repeat: { point: 'after write 1' }, outcome: { effects: [] } });
   });
