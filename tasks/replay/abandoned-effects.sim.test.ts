@@ -51,9 +51,9 @@ describe.each<[string, Order]>([
     expect(await ledgerOf(order)).toBe('SUCCEEDED charge refund');
   });
 
-  test.each([1, 5_000])('fails the run if a later step of %i ms may rely on it', async (ms) => {
+  test.each([1, 5_000])('fails the run before a later step of %i ms can rely on it', async (ms) => {
     const order: Order = (shop) => lose(shop).then(() => shop.step('mail', ms));
-    expect(await ledgerOf(order)).toMatch(/^FAILED (charge mail|mail charge) refund$/);
+    expect(await ledgerOf(order)).toBe('FAILED charge refund');
   });
 });
 
@@ -92,6 +92,11 @@ describe('a loser that has gone on after a step with an undo', () => {
       'a chain that ends after it has lost',
       'charge',
       ({ charge, sleep, cancel }) => Promise.race([charge().then(() => sleep(999)), cancel()]).then(() => sleep(999)),
+    ],
+    [
+      'an order in its second charge before a shipment',
+      'charge ship charge',
+      ({ charge, cancel, step }) => Promise.race([charge().then(() => charge(900)), cancel()]).then(() => step('ship')),
     ],
     ['a helper of a rejected all', 'charge', (shop) => Promise.all([shop.fulfil(), shop.soldOut(50)]).catch(String)],
     [
@@ -193,10 +198,21 @@ describe('a step without an undo does not start', () => {
     expect(await ledgerOf(order, CANCEL)).toBe(`FAILED ${ledger}`);
   });
 
-  test('unless it cleans up after an error', async () => {
+  test.each([
+    [{}, 'FAILED charge refund'],
+    [{ undo: 'harmless' }, 'FAILED release charge refund'],
+  ])('in a finally block with the options %j ends as %s', async (options, ledger) => {
     const order: Order = ({ charge, sleep, step }) =>
-      Promise.race([charge(900), sleep(50).then(() => fail('late'))]).finally(() => step('release'));
-    expect(await ledgerOf(order)).toBe('FAILED release charge refund');
+      Promise.race([charge(900), sleep(50).then(() => fail('late'))]).finally(() => step('release', 0, options));
+    expect(await ledgerOf(order)).toBe(ledger);
+  });
+
+  test('and the reason names the failure that the function had caught', async () => {
+    const { outcome } = await trialOf((run, effect) => {
+      const { charge, soldOut, step } = shopOf(run, effect);
+      return Promise.all([charge(), soldOut(50)]).catch(() => step('ship'));
+    });
+    expect(outcome.reason).toMatch(/^step "ship" was not started.*allSettled.*'harmless'; step "reserve" had failed/);
   });
 });
 
@@ -272,7 +288,7 @@ test('a failure names the abandoned step, and the step that may rely on it', asy
     const { charge, step, sleep } = shopOf(run, effect);
     return Promise.race([charge(900), sleep(500)]).then(() => step('ship'));
   });
-  expect(outcome.reason).toMatch(/step "charge".*step "ship"/);
+  expect(outcome.reason).toMatch(/step "ship".*step "charge"/);
 });
 
 describe('ordinary code keeps its charge', () => {

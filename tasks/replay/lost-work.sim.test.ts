@@ -136,7 +136,7 @@ describe('a step that has lost a race', () => {
     const { outcome } = await trialOf(async (run, effect) => {
       const charged = charge(run, effect);
       await Promise.race([charged, run.sleep('deadline', { ms: 10 })]);
-      await slow(run, 'remind', 500).then(() => effect('reminded'));
+      await harmless(run, 'remind', 500).then(() => effect('reminded'));
       await charged;
     });
     expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: ['reminded', 'charged'] });
@@ -213,7 +213,7 @@ describe('code that has lost a race', () => {
   test('keeps its effect if it wins a later race', async () => {
     const { outcome } = await trialOf(async (run, effect) => {
       const charged = charge(run, effect).then(() => true);
-      while (!(await Promise.race([charged, deadline(run)]))) await slow(run, 'remind', 500);
+      while (!(await Promise.race([charged, deadline(run)]))) await harmless(run, 'remind', 500);
     });
     expect(outcome).toMatchObject({ state: 'SUCCEEDED', effects: [] });
   });

@@ -161,11 +161,6 @@ export class Operation {
     return isWork(this) && !this.hasUndo && this.mayHaveEffect && (this.started !== undefined || this.isKept);
   }
 
-  /** Whether it belongs to a loser that has had an effect which nothing can reverse. */
-  get followsIrreversibleLoser(): boolean {
-    return this.previousIrreversible?.readers.isLost === true;
-  }
-
   get runsCode(): boolean {
     return this.kind === 'step' || this.kind === 'undo';
   }

@@ -72,8 +72,9 @@ export function confirmedEffectReason(wait: Operation, abandoned: Operation): st
   return `${labelOf(wait)} took a signal that may be about ${labelOf(abandoned)}, which has lost a race and is compensated; await the step again to keep its effect, or throw an error to compensate it`;
 }
 
-export function notStartedReason(call: Operation, why: string): string {
-  return `${labelOf(call)} was not started: ${why}`;
+export function notStartedReason(call: Operation, lost: Operation, failure: Operation | undefined): string {
+  const cause = failure?.error && `; ${labelOf(failure)} had failed: ${failure.error.message}`;
+  return `${labelOf(call)} was not started, because ${labelOf(lost)} has lost a race or a Promise.all; await that first, as allSettled() does, or give a mail or cleanup undo: 'harmless'${cause ?? ''}`;
 }
 
 export function droppedWorkReason(unfinished: readonly Operation[]): string {
@@ -90,6 +91,11 @@ export function stoppedHalfwayReason(step: Operation): string {
 
 export function unansweredSignalReason(wait: Operation): string {
   return `the function ended, but ${labelOf(wait)} took a signal in code that then lost a race or a Promise.all, and was stopped halfway; race only the wait, or throw an error to compensate the run`;
+}
+
+export function unreadInChildReason(name: string): string {
+  const quoted = JSON.stringify(name);
+  return `the function did not read the signal ${quoted}; if it is optional, call run.allowUnread(${quoted})`;
 }
 
 export function halfUndoneReason(abandoned: Operation, earlier: Operation): string {

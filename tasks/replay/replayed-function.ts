@@ -168,7 +168,7 @@ export class ReplayedFunction implements ContextHost {
     if (reason !== undefined) return { reason };
     const undecided = this.end && this.effects.whyUndecided(open);
     if (undecided !== undefined) return { reason: undecided, keepsEffects: true };
-    const unsafe = this.end ? this.effects.whyUnsafe(open) : this.effects.whyNotToGoOn(open);
+    const unsafe = this.end ? this.effects.whyUnsafe(open) : this.effects.whyNotToGoOn(open, this.#failures);
     return unsafe === undefined ? undefined : { reason: unsafe };
   }
 
@@ -249,7 +249,6 @@ export class ReplayedFunction implements ContextHost {
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     this.#origin = operation;
     if (isWork(operation)) this.#races.openWorkCount--;
-    this.#races.isTurnOfSuccess = isWork(operation) && ended.error === undefined;
     if (isFailure(ended)) this.#failures.push(operation);
     this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
     this.#races.asyncEntrants.turnStarted(operation);

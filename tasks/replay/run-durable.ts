@@ -215,8 +215,8 @@ class Execution {
   }
 
   #ended(operation: Operation, isAfterEnd = false): void {
-    // A loser that has shipped fails the run, which must then keep the charge for that shipment.
-    this.#compensations.stepEnded(operation, operation.outcome, isAfterEnd && !operation.followsIrreversibleLoser);
+    const isUnwanted = isAfterEnd && !this.#function.effects.isReliedOn(operation);
+    this.#compensations.stepEnded(operation, operation.outcome, isUnwanted);
     this.#function.effects.ended(operation);
     // A child can succeed although it was cancelled. Its steps are then as unwanted as if it had compensated them.
     if (isAfterEnd && operation.outcome.hasInnerUndo && this.#function.end?.type !== 'threw')

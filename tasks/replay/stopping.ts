@@ -7,7 +7,7 @@ import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
 import type { LastRead, Outcome } from './port.js';
-import { droppedWorkReason, failureReason, limitReason, staleFailureReason } from './reasons.js';
+import { droppedWorkReason, failureReason, limitReason, staleFailureReason, unreadInChildReason } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 import type { Waits } from './waits.js';
 
@@ -70,7 +70,7 @@ export function stopOf(
   const unstorable = mustDeliver && end.type === 'returned' ? whyUnstorable(end.value) : undefined;
   if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
   if (mustDeliver && status.unread !== undefined)
-    return { cause: 'failed', reason: `the function did not read the signal ${JSON.stringify(status.unread.name)}` };
+    return { cause: 'failed', reason: unreadInChildReason(status.unread.name) };
   if (end.type !== 'threw') return finish(durable, status);
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))

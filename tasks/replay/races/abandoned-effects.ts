@@ -139,41 +139,42 @@ export class AbandonedEffects {
   }
 
   /**
-   * Returns why a running function must fail before it starts a step or child without an `undo`: it has got a signal or
-   * a rival's result in place of an effect that the run would compensate afterwards. After a mere deadline or error, such
-   * a step is more likely a reminder or a cleanup.
+   * Returns why a running function must fail before it starts a step or child without an `undo`: the run would compensate
+   * a loser's effect after that step, which may rely on it. A child that 0.5.0 has started does not count.
    */
-  whyNotToGoOn(open: ReadonlyMap<string, Operation>): string | undefined {
+  whyNotToGoOn(open: ReadonlyMap<string, Operation>, failures: readonly Operation[]): string | undefined {
     if (!this.races.mayHaveOutrunWork) return undefined;
     const next = open.values().filter(isAboutToStart).reduce<Operation | undefined>(later, undefined);
     if (next === undefined) return undefined;
-    const losers = [...this.#abandoned(open)].filter(
-      ({ readers, calledInTurn }) => readers.isLost && readers.isInFinishedRace && calledInTurn < next.calledInTurn,
-    );
-    const hedged = losers.find(({ readers }) => readers.isInRaceWonByWork);
-    const reason = this.#whyConfirmed(losers) ?? (hedged && abandonedEffectReason(hedged, next));
+    const lost = this.#abandoned(open)
+      .values()
+      .find(
+        ({ readers, started, calledInTurn }) => readers.isLost && started?.hasUndo && calledInTurn < next.calledInTurn,
+      );
     // Only the function's end says whether a loser that is half done is to be compensated.
-    if (reason === undefined || this.#usedEffect(open) !== undefined) return undefined;
-    return notStartedReason(next, reason);
+    if (lost === undefined || this.#usedEffect(open) !== undefined) return undefined;
+    const failure = failures.findLast(({ error, position }) => error !== undefined && position >= lost.calledInTurn);
+    return notStartedReason(next, lost, failure);
+  }
+
+  /** Whether work without an `undo` may rely on this loser's effect. The run then fails, and must not reverse only the effect. */
+  isReliedOn(effect: Operation): boolean {
+    if (effect.previousIrreversible?.readers.isLost === true) return true;
+    return effect.started?.hasUndo === true && calledBefore([effect], this.#lastIrreversible) !== undefined;
   }
 
   #abandoned(open: ReadonlyMap<string, Operation>): Set<Operation> {
     return new Set([...this.succeeded, ...unfinishedWork(open)].filter((one) => one.hasUndo && !one.isHarmless));
   }
 
-  /** A signal may confirm an effect, like the webhook of a charge. */
-  #whyConfirmed(abandoned: readonly Operation[]): string | undefined {
-    const signal = this.#signals.at(-1);
-    const confirmed = signal && abandoned.find(({ calledInTurn }) => calledInTurn <= signal.position);
-    return signal && confirmed && confirmedEffectReason(signal, confirmed);
-  }
-
   /** Returns why the run must fail and compensate everything, if a signal or other work may rely on an abandoned effect. */
   whyUnsafe(open: ReadonlyMap<string, Operation>): string | undefined {
     const abandoned = this.#abandoned(open);
     if (abandoned.size === 0) return undefined;
-    const confirmed = this.#whyConfirmed([...abandoned]);
-    if (confirmed !== undefined) return confirmed;
+    // A signal may confirm an effect, like the webhook of a charge.
+    const signal = this.#signals.at(-1);
+    const confirmed = signal && abandoned.values().find(({ calledInTurn }) => calledInTurn <= signal.position);
+    if (signal !== undefined && confirmed !== undefined) return confirmedEffectReason(signal, confirmed);
     const relying = this.#irreversible.find(({ readers }) => readers.isLost);
     const dropped = relying && abandoned.values().find(({ calledInTurn }) => calledInTurn > relying.calledInTurn);
     if (relying !== undefined && dropped !== undefined) return halfUndoneReason(dropped, relying);

@@ -31,13 +31,11 @@ export class Races {
   turnNumber = 0;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
-  /** Whether the current turn delivers the success of a step or child. */
-  isTurnOfSuccess = false;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
-  /** Whether a value has won a race against anything but a sleep or a signal. */
+  /** Whether a race has rejected, or has had a loser other than a sleep or a signal. */
   mayHaveOutrunWork = false;
   readonly asyncEntrants: AsyncEntrants = new AsyncEntrants();
   /** The first turn in which a race has rejected. */
@@ -130,13 +128,15 @@ export class Races {
         isDecided = true;
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
         else this.#noteLosers(sources);
-        race.isWonByWork = !rejects && this.isTurnOfSuccess;
+        this.mayHaveOutrunWork ||= rejects;
         race.decide(method === 'all' ? undefined : source);
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));
     });
     // A plain value among the items wins `race` and `any` immediately.
-    if (value && items.some((item) => !isThenable(item))) race.decide();
+    if (!value || items.every(isThenable)) return;
+    this.mayHaveOutrunWork = true;
+    race.decide();
   }
 
   /** Adds the pending `sources` to `#workingLosers`, except those that only await a sleep or a signal. */

@@ -26,8 +26,6 @@ export class Readers {
   method: string | undefined;
   /** If the promise is the result of a race: how many of its sources have not given it a value. */
   missingCount = 0;
-  /** Whether the promise is the result of a race that the success of a step or child has decided. */
-  isWonByWork = false;
   listener: AwaitListener | undefined;
   /** The promises that are derived from this one, or have adopted an `await` of it. */
   readonly #derived: Readers[] = [];
@@ -94,11 +92,6 @@ export class Readers {
   /** Whether the promise leads to a `Promise.race` or `Promise.any` that is over. */
   get isInFinishedRace(): boolean {
     return (this.#isDecided && this.method !== 'all') || this.#derived.some((one) => one.isInFinishedRace);
-  }
-
-  /** Whether the promise leads to a race that the success of a step or child has decided. */
-  get isInRaceWonByWork(): boolean {
-    return this.isWonByWork || this.#derived.some((one) => one.isInRaceWonByWork);
   }
 
   /** Whether no code lies between the promise and the races that it has lost, so that nothing was to follow it. */
