@@ -33,6 +33,8 @@ export type SignalContinuation = Caller & {
   readonly duplicateOf?: string;
   /** Set if the run has continued as new. */
   readonly isContinued?: true;
+  /** When the run's key expires. The signal's key lasts as long, unless the space for keys is full. */
+  readonly runKeyUntilMs?: number;
   readonly signal: Signal;
   readonly triesLeft: number;
   /** Set if the signal came with a submission. */

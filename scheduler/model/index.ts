@@ -3,6 +3,7 @@ export { hasStarted, wasGivenBack } from './run/attempt-effect.js';
 export {
   CANCELLED_BY_REQUEST,
   hasLooseEnds,
+  looseEndsOf,
   remainingEffectsNote,
   unreadSignalsNote,
   isTerminal,

@@ -58,7 +58,7 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   const keptMs = options.retentionLeastMs;
   const key = expiringKeyIn(entry);
   if (key === undefined) return undefined;
-  // Most signal keys last a day. The others are kept like dedupe markers, and share their space.
+  // A signal key that lasts more than a day is kept like a dedupe marker, and shares that space.
   if (isSignalDedupeKey(entry.key) && key.untilMs > round.nowMs + DURABLE_LIMITS.signalKeyMs)
     addMarker(round.markers, entry.key);
   noteExpiry(round, key.untilMs + keptMs);

@@ -2,7 +2,7 @@ import type { Compare, KeyValue, Operation, OperationResult } from '../../protoc
 import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
 import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
-import { reasonOf } from '../model/run/run.js';
+import { looseEndsOf, reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
 import { storedValue } from '../model/values/value-types.js';
@@ -69,7 +69,8 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const { executionId, parent, state, history, result, resultTypes, finishedMs, undo } = after;
   if (parent === undefined || state === 'PENDING' || state === 'RUNNING') return undefined;
   const last = history.at(-1);
-  const failure = state === 'FAILED' && last ? reasonOf(last) : 'it was cancelled';
+  const reason = last === undefined ? '' : reasonOf(last);
+  const failure = state === 'FAILED' && last ? reason : `it was cancelled${looseEndsOf(reason)}`;
   const error = state !== 'SUCCEEDED' ? failure : after.isKeptLonger === true ? 'COMPENSATED' : '';
   const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : null;
   const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };

@@ -244,6 +244,11 @@ describe('a signal that is never read', () => {
 describe('a signal that a wait has taken', () => {
   const untilDeadline = (run: DurableContext, all: Promise<unknown>) =>
     Promise.race([all, run.sleep('deadline', { ms: 99 })]);
+  const read = async (run: DurableContext) => String(await run.waitFor('a'));
+  const later = async (run: DurableContext) => String(await slow(run, 'b'));
+  const rejected = (run: DurableContext) => run.step('b', () => delay(50).then(() => fail('no')), ONCE);
+  const inTurn = async (signal: Promise<unknown>, other: Promise<unknown>, place: 'first' | 'second') =>
+    place === 'first' ? [await signal, await other] : [await other, await signal];
   const listening =
     (end: (run: DurableContext) => unknown): Body =>
     async (run) => {
@@ -254,12 +259,7 @@ describe('a signal that a wait has taken', () => {
 
   test.each<[string, string, Body]>([
     ['FAILED', 'in an all that loses', (run) => untilDeadline(run, Promise.all([run.waitFor('a'), run.waitFor('b')]))],
-    [
-      'FAILED',
-      'in an all that rejects',
-      (run) =>
-        Promise.all([run.waitFor('a'), run.step('b', () => delay(50).then(() => fail('no')), ONCE)]).catch(String),
-    ],
+    ['FAILED', 'in an all that rejects', (run) => Promise.all([run.waitFor('a'), rejected(run)]).catch(String)],
     ['SUCCEEDED', 'in an all that wins', (run) => untilDeadline(run, Promise.all([run.waitFor('a'), slow(run, 'b')]))],
     [
       'SUCCEEDED',
@@ -267,6 +267,26 @@ describe('a signal that a wait has taken', () => {
       (run) => untilDeadline(run, Promise.all([run.waitFor('a').then(String), run.waitFor('b')])),
     ],
     ['FAILED', 'for a listener before a return', listening(() => null)],
+    ['FAILED', 'for an async listener', (run) => (void read(run), slow(run, 'last'))],
+    [
+      'FAILED',
+      'for a nested async listener',
+      (run) => (void (async () => String(await read(run)))(), slow(run, 'last')),
+    ],
+    ['FAILED', 'for a helper in an all that rejects', (run) => Promise.all([read(run), rejected(run)]).catch(String)],
+    ['SUCCEEDED', 'for a helper in an all', (run) => Promise.all([read(run), slow(run, 'b')])],
+    ['SUCCEEDED', 'for a helper that is awaited later', (run) => inTurn(read(run), slow(run, 'b'), 'second')],
+    ['SUCCEEDED', 'for a helper that is awaited first', (run) => inTurn(read(run), later(run), 'first')],
+    ['SUCCEEDED', 'for code that then awaits a step', (run) => inTurn(run.waitFor('a'), slow(run, 'b'), 'first')],
+    [
+      'SUCCEEDED',
+      'for code that then returns a helper',
+      async (run) => {
+        const finished = later(run);
+        await run.waitFor('a');
+        return finished;
+      },
+    ],
   ])('ends the run as %s: %s', async (state, _name, body) => {
     expect((await trialOf(body, { signals: [at('a', 0)] })).outcome.state).toBe(state);
   });

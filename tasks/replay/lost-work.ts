@@ -1,6 +1,7 @@
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { isPlainSignal, keyHashIn, mustBeRead, type UnreadSignal } from '../../scheduler/durable/index.js';
 import type { Operation } from './operation.js';
+import type { IsIgnored } from './races/dead-ends.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
 import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
@@ -21,6 +22,8 @@ export class LostWork {
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that have taken a signal in this run, without the function making a call in response. */
   readonly #unanswered: Operation[] = [];
+  /** Those of them whose signal has only ended some async functions. */
+  readonly #deadEnds = new Map<Operation, IsIgnored>();
   /** For each name, the `waitFor` that has ended last. */
   readonly #latestWaits = new Map<string, Operation>();
   /** The names that the function has passed to `allowUnread`. */
@@ -31,10 +34,11 @@ export class LostWork {
   /**
    * Called after the turn that has delivered an outcome.
    * @param hasReacted Whether the function made a call in that turn, or continued as new.
+   * @param isIgnored Given if the code that the outcome has resumed has ended, but the function has not.
    */
-  delivered(operation: Operation, hasReacted: boolean): void {
+  delivered(operation: Operation, hasReacted: boolean, isIgnored?: IsIgnored): void {
     const { signalName, outcome, readers } = operation;
-    const { settledLoser } = this.races;
+    const { settledLoser, settledTurn, turnNumber } = this.races;
     if (outcome.error !== undefined) this.#failed.push(operation);
     if (signalName === undefined) return;
     this.#latestWaits.set(signalName, operation);
@@ -43,20 +47,23 @@ export class LostWork {
     if (readers.isAbandoned) return;
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
     if (!hasReacted && !operation.isKept) this.#unanswered.push(operation);
+    if (isIgnored !== undefined && !hasReacted && settledTurn !== turnNumber) this.#deadEnds.set(operation, isIgnored);
   }
 
-  /** Finds a signal that a wait has taken, but that the function may have ended without acting on. */
-  lostSignal(): UnreadSignal | undefined {
+  /** The signals that a wait has taken, but that the function may have ended without acting on. */
+  lostSignals(): UnreadSignal[] {
     const swallowed = new Set([...this.#swallowed].flatMap(([loser, wait]) => (loser.isAbandoned ? wait : [])));
-    for (const wait of this.#unanswered) {
+    return this.#unanswered.flatMap((wait): UnreadSignal | [] => {
       const { readers, outcome, signalName: name = '' } = wait;
-      if (this.optionalSignals.has(name)) continue;
+      if (this.optionalSignals.has(name)) return [];
       if (swallowed.has(wait)) return { name, why: 'swallowed' };
       if (readers.isStranded) return { name, why: 'stranded' };
-      // A listener has set a variable that no code may have read. One that 0.5.0 has recorded has no id.
-      if (readers.isListener && outcome.messageId !== undefined) return { name, why: 'listener' };
-    }
-    return undefined;
+      // A signal that 0.5.0 has recorded has no id.
+      if (outcome.messageId === undefined) return [];
+      if (readers.isInRejectedAll) return { name, why: 'stranded' };
+      // A listener has set a variable that no code may have read.
+      return readers.isListener || this.#deadEnds.get(wait)?.() === true ? { name, why: 'listener' } : [];
+    });
   }
 
   /** Finds a signal of `inbox` that the run would lose by succeeding. */

@@ -1,3 +1,4 @@
+import { looseEndsOf } from '../../scheduler/model/index.js';
 import { formatFailure } from '../../service/executors/executor.js';
 import { thrownDetail, thrownText } from '../../service/process/user-code.js';
 import type { FunctionEnd, Operation } from './operation.js';
@@ -91,6 +92,11 @@ export function stoppedHalfwayReason(step: Operation): string {
 
 export function unansweredSignalReason(wait: Operation): string {
   return `the function ended, but ${labelOf(wait)} took a signal in code that then lost a race or a Promise.all, and was stopped halfway; race only the wait, or throw an error to compensate the run`;
+}
+
+export function unsettledChildrenNote(children: readonly Operation[]): string {
+  const notes = children.map((child) => `${looseEndsOf(child.outcome.error?.message ?? '')} (in ${labelOf(child)})`);
+  return notes.length > 1 ? `${notes[0]}, and see ${listOf(children.slice(1), labelOf)}` : (notes[0] ?? '');
 }
 
 export function unreadInChildReason(name: string): string {

@@ -286,20 +286,21 @@ function withOwnNames(program: Program): Program {
 }
 
 /** If a retry is refused for a documented reason, returns the trial that stops before that retry. */
-async function runWithRetries(input: Program, crash: CrashPoint, retries: number) {
+async function runWithRetries(
+  input: Program,
+  crash: CrashPoint,
+  retries: number,
+): Promise<{ world: World; trial: Trial }> {
   const world = new World();
   try {
     return { world, trial: await runTrial(world.define, { input }, { retries, crashes: [crash] }) };
   } catch (error) {
-    if (
-      retries === 0 ||
-      !(
-        error instanceof TaskRejected &&
-        /came after (the failure|a call of run)|only resumes the compensation/.test(error.message)
-      )
-    )
-      throw error;
-    return runWithRetries(input, crash, retries - 1);
+    if (retries === 0 || !(error instanceof TaskRejected)) throw error;
+    const before = await runWithRetries(input, crash, retries - 1);
+    // A child that fails for a half-done loser keeps its steps. `retry-invariants` follows the retries after that.
+    const keepsSteps = before.trial.outcome.reason?.includes('retry the child, and then this run') === true;
+    if (!keepsSteps && !/came after (the failure|a call of run)/.test(error.message)) throw error;
+    return before;
   }
 }
 

@@ -9,6 +9,7 @@ import { Operation, type Request, type FunctionEnd } from './operation.js';
 import { AbandonedEffects } from './races/abandoned-effects.js';
 import { StaleSignals } from './races/stale-signals.js';
 import type { Readers } from './races/readers.js';
+import { followToDeadEnd } from './races/dead-ends.js';
 import { Races, turnEnded, turnOpened } from './races/races.js';
 import {
   isFailure,
@@ -59,6 +60,8 @@ export class ReplayedFunction implements ContextHost {
   readonly #staleSignals = new StaleSignals();
   readonly effects: AbandonedEffects = new AbandonedEffects(this.#races);
   #hasCalledInTurn = false;
+  /** The number of calls whose outcome the function has not got yet. */
+  #openCount = 0;
   /** The current turn. The start of the function is turn 1. */
   #turnNumber = 0;
   /**
@@ -177,7 +180,11 @@ export class ReplayedFunction implements ContextHost {
     if (this.end === undefined) return undefined;
     // A run that continues as new keeps its inbox.
     const buffered = this.end.type === 'returned' ? this.#lostWork.bufferedSignal(waits.signals, open) : undefined;
-    return buffered ?? this.#lostWork.lostSignal();
+    return buffered ?? this.lostSignals[0];
+  }
+
+  get lostSignals(): UnreadSignal[] {
+    return this.#lostWork.lostSignals();
   }
 
   allowUnread(name: string): void {
@@ -252,9 +259,14 @@ export class ReplayedFunction implements ContextHost {
     if (isFailure(ended)) this.#failures.push(operation);
     this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
     this.#races.asyncEntrants.turnStarted(operation);
+    // Code that awaits a signal can be a listener only if other code is waiting too.
+    const mayBeListener = --this.#openCount > 0 && ended.messageId !== undefined && operation.readers.isAwaitedAlone;
+    const deadEnd = mayBeListener ? followToDeadEnd(operation.readers, this.#owner) : undefined;
     const delivered = (): void => {
       this.#loser = undefined;
-      this.#lostWork.delivered(operation, this.#hasCalledInTurn || this.end?.type === 'continued');
+      const isIgnored = deadEnd?.();
+      const hasReacted = this.#hasCalledInTurn || this.end?.type === 'continued';
+      this.#lostWork.delivered(operation, hasReacted, this.end === undefined ? isIgnored : undefined);
       this.#staleSignals.delivered(operation);
       this.effects.delivered(operation);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);
@@ -275,6 +287,7 @@ export class ReplayedFunction implements ContextHost {
     operation.loser = this.#loser;
     operation.readers.listener = this.#races.asyncEntrants;
     this.#hasCalledInTurn = true;
+    this.#openCount++;
     if (isWork(operation)) this.#races.openWorkCount++;
     this.#failuresBeforeLastCall = this.#failures.length;
     const isLate = !this.isInTurn;

@@ -7,7 +7,14 @@ import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
 import type { LastRead, Outcome } from './port.js';
-import { droppedWorkReason, failureReason, limitReason, staleFailureReason, unreadInChildReason } from './reasons.js';
+import {
+  droppedWorkReason,
+  failureReason,
+  limitReason,
+  staleFailureReason,
+  unreadInChildReason,
+  unsettledChildrenNote,
+} from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
 import type { Waits } from './waits.js';
 
@@ -25,6 +32,7 @@ export const STOP_MESSAGES = {
 };
 
 const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
+const UNSETTLED_CHILD = 'the function ended, but a child that it had stopped has left something to settle by hand';
 const NOT_COMPENSATED = { state: 'UNDO_FAILED', reason: 'a retry compensates all its steps' } as const;
 
 export interface RunStatus {
@@ -149,7 +157,9 @@ export function finalOutcome(
   const outcome = bareOutcome(durable, stopped, status, runId);
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
   const remaining = durable.effects.remainingSince(status.compensations.firstTurn);
-  const note = remainingEffectsNote(remaining.map(labelOf)) + unreadSignalsNote(status.waits.dropped);
+  const unread = new Set([...status.waits.dropped, ...durable.lostSignals.map(({ name }) => name)]);
+  const own = remainingEffectsNote(remaining.map(labelOf)) + unreadSignalsNote([...unread]);
+  const note = own + unsettledChildrenNote(durable.effects.unsettledChildren);
   return note === '' ? outcome : { ...outcome, note };
 }
 
@@ -170,6 +180,6 @@ function bareOutcome(
   const { end } = durable;
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
-  if (unread === undefined) return end;
-  return { type: 'failed', reason: unreadSignalReason(unread), ...(keepsChildEffects && { undo: NOT_COMPENSATED }) };
+  const why = durable.effects.unsettledChildren.length > 0 ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
+  return why === undefined ? end : { type: 'failed', reason: why, ...(keepsChildEffects && { undo: NOT_COMPENSATED }) };
 }

@@ -58,6 +58,36 @@ test('a cancelled run names a child whose steps only the undo of its call could 
   expect(await reasonOf(run)).toContain('call "pay" has no undo');
 });
 
+describe.each(['returns', 'throws', 'is cancelled'])(
+  'a parent that %s names what its stopped child has left',
+  (end) => {
+    test.each([
+      ['a shipment', 'step "ship" has no undo, so any effect of it remains (in call "fulfil")'],
+      ['a signal', 'it has not read signal "paid" (in call "fulfil")'],
+    ])('%s', async (what, note) => {
+      const { scheduler, act } = await startedShop();
+      let childId = '';
+      const fulfil = scheduler.durable('fulfil', async (_input: null, run) => {
+        childId = run.id;
+        await run.step('charge', act('charge'), { undo: act('refund') });
+        if (what === 'a shipment') await run.step('ship', act('ship'));
+        await run.waitFor('delivered');
+      });
+      const order = scheduler.durable('order', (_input: null, run) =>
+        Promise.race([
+          run.call('fulfil', fulfil, null),
+          run.sleep('deadline', { ms: 9_000 }).then(() => end === 'throws' && fail('late')),
+        ]),
+      );
+      const run = await order.submit(null);
+      await scheduler.advance(1_000);
+      if (what === 'a signal') await scheduler.run(childId).signal('paid');
+      if (end === 'is cancelled') await run.cancel();
+      expect(await reasonOf(run)).toContain(note);
+    });
+  },
+);
+
 describe('a workflow with a failed step', () => {
   test('starts only its handlers if it has a compensation', async () => {
     const { scheduler, ledger, act, charged } = await startedShop();
@@ -181,6 +211,26 @@ describe('a signal', () => {
     await scheduler.advance(ms).then(() => run.signal('paid'));
     await run.cancel({ force: ms > 0 });
     expect(await reasonOf(run)).toMatch(/was cancelled: .*; it has not read signal "paid"$/);
+  });
+
+  test.each(['fails', 'is cancelled'])('in a Promise.all is named by a run that %s', async (end) => {
+    const { scheduler, run } = await startedOrder((context) =>
+      Promise.all([context.waitFor('paid'), context.sleep('pack', { ms: 5_000 }).then(decline)]),
+    );
+    await run.signal('paid', true);
+    if (end !== 'fails') await scheduler.advance(1_000).then(() => run.cancel());
+    expect(await reasonOf(run)).toMatch(/; it has not read signal "paid"$/);
+  });
+
+  test.each(['signal', 'submitWithSignal'])('from %s is a duplicate as long as its run has its key', async (method) => {
+    const { scheduler } = await startedShop();
+    const order = scheduler.durable('order', (_input: null, run) => run.waitFor('paid'));
+    const send = () => order.signal('o1', 'paid', true, { key: 'e1' });
+    const signal = { name: 'paid', payload: true, key: 'e1' };
+    if (method === 'signal') await order.submit(null, { key: 'o1' }).then(send);
+    else await order.submitWithSignal(null, signal, { key: 'o1' });
+    await scheduler.advance('3d');
+    await expect(send()).resolves.toBeUndefined();
   });
 
   test('is named by a run that fails without a compensation', async () => {

@@ -43,7 +43,10 @@ const NO_ROOM =
 
 const CLOSED = 'the run has failed or was cancelled, and is being compensated';
 
-type Addressed = Pick<SignalContinuation, 'executionId' | 'addressedTo' | 'isContinued' | 'signal' | 'submission'>;
+type Addressed = Pick<
+  SignalContinuation,
+  'executionId' | 'addressedTo' | 'isContinued' | 'runKeyUntilMs' | 'signal' | 'submission'
+>;
 
 /**
  * The keys that can show that a signal was stored. A request id is remembered under the id that the client used, so
@@ -135,7 +138,9 @@ export function signalWrites(
   signal: Signal,
   atMs: number,
 ): readonly Operation[] {
-  const request = { executionId, addressedTo: executionId, signal };
+  // Without a run key, nothing refuses the submission when the space for keys is full.
+  const runKeyUntilMs = task.dedupeKey === '' ? 0 : atMs + state.options.dedupeKeyMs;
+  const request = { executionId, addressedTo: executionId, signal, runKeyUntilMs };
   const writes = [
     ...messageWrites(state, request, atMs, 0, REQUIRED_SIGNAL),
     ...sharedReceiptWrites(state, request, task, atMs),
@@ -160,7 +165,9 @@ function messageWrites(
   const { executionId, signal } = request;
   const { name, value, types } = signal;
   const [ofRequest] = receiptsOf(request);
-  const keyMs = request.isContinued === true ? longKeyMs(state) : DURABLE_LIMITS.signalKeyMs;
+  const leastMs = request.isContinued === true ? longKeyMs(state) : DURABLE_LIMITS.signalKeyMs;
+  // A duplicate that an ended run rejects looks like a payment that nothing has handled.
+  const keyMs = Math.max(leastMs, (request.runKeyUntilMs ?? 0) - atMs);
   const receipts = receiptsToWrite(state, request).map((key) => {
     const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : keyMs;
     // The journal's limit bounds the keys of an open run, unless the run continues as new.

@@ -161,13 +161,19 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     if (keysFull !== undefined && addsLongKey(addressed))
       return refuse(context, submission ?? request, keysAreFull(keysFull));
     const inbox = { createdMs: run.createdMs, isClosed: signalRecord?.closedRunMs === run.createdMs };
-    return storeSignal(context, state, addressed, {
-      isDurable,
-      ancestors,
-      ...inbox,
-      ...countsIn(results.slice(3, 5)),
-      revision,
-    });
+    const lifetime = keysFull === undefined && { runKeyUntilMs: run.createdMs + state.options.dedupeKeyMs };
+    return storeSignal(
+      context,
+      state,
+      { ...addressed, ...lifetime },
+      {
+        isDurable,
+        ancestors,
+        ...inbox,
+        ...countsIn(results.slice(3, 5)),
+        revision,
+      },
+    );
   }
   const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
   const own = submission?.execution;
@@ -175,7 +181,7 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
   const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
   const next = (isKey && holder?.executionId !== executionId ? holder : undefined) ?? successor;
-  const { isContinued: _isContinued, ...anyRun } = request;
+  const { isContinued: _isContinued, runKeyUntilMs: _runKeyUntilMs, ...anyRun } = request;
   // A retry may lack a signal that this run has got. Each hop leads to a newer run, so it does not count as a try.
   if (open === undefined && next !== undefined) {
     const hop = { executionId: next.executionId, triesLeft: LOOKUPS_MAX };

@@ -300,6 +300,13 @@ export function hasLooseEnds(reason: string): boolean {
   return reason.includes(NO_UNDO) || reason.includes(NOT_READ);
 }
 
+/** The notes at the end of a reason, or an empty string. */
+export function looseEndsOf(reason: string): string {
+  const parts = reason.split(/(?=; )/);
+  const first = parts.findIndex(hasLooseEnds);
+  return first === -1 ? '' : parts.slice(first).join('');
+}
+
 function listOf(labels: readonly string[]): string {
   const named = labels.slice(0, NAMED_MAX).join(', ');
   return labels.length > NAMED_MAX ? `${named} and ${labels.length - NAMED_MAX} more` : named;

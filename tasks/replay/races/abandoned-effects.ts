@@ -1,3 +1,4 @@
+import { hasLooseEnds } from '../../../scheduler/model/index.js';
 import { isWork } from '../../../service/journal/records.js';
 import type { Operation } from '../operation.js';
 import {
@@ -26,6 +27,8 @@ export class AbandonedEffects {
   readonly #sagas: Operation[] = [];
   /** The steps and children without an `undo` that have ended, and may have had an effect. */
   readonly #irreversible: Operation[] = [];
+  /** The unsuccessful children that have left an effect or an unread signal behind. */
+  readonly #unsettled: Operation[] = [];
   /** The sleeps and `waitFor` calls that have ended since the first step with an `undo`. */
   readonly #waits: Operation[] = [];
   /** The waits whose signals the function has awaited, except for those that 0.5.0 has recorded. */
@@ -38,6 +41,8 @@ export class AbandonedEffects {
   constructor(private readonly races: Races) {}
 
   ended(operation: Operation): void {
+    if (operation.kind === 'call' && hasLooseEnds(operation.outcome.error?.message ?? ''))
+      this.#unsettled.push(operation);
     if (!isWork(operation) || !operation.mayHaveEffect) return;
     if (!operation.hasUndo && operation.outcome.hasInnerUndo) this.#sagas.push(operation);
     if (!operation.hasUndo) this.#irreversible.push(operation);
@@ -63,6 +68,13 @@ export class AbandonedEffects {
   /** The losers' steps and children that have succeeded, and have an `undo` or contain one. */
   get succeeded(): Operation[] {
     return [...this.#reversible.filter(mayBeAbandoned), ...this.#sagas].filter(({ readers }) => readers.isLost);
+  }
+
+  /** The children that have left something to settle by hand, and whose error the function has not got. */
+  get unsettledChildren(): Operation[] {
+    return this.#unsettled.filter(
+      ({ isDelivered, hadLost, readers }) => !isDelivered || (hadLost && readers.isAbandoned),
+    );
   }
 
   get #lastIrreversible(): Operation | undefined {

@@ -31,6 +31,8 @@ export class Races {
   turnNumber = 0;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
+  /** The latest turn in which an entrant has settled. */
+  settledTurn = 0;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
@@ -119,6 +121,7 @@ export class Races {
       this.#entrants.set(source, this.turnNumber);
       race.missingCount++;
       const settled = (decides: boolean, rejects: boolean) => (): void => {
+        this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);

@@ -20,8 +20,8 @@ export interface AwaitListener {
 export class Readers {
   /** Called when `isAbandoned` changes. */
   changed: (() => void) | undefined;
-  /** Whether the promise has ever had a reader. */
-  isRead = false;
+  /** How often the promise has got a reader. */
+  readCount = 0;
   /** If the promise is the result of a race: the name of that method of `Promise`. */
   method: string | undefined;
   /** If the promise is the result of a race: how many of its sources have not given it a value. */
@@ -50,6 +50,10 @@ export class Readers {
     }
   }
 
+  get isRead(): boolean {
+    return this.readCount > 0;
+  }
+
   /** Whether the promise leads only to races that are over. A new reader makes this false again. */
   get isAbandoned(): boolean {
     return this.#isDecided || (this.isRead && this.#count === 0);
@@ -58,6 +62,11 @@ export class Readers {
   /** Whether the promise leads to an `await` that is not known to be a loser's. */
   get isAwaited(): boolean {
     return !this.isAbandoned && (this.#awaitCount > 0 || this.#derived.some((one) => one.isAwaited));
+  }
+
+  /** Whether the promise leads to an `await` without passing through a race. */
+  get isAwaitedAlone(): boolean {
+    return this.#awaitCount > 0 || this.#derived.some((one) => one.method === undefined && one.isAwaitedAlone);
   }
 
   /** Whether the promise leads to an `await`, even through a race that is over. */
@@ -75,6 +84,12 @@ export class Readers {
   get isStranded(): boolean {
     if (this.#awaitCount > 0 || this.#derived.length === 0) return false;
     return this.#derived.every((one) => one.method?.startsWith('all') && (one.missingCount > 0 || one.isStranded));
+  }
+
+  /** Whether the promise leads only to calls of `Promise.all` that have rejected, even through other code. */
+  get isInRejectedAll(): boolean {
+    if (this.#awaitCount > 0 || this.#derived.length === 0) return false;
+    return this.#derived.every((one) => (one.method === 'all' && one.#isDecided) || one.isInRejectedAll);
   }
 
   /** Whether the promise leads to no `await` and no race. At most a callback gets its value. */
@@ -144,7 +159,7 @@ export class Readers {
   /** Adds a reader, or removes one with -1. */
   add(count: 1 | -1): void {
     const wasAbandoned = this.isAbandoned;
-    this.isRead = true;
+    if (count === 1) this.readCount++;
     this.#count += count;
     this.#propagate(wasAbandoned);
   }
