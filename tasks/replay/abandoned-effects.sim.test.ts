@@ -212,7 +212,9 @@ describe('a step without an undo does not start', () => {
       const { charge, soldOut, step } = shopOf(run, effect);
       return Promise.all([charge(), soldOut(50)]).catch(() => step('ship'));
     });
-    expect(outcome.reason).toMatch(/^step "ship" was not started.*allSettled.*'harmless'; step "reserve" had failed/);
+    expect(outcome.reason).toMatch(
+      /^step "ship" was not started.*"charge".*allSettled.*'harmless'; step "reserve" had failed/,
+    );
   });
 });
 
@@ -281,14 +283,6 @@ test('a loser is compensated wherever the worker crashes', async () => {
     define,
     check: ({ state, effects }) => state === 'SUCCEEDED' && effects.at(-1) === 'refund',
   });
-});
-
-test('a failure names the abandoned step, and the step that may rely on it', async () => {
-  const { outcome } = await trialOf((run, effect) => {
-    const { charge, step, sleep } = shopOf(run, effect);
-    return Promise.race([charge(900), sleep(500)]).then(() => step('ship'));
-  });
-  expect(outcome.reason).toMatch(/step "ship".*step "charge"/);
 });
 
 describe('ordinary code keeps its charge', () => {
