@@ -40,7 +40,7 @@ const WHY_UNREAD = Object.freeze({
   buffered: '',
   swallowed: ', which went to a waitFor that had lost a race',
   stranded: ', which went to a Promise.all that never resolved',
-  listener: ', which went to a listener that nothing awaited',
+  listener: ', which went to a waitFor that the function itself did not await',
 });
 
 export type UnreadSignal = { readonly name: string; readonly why: keyof typeof WHY_UNREAD };

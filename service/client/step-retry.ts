@@ -23,6 +23,7 @@ import {
   nameOf,
   OR_FRESH,
   resumedCompensationId,
+  SAME_SIGNALS,
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
@@ -90,11 +91,16 @@ export class RetryJournals {
     const unfinished = calls.filter(({ id, child, outcome }) => child && !isNamed(id) && (!outcome || outcome.error));
     const children = new Map(await mapInBatches(unfinished, async (call) => [call.id, await childOf(call)] as const));
     const cut = cutOf({ ...read, calls }, this.request, onlyReplays ? undefined : children);
+    const undone = calls.filter((call) => isWork(call) && call.isUndone);
+    const hasUndone = undone.length > 0 || (!onlyReplays && children.values().some((child) => child.hasUndone));
+    const doubtsSignals = hasUndone && !repeat.includes(SAME_SIGNALS);
     const planned = await mapInBatches([...calls.entries()], async ([index, call]) => {
       const next = cut.steps[index] as Earlier;
       const child = next.child && !next.outcome ? (children.get(call.id) ?? (await childOf(call))) : undefined;
       if (child?.refusal !== undefined) throw new Refusal(child.refusal);
-      const step = { path: [...parents, call.id], kind: call.kind, obstacle: cut.effects.get(call.id) };
+      const keepsSignal = doubtsSignals && next.outcome !== undefined && (await this.#hasTakenSignal(call));
+      const obstacle = cut.effects.get(call.id) ?? (keepsSignal ? 'earlySignal' : undefined);
+      const step = { path: [...parents, call.id], kind: call.kind, obstacle };
       const own: PlannedStep = child?.steps
         ? { ...step, action: 'continue' }
         : { ...step, action: actionOf(call, next), isReliedOn: isWork(call) && next.hadNoEffect !== true };
@@ -104,7 +110,6 @@ export class RetryJournals {
     const choices = parents.length > 0 ? [] : [...new Set(repeat)].sort().concat(keepOthers ? 'keepOthers' : []);
     const records = retriedJournal(old, scopeOf(run), { ...cut, steps: planned.map(({ next }) => next) }, choices);
     if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
-    const undone = calls.filter((call) => isWork(call) && call.isUndone);
     const { messages, stale } = unreadSignals(run, unread, undone);
     const waits = [...new Map(stale.map((one) => [unreadName(one), one]))].map(([id, { isOmitted }]): PlannedStep => {
       const obstacle = isOmitted ? 'omittedSignal' : 'signal';
@@ -117,7 +122,7 @@ export class RetryJournals {
       ],
       steps: [...planned.flatMap(({ steps }) => steps), ...waits],
       doubts: [...doubts, ...planned.flatMap((one) => one.doubts ?? [])],
-      hasUndone: undone.length > 0 || (!onlyReplays && children.values().some(({ hasUndone }) => hasUndone)),
+      hasUndone,
       effects: [
         ...cut.effects.keys(),
         ...new Set(unread.flatMap((one) => unreadName(one) || [])),
@@ -186,6 +191,15 @@ export class RetryJournals {
     const isFirst = previous === undefined || previous.runId === runId;
     const source = isFirst ? { link } : await this.#child({ ...call, child: previous }, undefined, parentId, path);
     return { ...source, effects: !call.hadNoEffect && hasUsedKey(run) ? [call.id] : [] };
+  }
+
+  /** Whether a child that has succeeded, or one of its descendants, has read a signal. Its result may report a payment. */
+  async #hasTakenSignal({ child, outcome }: Call): Promise<boolean> {
+    const run = child && outcome?.error === undefined ? await this.#find(child.runId) : null;
+    if (run?.task.durable !== true) return false;
+    const { calls } = readFailedRun((await this.#read(run)).old, false);
+    if (calls.some((call) => call.kind === 'signal' && mayHaveEffect(call))) return true;
+    return (await mapInBatches(calls, (call) => this.#hasTakenSignal(call))).includes(true);
   }
 
   /** Follows the retries of a child's failed compensation. */

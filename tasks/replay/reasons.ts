@@ -94,9 +94,12 @@ export function unansweredSignalReason(wait: Operation): string {
   return `the function ended, but ${labelOf(wait)} took a signal in code that then lost a race or a Promise.all, and was stopped halfway; race only the wait, or throw an error to compensate the run`;
 }
 
-export function unsettledChildrenNote(children: readonly Operation[]): string {
-  const notes = children.map((child) => `${looseEndsOf(child.outcome.error?.message ?? '')} (in ${labelOf(child)})`);
-  return notes.length > 1 ? `${notes[0]}, and see ${listOf(children.slice(1), labelOf)}` : (notes[0] ?? '');
+/** Repeats the notes in the errors of children, unless the text `shown` has them. */
+export function unsettledChildrenNote(children: readonly Operation[], shown: string): string {
+  const noteOf = ({ outcome }: Operation): string => looseEndsOf(outcome.error?.message ?? '');
+  const [first, ...others] = children.filter((child) => children.length > 1 || !shown.includes(noteOf(child)));
+  if (first === undefined) return '';
+  return `${noteOf(first)} (in ${labelOf(first)})${others.length > 0 ? `; see also ${listOf(others, labelOf)}` : ''}`;
 }
 
 export function unreadInChildReason(name: string): string {

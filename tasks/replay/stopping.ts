@@ -159,7 +159,9 @@ export function finalOutcome(
   const remaining = durable.effects.remainingSince(status.compensations.firstTurn);
   const unread = new Set([...status.waits.dropped, ...durable.lostSignals.map(({ name }) => name)]);
   const own = remainingEffectsNote(remaining.map(labelOf)) + unreadSignalsNote([...unread]);
-  const note = own + unsettledChildrenNote(durable.effects.unsettledChildren);
+  // After a failed compensation, only the start of the reason is kept.
+  const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');
+  const note = own + unsettledChildrenNote(durable.effects.unsettled, shown);
   return note === '' ? outcome : { ...outcome, note };
 }
 
@@ -180,6 +182,6 @@ function bareOutcome(
   const { end } = durable;
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
-  const why = durable.effects.unsettledChildren.length > 0 ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
+  const why = durable.effects.hidesUnsettled ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
   return why === undefined ? end : { type: 'failed', reason: why, ...(keepsChildEffects && { undo: NOT_COMPENSATED }) };
 }

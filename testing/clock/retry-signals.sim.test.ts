@@ -38,6 +38,27 @@ test.each(['undo', 'step, undo', 'child with undo', 'refund in catch'] as const)
   },
 );
 
+test.each([1, 2])('a retry keeps the signal of a child at depth %i only if asked to', async (depth) => {
+  const { scheduler, down, step, undoable } = await open();
+  let childId = '';
+  const payment = scheduler.durable('payment', (_input: null, run) => ((childId = run.id), run.waitFor('paid')));
+  const checkout = scheduler.durable('checkout', (_input: null, run) => run.call('payment', payment, null));
+  const quote = scheduler.durable('quote', (_input: null, run) => step(run, 'quote'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.call('quote', quote, null);
+    await run.call('pay', depth === 1 ? payment : checkout, null);
+    await undoable(run, 'accept');
+    return step(run, 'ship');
+  });
+  down.add('ship');
+  const failed = await order.submit(null);
+  await scheduler.advance(1_000).then(() => scheduler.run(childId).signal('paid', true));
+  await expect(failed.result()).rejects.toThrow('ship is down');
+  down.clear();
+  await expect(failed.retry()).rejects.toThrow(/: "pay" came before.*"same:signals"/);
+  expect(await (await failed.retry({ repeat: ['same:signals'] })).result()).toBe('ship 2');
+});
+
 test('a retry waits again for a refunded payment that it names', async () => {
   const { failed } = await failedOrder('undo');
   const retry = await failed.retry({ repeat: ['paid'] });

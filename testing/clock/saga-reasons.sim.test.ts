@@ -88,6 +88,20 @@ describe.each(['returns', 'throws', 'is cancelled'])(
   },
 );
 
+test.each([1, 100])(
+  'a parent names what its failed child has left, once, after an error of %i words',
+  async (count) => {
+    const { scheduler, act } = await startedShop();
+    const fulfil = scheduler.durable('fulfil', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      await run.step('ship', act('ship'));
+      fail('down '.repeat(count));
+    });
+    const order = scheduler.durable('order', (_input: null, run) => run.call('fulfil', fulfil, null));
+    expect((await reasonOf(await order.submit(null))).match(/step "ship" has no undo/g)).toHaveLength(1);
+  },
+);
+
 describe('a workflow with a failed step', () => {
   test('starts only its handlers if it has a compensation', async () => {
     const { scheduler, ledger, act, charged } = await startedShop();

@@ -69,7 +69,7 @@ test.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 1_000 }])(
     const order = scheduler.durable('order', (_input: null, run) => run.waitFor('paid'), options);
     await order.submit(null, { key: 'k' });
     const answers = [];
-    for (const wait of ['1h', '3d', '1s']) {
+    for (const wait of ['1h', '31d', '1s']) {
       answers.push(await order.signal('k', 'paid', 1, { key: 'e1' }).catch(String));
       await scheduler.advance(wait);
     }

@@ -28,7 +28,7 @@ export class AbandonedEffects {
   /** The steps and children without an `undo` that have ended, and may have had an effect. */
   readonly #irreversible: Operation[] = [];
   /** The unsuccessful children that have left an effect or an unread signal behind. */
-  readonly #unsettled: Operation[] = [];
+  readonly unsettled: Operation[] = [];
   /** The sleeps and `waitFor` calls that have ended since the first step with an `undo`. */
   readonly #waits: Operation[] = [];
   /** The waits whose signals the function has awaited, except for those that 0.5.0 has recorded. */
@@ -42,7 +42,7 @@ export class AbandonedEffects {
 
   ended(operation: Operation): void {
     if (operation.kind === 'call' && hasLooseEnds(operation.outcome.error?.message ?? ''))
-      this.#unsettled.push(operation);
+      this.unsettled.push(operation);
     if (!isWork(operation) || !operation.mayHaveEffect) return;
     if (!operation.hasUndo && operation.outcome.hasInnerUndo) this.#sagas.push(operation);
     if (!operation.hasUndo) this.#irreversible.push(operation);
@@ -70,11 +70,9 @@ export class AbandonedEffects {
     return [...this.#reversible.filter(mayBeAbandoned), ...this.#sagas].filter(({ readers }) => readers.isLost);
   }
 
-  /** The children that have left something to settle by hand, and whose error the function has not got. */
-  get unsettledChildren(): Operation[] {
-    return this.#unsettled.filter(
-      ({ isDelivered, hadLost, readers }) => !isDelivered || (hadLost && readers.isAbandoned),
-    );
+  /** Whether the function has not got the error of a child that has left something behind. */
+  get hidesUnsettled(): boolean {
+    return this.unsettled.some(({ isDelivered, hadLost, readers }) => !isDelivered || (hadLost && readers.isAbandoned));
   }
 
   get #lastIrreversible(): Operation | undefined {
