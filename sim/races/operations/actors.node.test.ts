@@ -4,7 +4,10 @@ import { testOperations } from '../../hunt/operations-test.js';
 import { writeProject } from '../../process/simulate.fixture.js';
 import { entriesIn, report } from './service.fixture.js';
 
-test("an operation with a state machine's command fails, because the state is not compared", async () => {
+test.each([
+  ['command fails, because the state is not compared', 'group.set((await group.get()) + 1)', ['api/raft']],
+  ['query passes', 'group.get()', []],
+])("an operation with a state machine's %s", async (_name, code, entries) => {
   const folder = writeProject({
     'api.mjs': `import { createServer } from 'node:http';
       import { hostname } from 'node:os';
@@ -16,7 +19,7 @@ test("an operation with a state machine's command fails, because the state is no
       const node = await startNode({ node: hostname(), cluster: 'c', listen: peers[hostname()], peers, allowPlaintext: true, dataDirectory: 'data', actors });
       const group = raftClient(node, counter);
       createServer(async (_, response) => {
-        await group.set((await group.get()) + 1);
+        await ${code};
         await fetch('http://mail', { method: 'POST' });
         response.end();
       }).listen(80);`,
@@ -28,8 +31,8 @@ test("an operation with a state machine's command fails, because the state is no
   const definition = { servers, operations: { count() {} }, healMs: 500 };
   const place = { file: join(folder, 'api.test.mjs'), test: 'api', index: 0 };
   const outcome = await testOperations(place, definition, 0, async () => []);
-  expect(entriesIn(outcome.report), outcome.report).toEqual(['api/raft']);
-  expect(outcome.report).toMatch(/^1 failure/);
+  expect(entriesIn(outcome.report), outcome.report).toEqual(entries);
+  expect(outcome.report).toMatch(new RegExp(`^${entries.length} failure`));
 });
 
 const BANK = { bank: { module: './bank.cjs', role: 'sink' } };

@@ -72,7 +72,7 @@ export class Baseline {
     this.comparison = new Comparison(new Noise(), this.accepted);
     this.effects = new Effects(this.comparison);
     this.idle = new IdleWork(lab, this.comparison, this.accepted);
-    this.files = new ServerFiles(this.comparison, this.accepted, (trial) => this.run(trial, 'fresh'));
+    this.files = new ServerFiles(this.comparison, this.accepted, (trial, kind) => this.run(trial, kind));
     this.sessionState = new SessionState(this.idle.polls);
   }
 

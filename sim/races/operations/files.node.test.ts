@@ -8,7 +8,7 @@ const BANK = { bank: { module: './bank.cjs', role: 'sink' } };
 const HELPERS = String.raw`const fs = load('fs');
   const log = (line, path = '/tmp/payouts.log') => fs.appendFileSync(path, line + '\n');
   const count = () => (fs.existsSync('/tmp/n') ? Number(fs.readFileSync('/tmp/n', 'utf8')) : 0);
-  let running = 0, isPaid = false;
+  let running = 0, isPaid = false, requests = 0;
   async function isRacing() {
     const others = running++;
     await fetch('http://bank', { method: 'POST' });
@@ -41,6 +41,17 @@ test.each([
     ['api:/tmp/n'],
   ],
   [
+    'a doubled random value without a separator',
+    "for (let n = (await isRacing()) ? 2 : 1; n--; ) fs.appendFileSync('/tmp/n', load('crypto').randomBytes(8).toString('hex'))",
+    ['api:/tmp/n'],
+  ],
+  ['a wrong amount in one token with an id', 'log(`pay-${Date.now()}-${(await isRacing()) ? 700 : 500}`)', LOG],
+  [
+    'a wrong total beside a request counter',
+    'const id = ++requests; log(JSON.stringify({ req: { id }, paid: (await isRacing()) ? 7 : 5 }))',
+    LOG,
+  ],
+  [
     'a folder that only a race leaves',
     "if (await isRacing()) fs.mkdirSync('/tmp/lock', { recursive: true })",
     ['api:/tmp/lock'],
@@ -61,6 +72,12 @@ test.each([
     'a request log',
     `const start = Date.now(); await isRacing();
     log(JSON.stringify({ at: new Date(), id: crypto.randomUUID(), status: 200, ms: Date.now() - start }), '/tmp/requests')`,
+  ],
+  ['a log that numbers its requests', 'const id = ++requests; await isRacing(); log(JSON.stringify({ req: { id } }))'],
+  ['a log of a total in memory', "await isRacing(); log('total ' + (requests += 500))"],
+  [
+    'random values of any length',
+    "await isRacing(); log([Math.random().toString(36).slice(2), Math.random() * 9].join(' '))",
   ],
   ['an atomic update of a file', "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))"],
   ['a file for each request', "await isRacing(); fs.writeFileSync(`/tmp/${crypto.randomUUID()}.json`, '{}')"],

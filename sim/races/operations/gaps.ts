@@ -63,16 +63,18 @@ export function earlyReturnGap(name: string, baseline: Baseline): Gap | undefine
 /** The gaps for writes that were left out of the comparison. */
 export function uncomparedGaps({ uncompared, idle, accepted }: Baseline): readonly Gap[] {
   const unsupported = [...uncompared].filter(([entry]) => !accepted.applyToName(entry));
-  const gap = ([entry, name]: readonly [string, string], why: string): Gap => ({
-    name,
-    text: `${name} wrote to ${entry}, ${why}`,
-    entries: [entry],
-  });
   return [
-    ...unsupported.map((write) => gap(write, 'which Orrery cannot compare. Check it in a test with assertions.')),
-    ...[...idle.hiddenWrites].map((write) =>
-      gap(write, 'which is not compared, because idle servers change it too. Turn their job off for this test.'),
-    ),
+    ...unsupported.map(([entry, name]) => ({
+      name,
+      text: `${name} wrote to ${entry}, which Orrery cannot compare. Check it in a test with assertions.`,
+      entries: [entry],
+    })),
+    ...[...idle.hiddenWrites].map(([entry, name]) => ({
+      name,
+      text: `${name} wrote to ${entry}, or a periodic job may have done so with its data.`,
+      details: ['  That is not compared, because idle servers keep changing it. Turn their job off for this test.'],
+      entries: [entry],
+    })),
   ];
 }
 

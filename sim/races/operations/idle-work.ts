@@ -4,20 +4,18 @@
 // poll's shape goes into `polls`, the trials start after the clean-up, and `stats.updated_at` is *exempt*: it is no longer
 // compared.
 //
-// An exemption must not hide what an operation writes. Such data is compared again if idle servers change it only rarely.
-// Otherwise it goes into `hiddenWrites`, which fails the test.
-import type { Access } from '../access/access.js';
-import { changesData } from '../access/conflicts.js';
+// An exemption must not hide what an operation writes, by itself or through the job. Such data is compared again if idle servers
+// change it only rarely. Otherwise it goes into `hiddenWrites`, which fails the test.
 import type { Row } from '../changes/change-log.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { firstOf, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import { required } from '../../../runtime/assert.js';
-import { AcceptList } from './outcome/accept-list.js';
+import type { AcceptList } from './outcome/accept-list.js';
 import type { Comparison, Difference } from './outcome/comparison.js';
-import { byName, changesOf, patternOf, type Change } from './outcome/differences.js';
+import { byName, changesOf, type Change } from './outcome/differences.js';
+import { isIn, Routine, writes } from './routine.js';
 import { EPOCH_MS } from './scenario.js';
 import type { Lab } from './trials/lab.js';
-import { hasWritten } from './trials/periodic-jobs.js';
 import { quietPeriod, type IdleEvent } from './trials/quiet-period.js';
 import type { Trial, TrialRun } from './trials/trial.js';
 
@@ -30,7 +28,7 @@ export class IdleWork {
   /** The shapes of the statements that idle servers send. */
   readonly polls = new Set<string>();
   /** The exempt data, by its entry in `accepted`. It `isRarelyChanged` if the first, short idle run left its table unchanged. */
-  readonly exempted = new Map<string, Change & { readonly isRarelyChanged: boolean }>();
+  readonly exempted = new Map<string, Change & { readonly isRarelyChanged: boolean; readonly routine: Routine }>();
   /** For each exempt entry that an operation writes too: the name of that operation. */
   readonly hiddenWrites = new Map<string, string>();
 
@@ -71,12 +69,14 @@ export class IdleWork {
       if (isRarelyChanged && ownRows.some(({ name }) => name === table)) this.compareAgain(entry);
   }
 
-  /** Finds the exempt data that a trial writes with statements of its own, which idle servers never send. */
-  noteOwnWrites({ trial, accesses }: TrialRun): void {
+  /** Finds the exempt data that a trial writes with statements that idle servers never send, or reaches through their job. */
+  noteOwnWrites(run: TrialRun): void {
+    const { trial, accesses } = run;
     if (trial.operations.length === 0) return;
     const own = accesses.filter(({ shape }) => !this.polls.has(shape));
     for (const [entry, change] of this.exempted) {
-      if (!own.some((access) => writes(access, change))) continue;
+      const isRoutine = change.isTimestamp || change.routine.explains(run, own);
+      if (isRoutine && !own.some((access) => writes(access, change))) continue;
       if (change.isRarelyChanged) this.compareAgain(entry);
       else this.noteHidden(change, [...new Set(trial.operations)].join(' + '));
     }
@@ -138,7 +138,8 @@ export class IdleWork {
     for (const [table, changes] of changedTables) {
       if (!needsExemption(table, changes, startMs)) continue;
       for (const change of changesOf(changes)) {
-        exempted.set(change.entry, { ...change, isRarelyChanged: !oftenChanged.has(table) });
+        const routine = new Routine(change, runs);
+        exempted.set(change.entry, { ...change, isRarelyChanged: !oftenChanged.has(table), routine });
         this.accepted.add(change.entry);
       }
     }
@@ -149,25 +150,6 @@ export class IdleWork {
     this.hiddenWrites.delete(entry);
     this.accepted.delete(entry);
   }
-}
-
-/** Whether a statement writes the table, column or key of a change. */
-function writes(access: Access, change: Change): boolean {
-  const { column } = change;
-  return (
-    hasWritten(access) &&
-    access.touches.some(
-      (touch) =>
-        changesData(touch) &&
-        isIn(touch.name, change) &&
-        (column === undefined || touch.kind === 'key' || touch.columns?.includes(column) === true),
-    )
-  );
-}
-
-/** Whether `name` is the change's table or key. A masked part, as in `cart:<new>`, matches anything. */
-function isIn(name: string, { table }: Change): boolean {
-  return name === table || (table.includes('<') && new AcceptList([patternOf(table)]).applyToName(name));
 }
 
 /** An exemption hides races, so it needs a row that idle servers added after the trials start. Deleted rows are not enough. */

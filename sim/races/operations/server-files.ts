@@ -10,8 +10,9 @@ import { groupBy } from '../../../runtime/collections/lists.js';
 import type { AcceptList } from './outcome/accept-list.js';
 import { allRows, withoutReplicas } from './outcome/collector.js';
 import type { Comparison } from './outcome/comparison.js';
-import { FileNoise, type FileText } from './outcome/file-noise.js';
+import { FileNoise, hideAlike, type FileText, type MaskedText } from './outcome/file-noise.js';
 import type { FileChange } from './trials/file-watch.js';
+import type { BootKind } from './trials/lab.js';
 import { hasFailed, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
 
 /** The part of a `Check` (`checks.ts`) that says what its trials are compared with. */
@@ -39,11 +40,13 @@ export class ServerFiles {
   /** These files get no masks. A value that a periodic job changes would be taken for noise, and so would the digest of bytes. */
   private readonly exact = new Set<string>();
   private readonly noise = new FileNoise();
+  /** The serial runs whose noise is known. */
+  private readonly learnt = new WeakSet<TrialRun>();
 
   constructor(
     private readonly comparison: Comparison,
     private readonly accepted: AcceptList,
-    private readonly runFresh: (trial: Trial) => Promise<TrialRun>,
+    private readonly run: (trial: Trial, kind: BootKind) => Promise<TrialRun>,
   ) {}
 
   /** Whether any file is being compared. */
@@ -74,18 +77,31 @@ export class ServerFiles {
       if (!this.areCompared || hasFailed(run)) continue;
       const allowed = await this.allowedRuns(check, run);
       if (this.differences(run, allowed).length === 0) continue;
-      // Noise costs a boot for each order, so it is learnt only when it is needed.
-      for (const order of allowed) {
-        const varied = await this.runFresh(variedTrial(order.trial));
-        const maskable = this.textsOf(order).filter(({ name }) => !this.exact.has(name));
-        this.noise.learn(maskable, this.textsOf(varied));
-      }
-      for (const [name, own] of groupBy(this.differences(run, allowed), ({ name }) => name)) {
+      // Noise costs boots, so it is learnt only when it is needed.
+      for (const order of allowed) await this.learnNoise(order);
+      if (this.differences(run, allowed).length === 0) continue;
+      // The difference may come from the servers' memory of earlier trials.
+      const fresh = await this.run(run.trial, 'fresh');
+      for (const [name, own] of groupBy(
+        this.differences(fresh, await this.allowedRuns(check, fresh)),
+        ({ name }) => name,
+      )) {
         const { extra = [], missing = [] } = Object.groupBy(own, ({ isExtra }) => (isExtra ? 'extra' : 'missing'));
         const textsOf = (side: readonly FileText[]): string[] => side.map(({ text }) => text);
         this.wrong.set(name, { check: check.name, extra: textsOf(extra), missing: textsOf(missing) });
       }
     }
+  }
+
+  private async learnNoise(order: TrialRun): Promise<void> {
+    if (this.learnt.has(order)) return;
+    this.learnt.add(order);
+    const maskable = this.textsOf(order).filter(({ name }) => !this.exact.has(name));
+    this.noise.learn(maskable, this.textsOf(await this.run(variedTrial(order.trial), 'fresh')));
+    // Each trial has had a fresh boot then, and a file of data would hold what earlier trials have left.
+    if (this.needingFreshBoots.length > 0) return;
+    const used = await this.run({ ...order.trial, waitsFully: true }, 'used');
+    this.noise.learn(maskable, this.textsOf(used), { isUsed: true });
   }
 
   /**
@@ -95,9 +111,10 @@ export class ServerFiles {
   private async allowedRuns(check: Check, run: TrialRun): Promise<readonly TrialRun[]> {
     const isAcross = run.trial.isAcross ?? false;
     const candidates: TrialRun[] = [];
-    for (const order of check.orders(isAcross)) candidates.push(await this.runFresh(order));
+    for (const order of check.orders(isAcross)) candidates.push(await this.run(order, 'fresh'));
     const hasRefusal = candidates.every((order) => succeededIn(order).length > succeededIn(run).length);
-    if (hasRefusal && check.kind !== 'repeated') candidates.push(await this.runFresh({ operations: succeededIn(run) }));
+    if (hasRefusal && check.kind !== 'repeated')
+      candidates.push(await this.run({ operations: succeededIn(run) }, 'fresh'));
     const rowsOf = (one: TrialRun): TrialRun['rows'] => (hasRefusal ? one.rows : allRows(one));
     const distances = candidates.map((order) => this.comparison.differences(rowsOf(run), rowsOf(order)).length);
     return candidates.filter((_, index) => distances[index] === Math.min(...distances));
@@ -105,7 +122,7 @@ export class ServerFiles {
 
   /** The masked texts in which a trial differs from the nearest of the allowed runs. */
   private differences(run: TrialRun, allowed: readonly TrialRun[]): readonly (FileText & { isExtra: boolean })[] {
-    const masked = (one: TrialRun): readonly FileText[] =>
+    const masked = (one: TrialRun): readonly MaskedText[] =>
       this.noise.mask(this.textsOf(one), this.comparison.idNames(one.rows));
     const own = masked(run);
     const all = allowed
@@ -136,8 +153,14 @@ function succeededIn({ results }: TrialRun): readonly string[] {
 }
 
 /** Removes one of `texts` for each equal one in `others`. */
-function without(texts: readonly FileText[], others: readonly FileText[]): readonly FileText[] {
+function without(texts: readonly MaskedText[], others: readonly MaskedText[]): readonly MaskedText[] {
   const keyOf = ({ name, text }: FileText): string => `${name}\0${text}`;
   const unmatched = groupBy(others, keyOf);
-  return texts.filter((one) => unmatched.get(keyOf(one))?.pop() === undefined);
+  return texts.flatMap((one) => {
+    const equal = unmatched.get(keyOf(one));
+    const index = equal?.findLastIndex((other) => hideAlike(one, other)) ?? -1;
+    if (index < 0) return equal?.length ? { ...one, text: `${one.text} (${one.hidden.join(', ')})` } : one;
+    equal?.splice(index, 1);
+    return [];
+  });
 }

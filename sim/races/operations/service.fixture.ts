@@ -4,7 +4,7 @@ import { testOperations } from '../../hunt/operations-test.js';
 import { writeProject } from '../../process/simulate.fixture.js';
 
 /** Tests a service with the one operation `send`, and returns the report. `code` defines `handle()`. */
-export async function report(code: string, servers: object, replicas = 1, options = {}): Promise<string> {
+export async function report(code: string, servers: object, replicas = 1, options = {}, files = {}): Promise<string> {
   const folder = writeProject({
     'api.mjs': `${PRELUDE}
       const pool = new (load('pg').Pool)({ host: 'db', user: 'postgres', idleTimeoutMillis: 0 });
@@ -14,6 +14,7 @@ export async function report(code: string, servers: object, replicas = 1, option
     'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
     'api.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { setTimeout } from 'node:timers/promises';
       simulateServers('api', { setup: () => setTimeout(3000), operations: { send: () => fetch('http://api') } });`,
+    ...files,
   });
   const place = { file: join(folder, 'api.test.mjs'), test: 'api', index: 0 };
   const definition = {

@@ -24,6 +24,9 @@ const UUIDS = [1, 2, 3, 4].map((n) => `${n}f81d4fa-7dec-41d0-a765-00a0c91e6bf${n
 test.each([
   ['order ID costs AMOUNT cents', ['10001', '10002', '10003', '10004']],
   ['INV-ID-AMOUNT', ['8', '9', '10', '11']],
+  ['orderIDcentsAMOUNT', ['10001', '10002', '10003', '10004']],
+  ['ref AMOUNTforID now', ['10001', '10002', '10003', '10004']],
+  ['ref IDxAMOUNT', ['a3f9c2d1', '7be04f1a', '00c1d2e3', 'ffab19c0']],
   ['/orders/ID?cents=AMOUNT', UUIDS],
   ['AMOUNT for https://shop/pay?token=ID&lang=en', ['aB3-x_9Zq', 'Zk29dmQ1x', '-a-b_c9Q-', 'Q0xx8_1pa']],
   [`${'item ID, '.repeat(12)}total AMOUNT`, UUIDS],

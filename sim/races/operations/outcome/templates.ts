@@ -9,6 +9,13 @@ import { MOMENTS_AND_UUIDS } from '../../changes/change-log.js';
 /** A time, a UUID, a number or a word. */
 const VALUE = String.raw`${MOMENTS_AND_UUIDS.source}|\d+(?:\.\d+)?(?![\p{L}\p{N}])|[\p{L}\p{N}]+`;
 const TOKEN = new RegExp(`${VALUE}|[^]`, 'giu');
+/** Also splits a word such as `order17x500` into its letters and numbers. */
+const FINE_TOKEN = new RegExp(String.raw`${MOMENTS_AND_UUIDS.source}|\p{N}+|\p{L}+|[^]`, 'giu');
+/** A template that starts with this letter is for fine tokens. */
+const FINE = 'f';
+/** The end of a word that may hold an amount after an id: a letter, a number and perhaps a unit. */
+const AMOUNT_AT_END = /\p{L}\d{2,}\p{L}*$/u;
+const SEQUENCE_ID = /^\d{5,}$/;
 const STARTS_VALUE = /^[\p{L}\p{N}]/u;
 const TIME_OR_UUID = new RegExp(`^(?:${MOMENTS_AND_UUIDS.source})$`, 'i');
 /** Random values contain these characters, as in Base64. */
@@ -34,6 +41,9 @@ type Hole = readonly [start: number, end: number];
  */
 export function templateOf(first: string, second: string): string | undefined {
   const [a, b] = [tokensOf(first), tokensOf(second)];
+  const fine = commonFineTokens(a, b);
+  const fineTemplate = fine && fittingTemplate(fine, tokensOf(first, FINE_TOKEN), tokensOf(second, FINE_TOKEN));
+  if (fineTemplate !== undefined) return FINE + fineTemplate;
   for (const separator of SEPARATORS) {
     const common = commonTokensByPart(a, b, separator);
     const template = common && fittingTemplate(common, a, b);
@@ -62,12 +72,17 @@ export function fillHoles(
   fill: (hole: string, index: number) => string,
 ): string | undefined {
   if (templates.length === 0) return undefined;
-  const tokens = tokensOf(text);
-  const [holes] = templates
-    .map((template) => holesIn(tokens, template))
-    .filter((each) => each !== undefined)
-    .sort((a, b) => b.length - a.length);
-  if (holes === undefined) return undefined;
+  const coarse = tokensOf(text);
+  const [match] = templates
+    .flatMap((template) => {
+      const isFine = template.startsWith(FINE);
+      const tokens = isFine ? tokensOf(text, FINE_TOKEN) : coarse;
+      const holes = holesIn(tokens, isFine ? template.slice(FINE.length) : template);
+      return holes === undefined ? [] : { tokens, holes };
+    })
+    .sort((a, b) => b.holes.length - a.holes.length);
+  if (match === undefined) return undefined;
+  const { tokens, holes } = match;
   const between = (start = 0, end?: number): string => tokens.slice(start, end).join('');
   const parts = holes.map(
     ([start, end], index) => between(holes[index - 1]?.[1], start) + fill(between(start, end), index),
@@ -110,6 +125,32 @@ function commonTokensByPart(a: readonly string[], b: readonly string[], separato
   });
 }
 
+/** The fine tokens that two strings share. Returns undefined unless some word holds both an id and another number. */
+function commonFineTokens(a: readonly string[], b: readonly string[]): Common | undefined {
+  if (a.length !== b.length) return undefined;
+  const common = commonTokens(a, b);
+  const within = a.map((word, index) =>
+    common[index] === undefined ? commonInWord(word, itemAt(b, index)) : undefined,
+  );
+  if (within.every((each) => each === undefined)) return undefined;
+  return common.flatMap(
+    (token, index) => within[index] ?? (token === undefined ? [token] : tokensOf(token, FINE_TOKEN)),
+  );
+}
+
+/** Two random words often share a digit, so they must differ only in the ids of sequences, or end in the same amount. */
+function commonInWord(first: string, second: string): Common | undefined {
+  if (TIME_OR_UUID.test(first)) return undefined;
+  const [a, b] = [tokensOf(first, FINE_TOKEN), tokensOf(second, FINE_TOKEN)];
+  const differsInIds = a.every(
+    (token, index) => token === b[index] || [token, b[index] ?? ''].every((one) => SEQUENCE_ID.test(one)),
+  );
+  const common = a.length === b.length && differsInIds ? commonTokens(a, b) : [];
+  if (common.some((token) => /\d/.test(token ?? ''))) return common;
+  const end = AMOUNT_AT_END.exec(first)?.[0];
+  return end !== undefined && second.endsWith(end) ? [undefined, ...tokensOf(end.slice(1), FINE_TOKEN)] : undefined;
+}
+
 /** Splits tokens into parts. Each separator is a part of its own. */
 function partsOf(tokens: readonly string[], separator: RegExp): readonly (readonly string[])[] {
   const parts: string[][] = [[]];
@@ -145,8 +186,8 @@ function joinedHoles(tokens: Common): Common {
   return joined;
 }
 
-function tokensOf(text: string): readonly string[] {
-  return text.match(TOKEN) ?? [];
+function tokensOf(text: string, token = TOKEN): readonly string[] {
+  return text.match(token) ?? [];
 }
 
 /** The one character that stands for a token in a template, so that an index into a template is also an index of a token. */

@@ -17,8 +17,9 @@ const REASON_LENGTH_MAX = 200;
 async function endingOf(returned: unknown, statuses: readonly number[]): Promise<Ending> {
   // `() => expect(…).toBe(…)` returns the assertion, which throws when an unknown property is read.
   if ('__flags' in Object(returned)) return endingOf(undefined, statuses);
-  // An operation that sends one request and returns nothing still has a response.
-  const status = returned === undefined && statuses.length === 1 ? statuses[0] : statusOf(returned);
+  if (returned === undefined && statuses.length > 1) return endingOfRequests(statuses);
+  // An operation that returns nothing still has a response.
+  const status = returned === undefined ? statuses[0] : statusOf(returned);
   if (status === undefined) return { isRefused: false, value: jsonOf(returned) };
   // An unread body would keep its connection busy.
   const body = returned instanceof Response && !returned.bodyUsed ? await returned.text() : '';
@@ -26,6 +27,16 @@ async function endingOf(returned: unknown, statuses: readonly number[]): Promise
   // A library's response has headers. Any other object, such as `{ status, body }`, was made to be compared.
   const isOwnValue = returned !== undefined && !('headers' in Object(returned));
   return { status, isRefused: false, reason: '', ...(isOwnValue && { value: jsonOf(returned) }) };
+}
+
+/** The ending of an operation that sends several requests and returns nothing. An error status may be expected, so it is no refusal. */
+function endingOfRequests(all: readonly number[]): Ending {
+  const sorted = [...new Set(all)].sort((a, b) => a - b);
+  const [statuses, errors] = [sorted.filter((status) => status < 400), sorted.filter((status) => status >= 400)];
+  const errorStatus = errors.findLast((status) => status >= 500);
+  // `raceProblem` takes a value with `errors` for a refusal, if no serial order returns it.
+  const value = JSON.stringify({ statuses, errors });
+  return { isRefused: false, value, ...(errorStatus && { errorStatus }) };
 }
 
 /** The ending of an operation that threw. */
@@ -77,9 +88,11 @@ const { setup, operations } = await loadDefinition<OperationsDefinition>();
 const state = await setup?.();
 
 async function run(operation: OperationsDefinition['operations'][string]): Promise<Ending> {
-  const statuses: number[] = [];
+  const byPath = new Map<string, number>();
   const call = (): unknown => (typeof operation === 'function' ? operation(state) : operation.run(state));
-  const ending = await endingOf(await currentStatuses.run(statuses, call), statuses);
+  const returned: unknown = await currentStatuses.run(byPath, call);
+  const statuses = [...byPath.values()];
+  const ending = await endingOf(returned, statuses);
   const errorStatus = ending.isRefused || statuses.some((status) => status < 400) ? undefined : statuses.at(-1);
   return errorStatus === undefined ? ending : { ...ending, errorStatus };
 }

@@ -16,7 +16,7 @@ export type Result = {
   readonly isAssertion?: true;
   /** The HTTP status, if it returned or threw a response. */
   readonly status?: number;
-  /** Set if it received only statuses of 400 or more, and returned something else, such as the body. */
+  /** Set if it received only statuses of 400 or more and returned something else, or ignored a server error and returned nothing. */
   readonly errorStatus?: number;
   /** The JSON of any other returned value. */
   readonly value?: string;

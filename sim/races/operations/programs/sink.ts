@@ -4,13 +4,16 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
 import { observe } from '../../../process/observe.js';
 import { comparedHeaders } from './headers.js';
 import type { SinkBytes, SinkRequest } from './protocol.js';
 
 const BODY_BYTES_MAX = 1024 * 1024;
+/** HTTP defines these methods as reads. Such a request counts only if the sink replies that it has created something. */
+const SAFE_METHODS = new Set(['GET', 'HEAD', 'OPTIONS']);
+const CREATED = 201;
 
 /** How many HTTP/1 requests each socket has carried. */
 const requestCounts = new WeakMap<Socket, number>();
@@ -55,29 +58,39 @@ function textOf(body: Buffer): string {
 }
 
 subscribe('http.server.request.start', (message) => {
-  const { request } = message as { readonly request: IncomingMessage };
+  const { request, response } = message as { readonly request: IncomingMessage; readonly response: ServerResponse };
   const { method = '', url = '', headers, socket } = request;
   requestCounts.set(socket, (requestCounts.get(socket) ?? 0) + 1);
-  if (['GET', 'HEAD', 'OPTIONS'].includes(method)) return;
   // The server may change the headers before the body has arrived.
   const compared = comparedHeaders(headers);
   const chunks: Buffer[] = [];
+  const report = (): void =>
+    observe<SinkRequest>({
+      type: 'sink-request',
+      method,
+      url,
+      body: textOf(Buffer.concat(chunks)),
+      isForm: headers['content-type']?.includes('urlencoded') === true,
+      idempotencyKey: String(headers['idempotency-key'] ?? headers['x-idempotency-key'] ?? ''),
+      headers: compared,
+    });
+  if (SAFE_METHODS.has(method)) return whenCreated(response, report);
   // Node drops the rest of a body once the server has responded, unless something reads it.
   Reflect.set(request, '_dump', () => request.resume());
   // The HTTP parser delivers the body through `push`, so this sees it without consuming it. Null is its end.
   const push = request.push.bind(request);
   request.push = (chunk: Buffer | null): boolean => {
-    if (chunk === null)
-      observe<SinkRequest>({
-        type: 'sink-request',
-        method,
-        url,
-        body: textOf(Buffer.concat(chunks)),
-        isForm: headers['content-type']?.includes('urlencoded') === true,
-        idempotencyKey: String(headers['idempotency-key'] ?? headers['x-idempotency-key'] ?? ''),
-        headers: compared,
-      });
+    if (chunk === null) report();
     else chunks.push(Buffer.from(chunk));
     return push(chunk);
   };
 });
+
+/** Calls `listener` if the response gets the status 201. No event would fire if the caller has already given up. */
+function whenCreated(response: ServerResponse, listener: () => void): void {
+  const writeHead = response.writeHead.bind(response);
+  Reflect.set(response, 'writeHead', (status: number, ...rest: unknown[]): unknown => {
+    if (status === CREATED) listener();
+    return Reflect.apply(writeHead, undefined, [status, ...rest]);
+  });
+}
