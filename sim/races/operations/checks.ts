@@ -34,6 +34,8 @@ type EffectKind = (typeof EFFECT_KINDS)[number];
 
 const PROBLEM_KINDS = { interrupted: 'half-finished', delayed: 'late-reply', repeated: 'repeated' } as const;
 const SERIALIZATION_FAILURE = '40001';
+/** A slower disk would mostly test the timeouts of locks. */
+const DISK_DELAY_MS_MAX = 100;
 
 /** Holds each of two operations at its conflicts with the other, while the other runs. */
 export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): Check {
@@ -68,7 +70,15 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
       // The first trial that shows a race is reported, and one hold is easier to read than two.
       held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
       // Starting both operations together can also find a race in the servers' memory, which no statement shows.
-      return [...held, { operations: [a, b], isAcross, startsTogether: true }];
+      const together = { operations: [a, b], isAcross, startsTogether: true };
+      if (isAcross || !baseline.files.areCompared) return [...held, together];
+      // A call on a file cannot be held. It overlaps with the other operation's calls if it lasts longer than that operation.
+      const durationsMs = serial.flatMap(({ spans }) => spans.map(({ startMs, endMs }) => endMs - startMs));
+      return [
+        ...held,
+        together,
+        { ...together, diskDelayMs: Math.min(DISK_DELAY_MS_MAX, 2 * Math.max(...durationsMs)) },
+      ];
     },
     problemOf: (run, serial) =>
       raceProblem(baseline, {

@@ -72,8 +72,9 @@ export class Examination {
     const { check, kind, baseline, host } = this;
     let hasRepeatedOrders = false;
     for (const trial of check.trials(serial, isAcross)) {
-      // Only rows tell `Lab` how long background work takes, so a late write to a file needs the full wait.
-      const run = await baseline.run(baseline.files.areCompared ? { ...trial, waitsFully: true } : trial, kind);
+      // Only rows tell `Lab` how long background work takes, so a late write to a file or to exempt data needs the full wait.
+      const waitsFully = baseline.files.areCompared || baseline.idle.hasRoutines;
+      const run = await baseline.run(waitsFully ? { ...trial, waitsFully } : trial, kind);
       host.onTrial(run);
       await this.checkSessions(run);
       this.add(assertionSuspects(check, run));

@@ -52,6 +52,12 @@ test.each([
     LOG,
   ],
   [
+    'a line that two calls append, if the requests reach them at different times',
+    `await sleep(await isRacing() ? 15 : 0);
+    for (const part of ['paid', ' 500\\n']) await fs.promises.appendFile('/tmp/payouts.log', part)`,
+    LOG,
+  ],
+  [
     'a folder that only a race leaves',
     "if (await isRacing()) fs.mkdirSync('/tmp/lock', { recursive: true })",
     ['api:/tmp/lock'],
@@ -79,6 +85,7 @@ test.each([
     'random values of any length',
     "await isRacing(); log([Math.random().toString(36).slice(2), Math.random() * 9].join(' '))",
   ],
+  ['a line that one call appends', "await isRacing(); await fs.promises.appendFile('/tmp/n', 'paid 500\\n')"],
   ['an atomic update of a file', "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))"],
   ['a file for each request', "await isRacing(); fs.writeFileSync(`/tmp/${crypto.randomUUID()}.json`, '{}')"],
   ['a temporary file', "fs.writeFileSync('/tmp/upload', '1'); fs.rmSync('/tmp/upload'); await isRacing()"],

@@ -38,6 +38,11 @@ export class IdleWork {
     private readonly accepted: AcceptList,
   ) {}
 
+  /** Whether a periodic job may still carry an operation's data into exempt data. */
+  get hasRoutines(): boolean {
+    return [...this.exempted.values()].some(({ entry, isTimestamp }) => !isTimestamp && !this.hiddenWrites.has(entry));
+  }
+
   /**
    * Watches a new boot in one short idle run and up to three long ones. It then chooses when trials start, and learns the polls
    * and exemptions. Returns a run only if it failed.

@@ -9,6 +9,7 @@ const server = (status: number): string => `let running = 0, hasRefused = false;
     if (url === '/race') {
       if (running++ > 0 && !hasRefused) [response.statusCode, hasRefused] = [${status}, true];
       await fetch('http://bank/rates');
+      await require('timers/promises').setTimeout(50);
       if (--running === 0) hasRefused = false;
     }
     response.end();
@@ -47,7 +48,8 @@ test.each([
   const code = `let running = 0;
     async function handle() {
       if (running++ > 0) await fetch('http://bank/sms?to=ann');
-      await fetch('http://bank/sms?to=ann').finally(() => running--);
+      await fetch('http://bank/sms?to=ann');
+      await sleep(50).then(() => running--);
     }`;
   const bank = `require('http').createServer((_, response) => Object.assign(response, { statusCode: ${status} }).end()).listen(80)`;
   const text = await report(code, BANK, 1, {}, { 'bank.cjs': bank });

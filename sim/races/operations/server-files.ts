@@ -131,7 +131,10 @@ export class ServerFiles {
         ...without(own, theirs).map((one) => ({ ...one, isExtra: true })),
         ...without(theirs, own).map((one) => ({ ...one, isExtra: false })),
       ]);
-    return all.sort((a, b) => a.length - b.length)[0] ?? [];
+    // A slow disk shifts the rounds of a periodic job.
+    const isShifted = ({ name }: FileText): boolean =>
+      run.trial.diskDelayMs !== undefined && this.ofIdleServers.has(name);
+    return (all.sort((a, b) => a.length - b.length)[0] ?? []).filter((one) => !isShifted(one));
   }
 
   private textsOf(run: TrialRun): readonly FileText[] {

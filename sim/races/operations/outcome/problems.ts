@@ -9,7 +9,7 @@
 // operation's index in the trial, so `1 - slot` is the other operation.
 import type { Row } from '../../changes/change-log.js';
 import { firstOf, itemAt, lastOf, uniqueBy } from '../../../../runtime/collections/lists.js';
-import type { Result } from '../programs/protocol.js';
+import { RETRY_STATUSES, type Result } from '../programs/protocol.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
 import { entriesFor } from './differences.js';
@@ -68,8 +68,6 @@ export interface Race {
 
 /** A key that expires within this time is taken for a lock or a cache entry, and never for a lasting record. */
 export const SHORT_LIVED_MS_MAX = 300_000;
-/** Conflict, Locked, Too Many Requests and Service Unavailable. */
-const RETRY_STATUSES = new Set([409, 423, 429, 503]);
 const RESPONSES = 'responses';
 const NOTHING: Reference = { label: 'no request', rows: [], results: [] };
 

@@ -4,7 +4,7 @@ import { inspect, types } from 'node:util';
 import { loadDefinition } from '../../../process/inline-client/test-api.js';
 import { observe } from '../../../process/observe.js';
 import type { OperationsDefinition } from '../definition.js';
-import type { Command, Result } from './protocol.js';
+import { RETRY_STATUSES, type Command, type Result } from './protocol.js';
 import { currentReplica } from './routing.js';
 import { currentStatuses } from './statuses.js';
 
@@ -33,7 +33,7 @@ async function endingOf(returned: unknown, statuses: readonly number[]): Promise
 function endingOfRequests(all: readonly number[]): Ending {
   const sorted = [...new Set(all)].sort((a, b) => a - b);
   const [statuses, errors] = [sorted.filter((status) => status < 400), sorted.filter((status) => status >= 400)];
-  const errorStatus = errors.findLast((status) => status >= 500);
+  const errorStatus = errors.findLast((status) => status >= 500 || RETRY_STATUSES.has(status));
   // `raceProblem` takes a value with `errors` for a refusal, if no serial order returns it.
   const value = JSON.stringify({ statuses, errors });
   return { isRefused: false, value, ...(errorStatus && { errorStatus }) };

@@ -1,5 +1,8 @@
 // What the simulator sends to the client's process, and what that process and the sinks observe.
 
+/** Conflict, Locked, Too Many Requests and Service Unavailable. */
+export const RETRY_STATUSES: ReadonlySet<number> = new Set([409, 423, 429, 503]);
+
 export type Command =
   /** `slot` numbers the operations of a trial. `replica` counts from 1. */
   | { readonly operation: string; readonly slot: number; readonly replica: number }
@@ -16,7 +19,7 @@ export type Result = {
   readonly isAssertion?: true;
   /** The HTTP status, if it returned or threw a response. */
   readonly status?: number;
-  /** Set if it received only statuses of 400 or more and returned something else, or ignored a server error and returned nothing. */
+  /** Set if it received only statuses of 400 or more and returned something else, or ignored a server error or a conflict and returned nothing. */
   readonly errorStatus?: number;
   /** The JSON of any other returned value. */
   readonly value?: string;

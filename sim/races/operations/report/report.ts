@@ -76,12 +76,12 @@ function groupLines(heading: string, findings: readonly Finding[]): readonly str
 
 /** A cell such as `3/4b!`: three of four trials reached their statement, and `MARKS` explains the rest. */
 function cellOf(check: string, { coverage, findings, acceptedFindings, gaps }: SearchResult): string {
-  if ([...gaps.values()].some(({ name }) => name === check)) return '!';
+  const hasFailed = [...findings, ...gaps.values()].some(({ name }) => name === check);
   const tried = coverage.get(check);
-  if (tried === undefined) return '-';
+  if (tried === undefined) return hasFailed ? '!' : '-';
   const { trials, missed, usedFreshBoots } = tried;
   const text = `${missed > 0 ? `${trials - missed}/` : ''}${trials}${usedFreshBoots ? 'b' : ''}`;
-  if (findings.some(({ name }) => name === check)) return `${text}!`;
+  if (hasFailed) return `${text}!`;
   return acceptedFindings.has(check) ? `${text}a` : text;
 }
 

@@ -42,10 +42,10 @@ export class Boot {
   readonly sessions: SessionReader;
   /** Called for each message between two servers. */
   onMessage: ((message: Message) => void) | undefined;
+  /** The servers under test, without the databases and sinks. */
+  readonly servers: readonly NodePlan[];
   private readonly databases: readonly string[];
   private readonly postgresNodes: readonly string[];
-  /** The servers under test, without the databases and sinks. */
-  private readonly servers: readonly NodePlan[];
   /** Whether a process has sent a message to an actor since `watchServers`. */
   private hasAskedActors = false;
   private readonly plain = new PlainStatements();

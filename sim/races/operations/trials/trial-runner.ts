@@ -56,6 +56,7 @@ export class TrialRunner {
     const earliestEndMs = startMs + this.waits.leastMs;
     if (trial.timing?.delayMs) run.runFor(trial.timing.delayMs);
     if (trial.isVaried) this.vary();
+    if (trial.diskDelayMs !== undefined) this.slowDisks(trial.diskDelayMs);
     boot.command({ observe: { type: 'trial-started' } });
     collector.results = [];
     const startUs = run.nowMs * 1000;
@@ -110,6 +111,18 @@ export class TrialRunner {
     if (!this.trial.isOnTime) run.runFor(VARIED.laterMs);
     const params = { extraMs: VARIED.extraMs };
     run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
+  }
+
+  private slowDisks(extraMs: number): void {
+    const { run, servers } = this.boot;
+    for (const { id: node } of servers)
+      run.inject({
+        name: 'slow',
+        fault: 'slow-disk',
+        at: { ms: run.nowMs },
+        target: { kind: 'node', node },
+        params: { extraMs },
+      });
   }
 
   /** Adds the databases' changes to the outcome, and returns the statements. */

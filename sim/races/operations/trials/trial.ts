@@ -43,6 +43,8 @@ export interface Trial {
   /** Whether all operations go to the second replica. */
   readonly isOnSecondReplica?: boolean;
   readonly startsTogether?: boolean;
+  /** Each read or write of a file takes this much longer, so that the calls of two operations alternate. */
+  readonly diskDelayMs?: number;
   /** How long to wait before the first operation and between the two, to avoid a periodic job. */
   readonly timing?: { readonly delayMs: number; readonly pauseMs: number };
   readonly interruption?: Interruption;
