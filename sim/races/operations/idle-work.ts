@@ -78,7 +78,10 @@ export class IdleWork {
   noteOwnWrites(run: TrialRun): void {
     const { trial, accesses } = run;
     if (trial.operations.length === 0) return;
-    const own = accesses.filter(({ shape }) => !this.polls.has(shape));
+    const unusual = accesses.filter(({ shape }) => !this.polls.has(shape));
+    // Every transaction of Redis makes its writes with the same shape, `EXEC`.
+    const ends = new Set(unusual.map(({ transaction }) => transaction?.last));
+    const own = [...unusual, ...accesses.filter(({ id }) => ends.has(id))];
     for (const [entry, change] of this.exempted) {
       const isRoutine = change.isTimestamp || change.routine.explains(run, own);
       if (isRoutine && !own.some((access) => writes(access, change))) continue;

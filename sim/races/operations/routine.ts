@@ -4,14 +4,14 @@
 // never is. It passes if only the statements of idle servers have written it, with the same values, and if those statements use
 // no data that the trial has written.
 import type { Access } from '../access/access.js';
-import { changesData } from '../access/conflicts.js';
+import { changesData, endsTransaction } from '../access/conflicts.js';
 import { HEADER, MOMENTS_AND_UUIDS, withoutColumns } from '../changes/change-log.js';
 import { AcceptList } from './outcome/accept-list.js';
 import { withoutReplicas } from './outcome/collector.js';
 import { patternOf, type Change } from './outcome/differences.js';
 import { ID_KEY } from './outcome/noise.js';
 import { ConflictIndex } from './trials/conflict-index.js';
-import { hasWritten } from './trials/periodic-jobs.js';
+import { isCommit } from './trials/periodic-jobs.js';
 import type { TrialRun } from './trials/trial.js';
 
 /** A time, a random number, or a random string with a digit or with capitals. */
@@ -34,7 +34,7 @@ export class Routine {
     idleRuns: readonly TrialRun[],
   ) {
     this.values = new Set(idleRuns.flatMap((run) => this.valuesIn(run)));
-    this.statements = new Set(idleRuns.flatMap((run) => masked(this.writersIn(run).map(textOf), run)));
+    this.statements = new Set(idleRuns.flatMap((run) => textsOf(this.writersIn(run), run)));
   }
 
   /** @param own The statements of the trial that idle servers never send. */
@@ -42,9 +42,9 @@ export class Routine {
     if (this.valuesIn(run).every((value) => this.values.has(value))) return true;
     const writers = this.writersIn(run);
     const isUsual = (text: string): boolean => this.statements.has(text) && !HIDES_VALUES.test(text);
-    if (this.statements.size === 0 || !masked(writers.map(textOf), run).every(isUsual)) return false;
+    if (this.statements.size === 0 || !textsOf(writers, run).every(isUsual)) return false;
     const ownWrites = new ConflictIndex(
-      own.filter(hasWritten).map(({ database, touches }) => ({ database, touches: touches.filter(changesData) })),
+      own.map(({ database, touches }) => ({ database, touches: touches.filter(changesData) })),
     );
     // An update of one column conflicts with an update of another, but does not use it.
     return !writers.some(({ database, touches }) =>
@@ -70,11 +70,11 @@ export class Routine {
   }
 }
 
-/** Whether a statement writes the table, column or key of a change. */
+/** Whether a statement may write the table, column or key of a change. An empty reply proves nothing, because a script may give it. */
 export function writes(access: Access, change: Change): boolean {
   const { column } = change;
   return (
-    hasWritten(access) &&
+    !isCommit(access) &&
     access.touches.some(
       (touch) =>
         changesData(touch) &&
@@ -89,8 +89,18 @@ export function isIn(name: string, { table }: Change): boolean {
   return name === table || (table.includes('<') && new AcceptList([patternOf(table)]).applyToName(name));
 }
 
-function textOf({ text }: Access): string {
-  return text;
+/** The masked texts of a run's statements. An `EXEC` stands for the commands that it runs. */
+function textsOf(statements: readonly Access[], run: TrialRun): readonly string[] {
+  const commands = Map.groupBy(run.accesses, ({ transaction }) => transaction);
+  const partsOf = (one: Access): readonly Access[] => (endsTransaction(one) && commands.get(one.transaction)) || [one];
+  return masked(
+    statements.map((one) =>
+      partsOf(one)
+        .map(({ text }) => text)
+        .join('; '),
+    ),
+    run,
+  );
 }
 
 /** Removes the times and ids from the texts of a run. A number is an id if the run has it in a column such as `order_id`. */

@@ -27,6 +27,8 @@ export function isRead({ row, count }: Difference, later: readonly Access[]): bo
   const [first] = usesOf(row.name, later);
   // If the key has a wrong value and is not missing, that value is another difference, with a positive count.
   if (first === undefined || (count < 0 && REPORTS_MISSING_KEY.test(first.text))) return false;
+  // A script may reply with nil whatever it has read.
+  if (count > 0 && /^(eval|fcall)/i.test(first.text)) return true;
   const isEmpty = first.reply?.isEmpty === true;
   // `SET … NX` has an empty reply if it finds the key.
   return REPLACES_VALUE.test(first.text) ? isEmpty : !isEmpty;

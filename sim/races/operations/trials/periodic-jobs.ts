@@ -80,9 +80,14 @@ function jobStopsSecond(jobBetween: TrialRun, jobLast: TrialRun, jobLastRounds: 
   });
 }
 
-/** Whether a statement has changed data. A write that matched no row has not, and neither has `COMMIT` itself. */
+/** Whether a statement has changed data. A write that matched no row has not, and neither has `COMMIT` itself. `EXEC` has. */
 export function hasWritten(access: Access): boolean {
-  return isWrite(access) && access.reply?.isEmpty !== true && !endsTransaction(access);
+  return isWrite(access) && access.reply?.isEmpty !== true && !isCommit(access);
+}
+
+/** `COMMIT` only repeats the writes of its transaction, whereas Redis's `EXEC` makes them. */
+export function isCommit(access: Access): boolean {
+  return endsTransaction(access) && !access.touches.some(({ kind }) => kind === 'key');
 }
 
 /** When the operations' own work ended. */
