@@ -1,6 +1,9 @@
+import { spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { hasDatabases } from '../../database/database.fixture.js';
 import { postgres } from '../../database/databases.js';
+import { writeProject } from '../../process/simulate.fixture.js';
 import { entriesIn, report } from './service.fixture.js';
 
 const BANK = { bank: { module: './bank.cjs', role: 'sink' } };
@@ -23,7 +26,9 @@ const reportOf = (code: string, startUp = '', servers: object = BANK, options = 
 test('a payout that a race appends twice fails with its line, until the file is accepted', async () => {
   const code = "if (await isRacing()) log('paid 500'); log('paid 500')";
   const text = await reportOf(code);
-  expect(text).toMatch(/^1 failure[^]*send \+ send .*payouts.log.*\n +\+ paid 500\n.*accept/);
+  expect(text).toMatch(
+    /^1 failure[^]*send \+ send: .*payouts.log.*\n +\+ paid 500\n.*In send, the message to bank .* was delayed.\n.*accept/,
+  );
   expect(await reportOf(code, '', BANK, { accept: entriesIn(text) })).toMatch(/^0 failures and 0 warnings/);
 });
 
@@ -101,4 +106,19 @@ test.skipIf(!hasDatabases).each([
   const code = `const n = await turn('INSERT INTO orders DEFAULT VALUES RETURNING id AS n'); log('paid ' + ${id})`;
   const text = await reportOf(code, '', { db: postgres({ init: 'CREATE TABLE orders (id serial)' }) });
   expect(entriesIn(text), text).toEqual(entries);
+});
+
+test('files are compared if vitest transforms Orrery, as it does for a linked package', { tags: 'long' }, () => {
+  const cwd = writeProject({
+    'api.mjs': `const load = process.getBuiltinModule; ${HELPERS}
+      load('http').createServer(async (_, response) => response.end(log(await isRacing()))).listen(80);`,
+    'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
+    'api.test.mjs': `import { simulateServers } from 'orrery/vitest';
+      const servers = { ...${JSON.stringify(BANK)}, api: './api.mjs' };
+      simulateServers('api', { servers, healMs: 100, operations: { send: () => fetch('http://api') } });`,
+    'vitest.config.mjs': 'export default {};',
+  });
+  const args = [resolve('node_modules/vitest/vitest.mjs'), 'run'];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { cwd, encoding: 'utf8' });
+  expect(stdout + stderr).toContain(`add accept: ['${LOG[0]}']`);
 });

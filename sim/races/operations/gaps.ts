@@ -4,6 +4,7 @@ import { firstOf } from '../../../runtime/collections/lists.js';
 import { cut } from '../../explanation/format/short-value.js';
 import type { Baseline } from './baseline.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
+import type { Trial } from './trials/trial.js';
 
 export interface Gap {
   /** The name of the operation or check. */
@@ -83,12 +84,23 @@ export function fileGaps({ files }: Baseline): readonly Gap[] {
     ...texts.slice(0, LINES_MAX).map((text) => `  ${sign} ${cut(text, LINE_LENGTH_MAX)}`),
     ...(texts.length > LINES_MAX ? [`  ${sign} and ${texts.length - LINES_MAX} more lines`] : []),
   ];
-  return [...files.wrong].map(([entry, { check, extra, missing }]) => ({
+  return [...files.wrong].map(([entry, { check, trial, extra, missing }]) => ({
     name: check,
-    text: `${check} wrote to ${entry} what no serial order writes (+ only in this run, - missing from it):`,
-    details: [...linesOf('+', extra), ...linesOf('-', missing)],
+    text: `${check}: no serial order leaves this in ${entry} (+ only in this run, - missing from it)`,
+    details: [...linesOf('+', extra), ...linesOf('-', missing), `  ${describeTrial(trial)}`],
     entries: [entry],
   }));
+}
+
+/** A difference in a file has no artifact, so this says how it came about. */
+function describeTrial({ operations: [name], interruption, diskDelayMs }: Trial): string {
+  if (diskDelayMs !== undefined) return 'Both started together on a slow disk, so their calls on files alternated.';
+  if (interruption === undefined) return 'No message was delayed or lost.';
+  const { subject, isReply } = interruption.place;
+  const event = { hold: 'was delayed', reset: 'lost its connection', crash: "met its server's crash" }[
+    interruption.kind
+  ];
+  return `In ${name}, the ${isReply ? 'reply from' : 'message to'} ${subject} ${event}.`;
 }
 
 export function warningsOf({ idle, accepted }: Baseline): readonly string[] {

@@ -55,3 +55,13 @@ test.each([
   const text = await report(code, BANK, 1, {}, { 'bank.cjs': bank });
   expect(entriesIn(text), text).toEqual(entries);
 });
+
+test('a race does not delay a POST to a sink until its timeout', async () => {
+  const code = `const post = (path) => fetch('http://bank/' + path, { method: 'POST', signal: AbortSignal.timeout(900) });
+    async function handle() {
+      await post('quotes');
+      await post('charges').catch(() => post('charges'));
+      setTimeout(post, 600, 'mails');
+    }`;
+  expect(await report(code, BANK, 1, { healMs: 3000 })).toMatch(/^0 failures/);
+});

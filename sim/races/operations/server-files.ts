@@ -26,6 +26,7 @@ interface Check {
 export interface WrongFile {
   /** The name of the check. */
   readonly check: string;
+  readonly trial: Trial;
   /** The texts that only the trial has. */
   readonly extra: readonly string[];
   readonly missing: readonly string[];
@@ -88,7 +89,7 @@ export class ServerFiles {
       )) {
         const { extra = [], missing = [] } = Object.groupBy(own, ({ isExtra }) => (isExtra ? 'extra' : 'missing'));
         const textsOf = (side: readonly FileText[]): string[] => side.map(({ text }) => text);
-        this.wrong.set(name, { check: check.name, extra: textsOf(extra), missing: textsOf(missing) });
+        this.wrong.set(name, { check: check.name, trial: run.trial, extra: textsOf(extra), missing: textsOf(missing) });
       }
     }
   }

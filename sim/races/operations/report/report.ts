@@ -31,8 +31,14 @@ export interface SearchResult {
 const MARKS = [
   [/!/, '!: failed'],
   [/a/, 'a: accepted'],
-  [/b/, "b: a boot for each trial, because the servers' memory changes the outcome or the data cannot be restored"],
-  [/\//, '8/9: of 9 trials, 8 reached the statement to interrupt. The others took another path, and were checked too.'],
+  [
+    /b/,
+    "b: a boot for each trial, because the servers' memory or files change the outcome, or the data cannot be restored",
+  ],
+  [
+    /\//,
+    'm/n: of n trials, m reached the statement to delay or interrupt. The others took another path, and were checked too.',
+  ],
   [/^0(?!\/)/, '0: no trial, because there was nothing to interrupt, a serial order failed, or the test stopped'],
   [/-/, '-: not checked, because it was not asked for, an operation cannot be checked, or the test stopped'],
 ] as const;
@@ -44,9 +50,10 @@ export function reportLines(result: SearchResult): readonly string[] {
   const lines = [`${found} in ${counted(operations.length, 'operation')} (${effort})`];
   if (findings.some(({ kind }) => !['response', 'assertion', 'error'].includes(kind)))
     lines.push('A + row is only in this run. A - row is missing from it, compared with the nearest serial order.');
+  for (const [heading, group] of groupBy(findings, ({ cause }) => cause)) lines.push(...groupLines(heading, group));
+  // A gap often follows from a finding, as a doubled line in a file does.
   for (const { text, details = [], entries } of gaps.values())
     lines.push('', text, ...details, `  ${acceptLine(entries)}`);
-  for (const [heading, group] of groupBy(findings, ({ cause }) => cause)) lines.push(...groupLines(heading, group));
   if (warnings.size > 0) lines.push('', ...[...warnings].map((warning) => `Warning: ${warning}`));
   if (findings.length + gaps.size === 0 && ![...result.coverage.keys()].some((name) => name.endsWith(' delayed')))
     lines.push('', 'Add faults: {} to also interrupt each operation and delay its replies.');

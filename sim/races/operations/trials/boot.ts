@@ -1,6 +1,7 @@
 // One start of the servers, on which many trials can run. Starting is slow, so a boot runs `setup` once, and then logs
 // the databases' changes. After each trial, `readChanges` reports them and `restore` undoes them. Commands reach the
 // simulated processes as messages, and their replies come back as observations, which the `Collector` gathers.
+import { createRequire } from 'node:module';
 import { addressOf } from '../../../../runtime/actor/address.js';
 import type { Envelope } from '../../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../../runtime/actor/observation.js';
@@ -18,7 +19,7 @@ import type { Setup } from '../../../setup.js';
 import { PROCESS_ACTOR, databaseOf } from '../../../process-nodes.js';
 import { InvalidRun } from '../../../world/inputs/invalid-run.js';
 import { isFromProcess, watchActors } from './actor-watch.js';
-import { watchFiles } from './file-watch.js';
+import type * as FileWatch from './file-watch.js';
 import { PlainStatements } from './plain-statements.js';
 import { SessionReader } from './session-reader.js';
 import { SteeredRun } from './steered-run.js';
@@ -26,6 +27,9 @@ import type { ServerChanges } from './trial.js';
 import { Collector } from '../outcome/collector.js';
 import type { Command } from '../programs/protocol.js';
 import type { Verdict } from '../scenario.js';
+
+// Node loads the simulated machines itself. If vitest has transformed this file, an import would get other copies of their classes.
+const { watchFiles } = createRequire(import.meta.url)('./file-watch.js') as typeof FileWatch;
 
 const SEED = 1;
 /** A boot for a varied trial skips this many values of each sequence, so that its new ids differ from the ids of other boots. */

@@ -19,6 +19,8 @@ export interface Step {
   readonly accesses: readonly Access[];
   /** Whether idle servers send it too, and it came after the operation had returned. */
   readonly isLatePoll: boolean;
+  /** Whether it is a POST to a sink. The order of those is not compared. */
+  readonly isSinkPost: boolean;
 }
 
 /** The interruptions of one operation. `skipsRounds` is set if a loop was too long to interrupt each of its rounds. */
@@ -36,7 +38,7 @@ const COLD_START_MS = 100;
 const BACKGROUND_WAIT_MS_MAX = 4_000;
 
 /** The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing. */
-export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Polls): readonly Step[] {
+export function stepsOf({ spans, accesses, rows }: TrialRun, slot: number, polls: Polls): readonly Step[] {
   const { messages, endMs } = itemAt(spans, slot);
   const next = spans[slot + 1];
   const own = accesses
@@ -50,8 +52,9 @@ export function stepsOf({ spans, accesses }: TrialRun, slot: number, polls: Poll
   const steps = messages.flatMap((message) => {
     const { place, peer, call } = message;
     const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
+    const isSinkPost = place.subject.includes('(POST ') && rows.some(({ name }) => name.startsWith(`POST ${peer}/`));
     return call || sent.length > 0
-      ? [{ place, peer, accesses: sent, isLatePoll: sent.length > 0 && sent.every(isLatePoll) }]
+      ? [{ place, peer, isSinkPost, accesses: sent, isLatePoll: sent.length > 0 && sent.every(isLatePoll) }]
       : [];
   });
   // Polls that lead to no write or request are not the operation's background work.
@@ -85,9 +88,12 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   // A lock in Redis must not expire during the hold.
   const lifetimesMs = steps.flatMap(({ accesses }) => accesses).flatMap(({ expiry }) => expiry?.afterMs ?? []);
   // The rival gets twice its observed duration, plus time for a cold start and for its background work.
-  const neededMs = COLD_START_MS + 2 * rival.durationMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
-  const limitMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
+  const foregroundMs = COLD_START_MS + 2 * rival.durationMs;
+  const neededMs = foregroundMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
+  const longestMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
   return planFor(conflicting, (step, index) => {
+    // Waiting for background work there would only test the call's timeout, which is the job of `lateRepliesOf`.
+    const limitMs = step.isSinkPost ? Math.min(longestMs, foregroundMs) : longestMs;
     const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
     // One statement can race with another that starts before it has committed.
     const partner = commitsItself(step) && rivalCommits.find((other) => mayOverlap(step, other));
