@@ -21,5 +21,5 @@ test.each([
   [{ trials: 20, missed: 0 }, /^$/],
   [{ trials: 0, missed: 0 }, /^ {2}0: .*$/],
   [undefined, /^ {2}-: not checked.*$/],
-  [{ trials: 9, missed: 1 }, /^ {2}8\/9: .*$/],
+  [{ trials: 9, missed: 1 }, /^ {2}m\/n: .*$/],
 ])('the legend explains the cell for %j', (coverage, expected) => expect(legendOf(coverage)).toMatch(expected));

@@ -52,7 +52,10 @@ export function stepsOf({ spans, accesses, rows }: TrialRun, slot: number, polls
   const steps = messages.flatMap((message) => {
     const { place, peer, call } = message;
     const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
-    const isSinkPost = place.subject.includes('(POST ') && rows.some(({ name }) => name.startsWith(`POST ${peer}/`));
+    const isSinkPost =
+      call !== undefined &&
+      place.subject.includes('(POST ') &&
+      rows.some(({ name }) => name.startsWith(`POST ${peer}/`));
     return call || sent.length > 0
       ? [{ place, peer, isSinkPost, accesses: sent, isLatePoll: sent.length > 0 && sent.every(isLatePoll) }]
       : [];
