@@ -39,7 +39,7 @@ import {
   type Unread,
 } from '../journal/records.js';
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
-import { signalKeysOf, unreadSignals, type RetriedJournal } from '../journal/retried-signals.js';
+import { hasContinued, signalKeysOf, unreadSignals, type RetriedJournal } from '../journal/retried-signals.js';
 import { mapInBatches } from './map-in-batches.js';
 import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
 
@@ -111,6 +111,9 @@ export class RetryJournals {
     const records = retriedJournal(old, scopeOf(run), { ...cut, steps: planned.map(({ next }) => next) }, choices);
     if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
     const { messages, stale } = unreadSignals(run, unread, undone);
+    const isContinued = hasContinued(run, old);
+    const signal = isContinued ? 'a signal from before continueAsNew' : messages.length > 0 && 'an unread signal';
+    const mayBeRefunded = `the undone work may have reversed a payment that ${signal} has reported. If it has not, ${KEEP_OTHERS}. Or ${OR_FRESH}`;
     const waits = [...new Map(stale.map((one) => [unreadName(one), one]))].map(([id, { isOmitted }]): PlannedStep => {
       const obstacle = isOmitted ? 'omittedSignal' : 'signal';
       return { path: [...parents, id], kind: 'signal', action: 'wait', ...(!isNamed(id) && { obstacle }) };
@@ -121,12 +124,17 @@ export class RetryJournals {
         ...planned.flatMap((one) => one.journals ?? []),
       ],
       steps: [...planned.flatMap(({ steps }) => steps), ...waits],
-      doubts: [...doubts, ...planned.flatMap((one) => one.doubts ?? [])],
+      doubts: [
+        ...doubts,
+        ...(doubtsSignals && !onlyReplays && signal ? [mayBeRefunded] : []),
+        ...planned.flatMap((one) => one.doubts ?? []),
+      ],
       hasUndone,
       effects: [
         ...cut.effects.keys(),
         ...new Set(unread.flatMap((one) => unreadName(one) || [])),
         ...(mayLackSteps ? ['an interrupted step'] : []),
+        ...(isContinued ? ['the steps before continueAsNew'] : []),
       ],
     };
   }
@@ -193,10 +201,11 @@ export class RetryJournals {
     return { ...source, effects: !call.hadNoEffect && hasUsedKey(run) ? [call.id] : [] };
   }
 
-  /** Whether a child that has succeeded, or one of its descendants, has read a signal. Its result may report a payment. */
+  /** Whether a child that has succeeded, or one of its descendants, may have read a signal, such as that of a payment. */
   async #hasTakenSignal({ child, outcome }: Call): Promise<boolean> {
     const run = child && outcome?.error === undefined ? await this.#find(child.runId) : null;
     if (run?.task.durable !== true) return false;
+    if (run.continued !== undefined) return true;
     const { calls } = readFailedRun((await this.#read(run)).old, false);
     if (calls.some((call) => call.kind === 'signal' && mayHaveEffect(call))) return true;
     return (await mapInBatches(calls, (call) => this.#hasTakenSignal(call))).includes(true);

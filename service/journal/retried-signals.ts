@@ -51,14 +51,19 @@ export function signalKeysOf({ failed, old, records, messages, stale = [] }: Ret
   const hashes = hashesIn([...kept, ...messages.map(({ id }) => id)]);
   const requests: SignalKeys[] = [];
   while (hashes.length > 0) requests.push({ signalKeys: hashes.splice(0, DURABLE_LIMITS.copiedSignalKeys) });
-  const scopes = [scopeOf(failed), ...old.flatMap((record) => (record.type === 'retried' ? record.scope : []))];
-  if (!kept.has(undefined) && scopes.every((scope) => scope.endsWith('.0'))) return requests;
+  if (!kept.has(undefined) && !hasContinued(failed, old)) return requests;
   // After `continueAsNew`, and in a journal of 0.5.0, only the store knows the earlier signals.
   const except = hashesIn([
     ...takenSignals(old).filter((id) => !kept.has(id)),
     ...stale.map(({ message }) => message.id),
   ]);
   return [...requests, { signalKeysOf: { runId: runIdOfScope(scopeOf(failed)), except } }];
+}
+
+/** Whether the run, or one that it retries, has continued as new. Its journal then lacks the earlier steps and signals. */
+export function hasContinued(run: RunRecord, journal: readonly JournalRecord[]): boolean {
+  const scopes = [scopeOf(run), ...journal.flatMap((record) => (record.type === 'retried' ? record.scope : []))];
+  return !scopes.every((scope) => scope.endsWith('.0'));
 }
 
 function hashesIn(messageIds: readonly (string | undefined)[]): string[] {

@@ -59,6 +59,36 @@ test.each([1, 2])('a retry keeps the signal of a child at depth %i only if asked
   expect(await (await failed.retry({ repeat: ['same:signals'] })).result()).toBe('ship 2');
 });
 
+test.each(['was read before continueAsNew', 'came with the submission and is unread'])(
+  'a retry after a compensation needs keepOthers if a signal %s',
+  async (how) => {
+    const { scheduler, down, step, undoable } = await open();
+    const order = scheduler.durable('order', async (isPaid: boolean, run) => {
+      if (!isPaid && how.includes('continueAsNew')) return run.continueAsNew(await run.waitFor('paid'));
+      await undoable(run, 'accept');
+      await step(run, 'reserve');
+      return isPaid || run.waitFor('paid');
+    });
+    down.add('reserve');
+    const failed = await order.submitWithSignal(false, { name: 'paid', payload: true }, { key: 'k' });
+    await expect(failed.result()).rejects.toThrow('reserve is down');
+    down.clear();
+    await expect(failed.retry()).rejects.toThrow(/may have reversed.*keepOthers/);
+    expect(await (await failed.retry({ keepOthers: true })).result()).toBe(true);
+  },
+);
+
+test('a new input does not repeat the steps from before continueAsNew', async () => {
+  const { scheduler, down, step } = await open();
+  const order = scheduler.durable('order', (address: string, run) =>
+    address === 'paid' ? step(run, 'ship') : step(run, 'charge').then(() => run.continueAsNew('paid')),
+  );
+  down.add('ship');
+  const failed = await order.submit('wrong');
+  await expect(failed.result()).rejects.toThrow('ship is down');
+  await expect(failed.retry({ input: 'right' })).rejects.toThrow('before continueAsNew');
+});
+
 test('a retry waits again for a refunded payment that it names', async () => {
   const { failed } = await failedOrder('undo');
   const retry = await failed.retry({ repeat: ['paid'] });

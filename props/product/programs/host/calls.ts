@@ -116,7 +116,7 @@ export class Calls {
       // An override can move the cut, and so lead to another refusal.
       const named = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g) ?? [];
       const all = [...new Set([...repeat, ...named])];
-      const confirms = !keepOthers && /its onFailure task|has not read a signal/.test(String(error));
+      const confirms = !keepOthers && /its onFailure task|has not read a signal|reversed a payment/.test(String(error));
       if (all.length === repeat.length && !confirms) throw error;
       return this.retry(runId, fromFailedStep, all, keepOthers || confirms);
     }
