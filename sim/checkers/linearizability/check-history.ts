@@ -76,7 +76,8 @@ export function checkLinearizable<State>(
   options: CheckOptions = {},
 ): CheckResult {
   const { algorithm = 'wgl' } = options;
-  const parts = [...partition(model, operations)].map(([key, own]) => new PartitionCheck(model, key, own, algorithm));
+  const inOrder = operations.toSorted((a, b) => a.calledAt - b.calledAt);
+  const parts = [...partition(model, inOrder)].map(([key, own]) => new PartitionCheck(model, key, own, algorithm));
   const { steps, unknownBecause } = checkRoundRobin(parts, options);
   const illegal = parts.find(({ status }) => status === 'illegal');
   const totals = {

@@ -6,7 +6,7 @@ import { decideFirst, type Refutation } from './decisions/decision.js';
 import { WithFrontier } from './frontier/with-frontier.js';
 import { JustInTimeSearch } from './just-in-time-search.js';
 import { describeState, ImpureModel, type Model } from './model.js';
-import { withoutNeedless } from './models/shortcuts.js';
+import { hasBorrowedHints, withoutNeedless } from './models/shortcuts.js';
 import { OrderVerifier } from './order-verifier.js';
 import type { Algorithm, Search, SearchStatus } from './search.js';
 import { WglSearch } from './wgl-search.js';
@@ -98,6 +98,7 @@ export class PartitionCheck<State> {
 
   private continueSearch(search: Search, steps: number): void {
     const status = search.status === 'searching' ? search.advance(steps) : search.status;
+    if (status === 'illegal' && this.trustsHints && hasBorrowedHints(this.model)) return this.searchWithoutHints();
     if (status !== 'legal') {
       this.status = status;
       return;
@@ -114,6 +115,10 @@ export class PartitionCheck<State> {
     if (verifier.status !== 'wrong') return;
     // A wrong hint can cause a wrong order, so search again without hints. After that, only `step` can be at fault.
     if (!this.trustsHints) throw new ImpureModel(this.model.name);
+    this.searchWithoutHints();
+  }
+
+  private searchWithoutHints(): void {
     this.trustsHints = false;
     this.verifier = undefined;
     this.startSearch(withoutHints(this.model));

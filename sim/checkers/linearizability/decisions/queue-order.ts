@@ -21,12 +21,12 @@ type HolderAt = (time: number) => Stay | undefined;
 const INITIAL = 'initial state';
 const WITNESSES_MAX = 5;
 
-/** Returns undefined, so that the caller searches, if a value is enqueued twice or a completed dequeue has no result. */
+/** Returns undefined, so that the caller searches, if a value is enqueued twice or a dequeue has only one of a completion and a result. */
 export function decideQueue(operations: readonly Operation[], initial: readonly Plain[]): Decision {
   const enqueues = [...initialEnqueues(operations, initial), ...operations.filter(({ f }) => f === 'enqueue')];
-  const dequeues = operations.filter(({ f }) => f === 'dequeue');
+  const dequeues = operations.filter(({ f }) => f !== 'enqueue');
   if (new Set(enqueues.map(valueOf)).size < enqueues.length) return undefined;
-  if (dequeues.some((dequeue) => dequeue.result === undefined && !isOpen(dequeue))) return undefined;
+  if (dequeues.some((dequeue) => (dequeue.result === undefined) !== isOpen(dequeue))) return undefined;
   const takes = dequeues.filter(({ result }) => (result ?? null) !== null).sort(byCompletion);
   const firstTakes = new Map(takes.toReversed().map((take) => [valueOf(take), take]));
   const stays = staysOf(enqueues, firstTakes, dequeues.filter(isOpen));
@@ -51,7 +51,8 @@ function byCompletion(a: Operation, b: Operation): number {
 
 /** Stands for the initial values, as enqueues that follow each other before the history starts. */
 function initialEnqueues(operations: readonly Operation[], initial: readonly Plain[]): readonly Operation[] {
-  const start = (operations[0]?.calledAt ?? 0) - initial.length;
+  // Counting back from a time in nanoseconds would lose precision.
+  const start = Math.min(0, operations[0]?.calledAt ?? 0) - initial.length;
   const common = { process: INITIAL, f: 'enqueue', key: null, result: null, line: 0 };
   return initial.map((argument, index) => ({
     ...common,

@@ -1,5 +1,6 @@
 import type { Operation, ProcessName } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, validateName } from './values.js';
 
 interface Mutex {
@@ -22,7 +23,7 @@ const FUNCTIONS = ['acquire', 'release', 'use'] as const;
  * The result false is a rejection: the lock was taken, the caller did not hold it, or the token was stale.
  */
 export function mutex(): Model<Mutex> {
-  return {
+  return withShortcuts<Mutex>({
     name: 'mutex',
     initial: () => ({ holder: null, token: NO_TOKEN, used: NO_TOKEN }),
     step: stepMutex,
@@ -32,7 +33,7 @@ export function mutex(): Model<Mutex> {
     isRead: ({ result }) => result === false,
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateMutexOperation(operation),
     describeState: describeMutex,
-  };
+  });
 }
 
 function stepMutex(state: Mutex, operation: Operation): Mutex | undefined {

@@ -1,6 +1,7 @@
 import type { Plain } from '../../../../runtime/schema/data.js';
 import { isOpen, type Operation } from '../../histories/index.js';
 import { textOf, type Model } from '../model.js';
+import { withShortcuts } from './shortcuts.js';
 import { classByResult, plainKey, samePlain, validateName } from './values.js';
 
 const FUNCTIONS = ['read', 'write', 'cas'] as const;
@@ -10,7 +11,7 @@ const FUNCTIONS = ['read', 'write', 'cas'] as const;
  * returns false if the comparison fails.
  */
 export function casRegister(initial: Plain = null): Model<Plain> {
-  return {
+  return withShortcuts<Plain>({
     name: 'cas-register',
     initial: () => initial,
     step: stepRegister,
@@ -20,7 +21,7 @@ export function casRegister(initial: Plain = null): Model<Plain> {
     isRead: ({ f, result }) => f === 'read' || (f === 'cas' && result === false),
     fault: (operation) => validateName(operation, FUNCTIONS) ?? validateCas(operation),
     describeState: textOf,
-  };
+  });
 }
 
 function stepRegister(value: Plain, operation: Operation): Plain | undefined {

@@ -101,3 +101,31 @@ it('does not apply to a copy of a model with another step or initial state', () 
   expect(checkLinearizable(doubling, history).verdict).toBe('illegal');
   expect(checkLinearizable({ ...base, initial: () => 5n }, history).verdict).toBe('illegal');
 });
+
+it("does not let a built-in model's hints refute a history of a copy with another step", () => {
+  const numbering = {
+    ...counter(),
+    step: (count: bigint, { result }: Operation) => (result === Number(count) + 1 ? count + 1n : undefined),
+  };
+  const verdictOf = (...results: number[]): string => {
+    const adds = inTurn(...results.map((result): [string, number, number] => ['add', 1, result]));
+    const concurrent = adds.map((add) => ({ ...add, returnedAt: 9 }));
+    return checkLinearizable(numbering, concurrent).verdict;
+  };
+  expect([verdictOf(2, 1), verdictOf(2, 2)]).toEqual(['legal', 'illegal']);
+});
+
+describe('a history that a program has built gets the verdict of a plain search', () => {
+  const empty: Parameters<typeof inTurn>[0] = ['dequeue', null, null];
+  const inNanoseconds = (one: Operation): Operation => ({ ...one, calledAt: 2e18, returnedAt: 2e18 + 1e6 });
+  const pending = (one: Operation): Operation => ({ ...one, returnedAt: Infinity });
+  it.each<[string, AnyModel, readonly Operation[], string]>([
+    ['in another order', queue(), inTurn(empty, empty).toReversed(), 'legal'],
+    ['with large times', queue([1, 2]), inTurn(['dequeue', null, 2]).map(inNanoseconds), 'illegal'],
+    ['with another name for dequeue', queue([1]), inTurn(['pop', null, 2]), 'illegal'],
+    ['with the result of a pending dequeue', queue(), inTurn(['dequeue', null, 2]).map(pending), 'legal'],
+  ])('%s', (_, model, history, verdict) => {
+    const verdicts = [model, withoutHints(model)].map((one) => checkLinearizable(one, history).verdict);
+    expect(verdicts).toEqual([verdict, verdict]);
+  });
+});

@@ -16,13 +16,14 @@ interface Shortcuts {
 
 interface BuiltInModel<State> extends Model<State> {
   needless?(operations: readonly Operation[]): ReturnType<NeedlessRule> | undefined;
+  hasBorrowedHints?(): boolean;
 }
 
 /**
  * Adds shortcuts to a built-in model. They are true only of its own `initial` and `step`, so they switch themselves off in
  * a copy that replaces one of these, such as `{ ...queue(), step: myStep }`.
  */
-export function withShortcuts<State>(model: Model<State>, { decide, needless }: Shortcuts): Model<State> {
+export function withShortcuts<State>(model: Model<State>, { decide, needless }: Shortcuts = {}): Model<State> {
   const isUnchanged = (copy: Model<State>): boolean => copy.step === model.step && copy.initial === model.initial;
   const extended: BuiltInModel<State> = {
     ...model,
@@ -32,8 +33,16 @@ export function withShortcuts<State>(model: Model<State>, { decide, needless }: 
     needless(operations) {
       return isUnchanged(this) ? needless?.(operations) : undefined;
     },
+    hasBorrowedHints() {
+      return this.step !== model.step && (this.classOf === model.classOf || this.isRead === model.isRead);
+    },
   };
   return extended;
+}
+
+/** Whether a copy of a built-in model has another `step`, of which the `classOf` or `isRead` that it kept may be wrong. */
+export function hasBorrowedHints<State>(model: BuiltInModel<State>): boolean {
+  return model.hasBorrowedHints?.() === true;
 }
 
 /** The operations of a partition that a search has to consider. A pending read is needless in every model. */
