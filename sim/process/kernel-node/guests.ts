@@ -17,7 +17,6 @@ import type { Device, OperatingSystem, Process } from '../process.js';
 import { EarlyMail } from './early-mail.js';
 import { Inbox, type Origin } from './inbox.js';
 import { Outbox } from './outbox.js';
-import { OwnActors } from './own-actors.js';
 import { isKeepAlive, Peers } from './peers.js';
 import { hasSettledPromise, watchPromises } from './settled-promises.js';
 
@@ -63,9 +62,6 @@ export class Guests implements Embedding {
   readonly packages: Embedding['packages'];
   readonly inbox: Inbox;
   readonly peers: Peers;
-  readonly ownActors = new OwnActors(() => {
-    if (this.#isOwnTurn) this.#lendGlobals();
-  });
   readonly #early: EarlyMail;
   readonly #outbox: Outbox;
   #ports: NodePorts | undefined;
@@ -73,10 +69,6 @@ export class Guests implements Embedding {
   #running: Process | undefined;
   #listener: GuestListener | undefined;
   #roots: ReadonlySet<string> = new Set();
-  /** The roots that are `ownActors`. */
-  #ownRoots: ReadonlySet<string> = new Set();
-  /** Set from a turn of one of them until the next turn or the end of the event. */
-  #isOwnTurn = false;
   /** Set while the process's globals are installed for its actors. */
   #restoreGlobals: (() => void) | undefined;
   #actorInTurn = '';
@@ -109,7 +101,6 @@ export class Guests implements Embedding {
     const { host } = this.system;
     const actors = host.actors();
     this.#roots = new Set(specs.map(({ name }) => name));
-    this.#ownRoots = new Set(specs.filter((spec) => this.ownActors.has(spec)).map(({ name }) => name));
     this.#listener = listener;
     this.#running = process;
     this.system.device(GuestHistory).hasGuests = true;
@@ -217,7 +208,7 @@ export class Guests implements Embedding {
     if (isHeardStranger) this.#strangers.add(sender);
     const isAdmitted = this.#running !== undefined && (isPeer || isHeardStranger);
     if (isAdmitted) this.peers.noteReceived(envelope);
-    if (isAdmitted && isKept) this.peers.checkCluster(envelope);
+    if (isAdmitted && isKept) this.peers.checkIdentity(envelope);
     if (isKept) return true;
     if (isAdmitted && this.#isProcessClient(envelope.to)) this.#passToProcess(envelope);
     else if (isAdmitted || this.#listener === undefined || this.#isResident(envelope)) return false;
@@ -226,7 +217,6 @@ export class Guests implements Embedding {
   }
 
   afterEvent(): void {
-    this.#isOwnTurn = false;
     this.#returnGlobals();
     if (this.#isHalting) dropGuests(this.system.host.actors());
     this.#isHalting = false;
@@ -235,14 +225,9 @@ export class Guests implements Embedding {
   /** A guest sees its process's globals, such as `process.env`. They stay installed until the process or the simulator runs. */
   #startTurn(actor: string): void {
     this.#actorInTurn = actor;
-    this.#isOwnTurn = this.#running !== undefined && this.#ownRoots.has(actor);
     if (this.#running === undefined || actor === PROCESS_ACTOR || !this.#isGuest(actor)) return this.#returnGlobals();
-    if (!this.#isOwnTurn) this.#lendGlobals();
+    this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
     watchPromises();
-  }
-
-  #lendGlobals(): void {
-    this.#restoreGlobals ??= this.#running?.lendGlobals((record) => this.#narrate(record));
   }
 
   /** Whether a message may be for a guest that has not started yet. */

@@ -45,6 +45,14 @@ describe('a run fails', () => {
     expect(violation).toMatch(/^process-failed: .*has the cluster "n\d" and its peer n\d has "n\d"/);
   });
 
+  test('if two peers have no cluster version in common', async () => {
+    const upTo = (newestVersion: number): string =>
+      `await startInPair([], hostname() === 'n1' ? { newestVersion: ${newestVersion} } : { oldestVersion: 2 });`;
+    const { violation } = await run(upTo(1), ['n1', 'n2']);
+    expect(violation).toMatch(/^process-failed: .*n1 accepts versions up to 1 and its peer n2 needs at least 2/);
+    expect((await run(upTo(2), ['n1', 'n2'])).violation).toBeUndefined();
+  });
+
   test("if a handler changes a value that it has sent, and isolation is 'share'", async () => {
     const { violation } = await run(`
       const act = (context) => { const list = []; context.observe({ type: 'seen', list }); list.push(1); };
@@ -153,6 +161,25 @@ test("a state machine's functions get the globals of their process", async () =>
   const { lines } = await run(program, ['n1'], { env: { REGION: 'eu' } });
   expect(lines).toEqual(['["eu","eueu",true]']);
   expect(structuredClone).toBe(hostClone);
+});
+
+test.each([
+  ['a machine', `const { apply } = machine; machine.apply = (...args) => (note(), apply(...args));`, ''],
+  [
+    'a member',
+    '',
+    `const { propose } = member.definition.on; member.definition.on.propose = (...args) => (note(), propose(...args));`,
+  ],
+])('code that a program wraps around %s gets the globals of its process', async (_name, ofMachine, ofMember) => {
+  const program = `const regions = new Set();
+    const note = () => regions.add(process.env.REGION ?? 'none');
+    const machine = stateMachine({ init: () => ({}), commands: { touch() {} } });
+    ${ofMachine}
+    const member = raftMember(machine, { members: ['n1'] });
+    ${ofMember}
+    await raftClient(await start([member]), machine).touch();
+    show([...regions]);`;
+  expect((await run(program, ['n1'], { env: { REGION: 'eu' } })).lines).toEqual(['["eu"]']);
 });
 
 test("an actor's message that exceeds the node's maxFrameBytes is dropped", async () => {

@@ -119,7 +119,7 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.#bind();
     this.#handle = this.process.loop.openHandle();
     this.guests.peers.table = this.peerTable;
-    this.guests.peers.cluster = this.options.cluster;
+    this.guests.peers.identity = this.options;
     // Copies would hide a change to a value that has been sent, which `share` does not allow.
     if (this.options.isolation === 'share') this.#actors.isolation = 'freeze';
     this.guests.start(

@@ -47,7 +47,7 @@ export function sharedPackages(system: OperatingSystem, guests: Guests): Embeddi
     const process = required(system.process, 'the process that imports a package');
     if (!times.has(process)) times.set(process, timeOf(process));
     const exports = onHost(() => load(path) as object);
-    if (name !== 'orrery/node') return guests.ownActors.watch({ ...exports });
+    if (name !== 'orrery/node') return { ...exports };
     system.device(GuestHistory).expectsGuests = true;
     // See sim/races/operations/programs/replica.ts.
     process.local(Globals).object[Symbol.for('orrery.needsNodeId')] = true;

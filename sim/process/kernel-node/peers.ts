@@ -1,6 +1,8 @@
 import { addressOf, nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
+import type { NodeOptions } from '../../../runtime/node/node-options.js';
 import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
+import { FIRST_VERSION } from '../../../runtime/node/stored-version.js';
 import type { PeerTable } from '../../../runtime/node/transport/peer-table.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { OperatingSystem } from '../process.js';
@@ -8,6 +10,9 @@ import type { OperatingSystem } from '../process.js';
 const KEEP_ALIVE = 'keep-alive';
 const KEEP_ALIVE_US = DEFAULT_LIMITS.keepAliveMs * 1000;
 const SILENCE_US = KEEP_ALIVE_US * DEFAULT_LIMITS.maxSilentKeepAlives;
+
+/** The options of `startNode` that real nodes compare in their handshake. */
+type Identity = Pick<NodeOptions, 'cluster' | 'oldestVersion' | 'newestVersion'>;
 
 export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
   return message.type === KEEP_ALIVE && to === addressOf(node, PROCESS_ACTOR);
@@ -17,7 +22,7 @@ export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
 export class Peers {
   /** Set once the process has called `startNode`. */
   table: PeerTable | undefined;
-  cluster = '';
+  identity: Identity = { cluster: '' };
   /** In the time of the run. */
   readonly #heardUs = new Map<NodeId, number>();
   readonly #sentSinceKeepAlive = new Set<NodeId>();
@@ -37,12 +42,27 @@ export class Peers {
   }
 
   /** Fails the run if a real node would refuse the sender of this keep-alive. A node sends one to each peer at its start. */
-  checkCluster({ from, message }: Envelope): void {
+  checkIdentity({ from, message }: Envelope): void {
     const { host } = this.system;
-    if (!('cluster' in message) || message.cluster === this.cluster) return;
-    const [own, other] = [this.cluster, message.cluster].map((name) => JSON.stringify(name));
-    const text = `${host.node} has the cluster ${own} and its peer ${nodeOf(from)} has ${other}, so they cannot connect; pass the same name to startNode()`;
-    host.fail('process-failed', text);
+    const { cluster, oldestVersion = FIRST_VERSION, newestVersion = oldestVersion } = this.identity;
+    const { cluster: theirs = cluster, oldestVersion: needed = FIRST_VERSION } = message as Partial<Identity>;
+    const fail = (own: string, other: string, remedy: string): void =>
+      host.fail(
+        'process-failed',
+        `${host.node} ${own} and its peer ${nodeOf(from)} ${other}, so they cannot connect; ${remedy}`,
+      );
+    if (theirs !== cluster)
+      fail(
+        `has the cluster ${JSON.stringify(cluster)}`,
+        `has ${JSON.stringify(theirs)}`,
+        'pass the same name to startNode()',
+      );
+    else if (needed > newestVersion)
+      fail(
+        `accepts versions up to ${newestVersion}`,
+        `needs at least ${needed}`,
+        'let oldestVersion and newestVersion overlap',
+      );
   }
 
   noteSent({ to }: Envelope): void {
@@ -53,7 +73,8 @@ export class Peers {
   keepAlive(isUp: () => boolean): void {
     if (!isUp()) return;
     const { host, loop } = this.system;
-    const message = { type: KEEP_ALIVE, cluster: this.cluster };
+    const { cluster, oldestVersion } = this.identity;
+    const message = { type: KEEP_ALIVE, cluster, ...(oldestVersion !== undefined && { oldestVersion }) };
     for (const peer of this.table?.endpoints.keys() ?? []) {
       if (!this.#sentSinceKeepAlive.delete(peer) && host.nodes.includes(peer))
         host.send(addressOf(peer, PROCESS_ACTOR), message);
