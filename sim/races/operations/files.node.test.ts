@@ -85,6 +85,10 @@ test.each([
     log(JSON.stringify({ at: new Date(), id: crypto.randomUUID(), status: 200, ms: Date.now() - start }), '/tmp/requests')`,
   ],
   ['a log that numbers its requests', 'const id = ++requests; await isRacing(); log(JSON.stringify({ req: { id } }))'],
+  [
+    'a log of client ports',
+    'const remotePort = 32768 + running + 2 * requests++; await isRacing(); log(JSON.stringify({ remotePort }))',
+  ],
   ['a log of a total in memory', "await isRacing(); log('total ' + (requests += 500))"],
   [
     'random values of any length',

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { AccessRecorder } from '../access/recorder.js';
 import { Baseline } from './baseline.js';
-import { uncomparedGaps } from './gaps.js';
+import { fileGaps, uncomparedGaps } from './gaps.js';
 
 test('a connection that carries more than 256 MiB is a gap', { tags: 'long' }, async () => {
   const socket = { type: 'process-socket', connection: 'api:32768->db:5432', side: 'client' };
@@ -15,4 +15,10 @@ test('a connection that carries more than 256 MiB is a gap', { tags: 'long' }, a
   const baseline = new Baseline({ run: async () => run }, [], () => {});
   await baseline.run(trial, 'used');
   expect(uncomparedGaps(baseline).flatMap(({ entries }) => entries)).toEqual(['db (over 256 MiB)']);
+});
+
+test('a long line of a file is cut where it differs', () => {
+  const [extra, missing] = ['700', '500'].map((cents) => [`${'word '.repeat(100)}paid ${cents}`]);
+  const wrong = new Map([['api:log', { check: 'a + a', trial: { operations: ['a', 'a'] }, extra, missing }]]);
+  expect(fileGaps({ files: { wrong } })[0].details.join()).toMatch(/paid 700.*paid 500/);
 });

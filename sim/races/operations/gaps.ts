@@ -1,7 +1,7 @@
 // Lists what a search could not check. Each gap fails the test until it is accepted, because a pass must mean that the code
 // was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
 import { firstOf } from '../../../runtime/collections/lists.js';
-import { cut } from '../../explanation/format/short-value.js';
+import { cutAtDifference } from '../../explanation/format/short-value.js';
 import type { Baseline } from './baseline.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
 import type { Trial } from './trials/trial.js';
@@ -80,14 +80,16 @@ export function uncomparedGaps({ uncompared, idle, accepted }: Baseline): readon
 }
 
 export function fileGaps({ files }: Baseline): readonly Gap[] {
-  const linesOf = (sign: string, texts: readonly string[]): string[] => [
-    ...texts.slice(0, LINES_MAX).map((text) => `  ${sign} ${cut(text, LINE_LENGTH_MAX)}`),
+  const linesOf = (sign: string, texts: readonly string[], others: readonly string[]): string[] => [
+    ...texts
+      .slice(0, LINES_MAX)
+      .map((text, index) => `  ${sign} ${cutAtDifference(text, others[index] ?? '', LINE_LENGTH_MAX)[0]}`),
     ...(texts.length > LINES_MAX ? [`  ${sign} and ${texts.length - LINES_MAX} more lines`] : []),
   ];
   return [...files.wrong].map(([entry, { check, trial, extra, missing }]) => ({
     name: check,
     text: `${check}: no serial order leaves this in ${entry} (+ only in this run, - missing from it)`,
-    details: [...linesOf('+', extra), ...linesOf('-', missing), `  ${describeTrial(trial)}`],
+    details: [...linesOf('+', extra, missing), ...linesOf('-', missing, extra), `  ${describeTrial(trial)}`],
     entries: [entry],
   }));
 }

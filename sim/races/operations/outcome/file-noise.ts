@@ -19,8 +19,8 @@ const RANDOM_ID = /^(?=.*[a-z])[\w-]{16,}$/i;
 
 /** The length of such a number means nothing, and neither do the digits that two runs share. */
 const DURATION = /^\d{1,5}(\.\d+)?[a-z]{0,2}$/;
-/** The text before an id, as in `"id":` or `reqId=`. */
-const ID_LABEL = /(\b[iI][dD]|_id|[a-z]I[dD])\W{1,4}$/;
+/** The text before the id of a request or connection, as in `"id":`, `reqId=` or `remotePort=`. */
+const ID_LABEL = /(\b[iI][dD]|_id|[a-z]I[dD]|[\W_]port|[a-z]Port)\W{1,4}$/;
 /** A random value is taken for several if it is this much longer than another, as a factor and in characters. */
 const LONGER = { factor: 1.3, characters: 4 };
 

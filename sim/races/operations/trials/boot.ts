@@ -28,9 +28,6 @@ import { Collector } from '../outcome/collector.js';
 import type { Command } from '../programs/protocol.js';
 import type { Verdict } from '../scenario.js';
 
-// Node loads the simulated machines itself. If vitest has transformed this file, an import would get other copies of their classes.
-const { watchFiles } = createRequire(import.meta.url)('./file-watch.js') as typeof FileWatch;
-
 const SEED = 1;
 /** A boot for a varied trial skips this many values of each sequence, so that its new ids differ from the ids of other boots. */
 const VARIED_SKIPPED_IDS = 7;
@@ -127,6 +124,8 @@ export class Boot {
   watchServers(): () => ServerChanges {
     this.hasAskedActors = false;
     const actors = this.servers.map((node) => watchActors(this.run, node));
+    // Node loads the simulated machines itself. If vitest has transformed this file, an import would get other copies of their classes.
+    const { watchFiles } = createRequire(import.meta.url)('./file-watch.js') as typeof FileWatch;
     const files = this.servers.map((node) => watchFiles(this.run, node));
     return () => ({
       changedActors: actors.flatMap((finish) => finish()),
