@@ -12,6 +12,7 @@ import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
 import type { RunResult } from '../../../sim/run.js';
 import { writeFailure } from '../../../sim/saved-run/failure-artifact.js';
 import type { Plain } from '../../../runtime/schema/data.js';
+import { slowestOf } from '../../../web/report/compare/summary.js';
 import type { CoordinatorFigures, SituationName } from '../../../web/report/comparison.js';
 
 const LIMITS = Object.freeze({ timeoutMs: 120_000 });
@@ -41,9 +42,11 @@ export class Contestant {
     return this.#runs.toSorted((a, b) => a.sample.seed - b.sample.seed);
   }
 
-  /** The first run with the longest outage. */
+  /** The run with the longest outage, which the report also draws. */
   get worst(): SimulatedRun | undefined {
-    return this.runs.toSorted((a, b) => b.sample.outageMs - a.sample.outageMs)[0];
+    const { runs } = this;
+    const slowest = slowestOf(runs.map(({ sample }) => sample));
+    return runs.find(({ sample }) => sample === slowest);
   }
 
   get failedSeeds(): readonly number[] {

@@ -36,6 +36,6 @@ export function printDeterminism(output: Output, comparison: Comparison, isDeter
   const { green, red } = output.colours;
   const coverage = summary.threadCoverage(comparison);
   if (!isDeterministic) output.print(red(`determinism check failed: ${coverage}`));
-  else if (comparison.placements.length === 0) output.print(coverage);
+  else if (comparison.placements.length === 0) output.print(`determinism check covered ${coverage}`);
   else output.print(green(`determinism check passed: ${coverage}`));
 }

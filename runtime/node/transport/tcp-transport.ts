@@ -233,7 +233,7 @@ export class TcpTransport implements Network, AcceptorRules {
     if (incarnation < newest) {
       return refusal(
         'stale-incarnation',
-        `incarnation ${incarnation} of ${node} is stale; incarnation ${newest} has already connected`,
+        `incarnation ${incarnation} of ${node} is stale; incarnation ${newest} has already connected, so this process is an old one, or its data directory was lost or replaced`,
       );
     }
     this.#outdated.delete(node);

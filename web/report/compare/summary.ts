@@ -111,7 +111,9 @@ export function runsPerCell({ situations }: Pick<Comparison, 'situations'>): str
 /** Explains the star of `outageCell`, if a cell has one. */
 export function starNote({ situations }: Results): string | undefined {
   const hasStar = situations.some(({ coordinators }) => coordinators.some(isStarred));
-  return hasStar ? '* Submitted tasks mostly kept starting, and only schedules stopped.' : undefined;
+  return hasStar
+    ? '* In at least 3 of 4 outages, only schedules stopped, and submitted tasks kept starting.'
+    : undefined;
 }
 
 export const FENCING_NOTE =
@@ -207,7 +209,7 @@ export function checkedPart({ cutAtMs = Infinity, simulatedMs }: PlacementCheck)
 
 /** Says how much was repeated with one thread per node. */
 export function threadCoverage({ placements, situations }: Pick<Comparison, 'placements' | 'situations'>): string {
-  if (placements.length === 0) return 'no run was repeated with one thread per node';
+  if (placements.length === 0) return 'nothing, because no run was repeated with one thread per node';
   const runs = situations.flatMap(({ coordinators }) => coordinators.flatMap(({ samples }) => samples)).length;
   const sumMs = (read: (check: PlacementCheck) => number): number =>
     placements.reduce((sum, one) => sum + read(one), 0);
