@@ -99,7 +99,9 @@ export const durableCompensations = durableCases({
     rounds: [
       { broken: ['b', '-a'], calls: 'a a2 b -a' },
       { isPlainRetry: true, calls: '-a', end: 'FAILED' },
-      { calls: 'a3 b2' },
+      // The compensation may have refunded a signal from before `continueAsNew`.
+      { calls: '', end: 'refused' },
+      { calls: 'a3 b2', options: { keepOthers: true } },
     ],
   },
   failedUndoOfChild: {
