@@ -25,12 +25,8 @@ export const durableCompensations = durableCases({
   unknownOutcomes: {
     async main({ run, ledger, undoing }) {
       const once = { ...ONCE, timeoutMs: 100, ...undoing('late') };
-      const twice = { ...TWICE, timeoutMs: 100, ...undoing('doubt') };
       const errors = [
         await outcomeOf(run.step('late', () => sleep(200, typed('late')), once)),
-        await outcomeOf(
-          run.step('doubt', ({ attempt, signal }) => (attempt > 1 ? fail() : untilAborted(signal)), twice),
-        ),
         await outcomeOf(
           run.step(
             'code',
@@ -42,10 +38,20 @@ export const durableCompensations = durableCases({
           ),
         ),
       ];
-      expect('the errors of steps with unknown outcomes', errors, ['TimeoutError', 'Error', 'TypeError']);
+      expect('the errors of steps with unknown outcomes', errors, ['TimeoutError', 'TypeError']);
       fail();
     },
-    rounds: [{ calls: '-late? -doubt? code -code?', end: 'FAILED' }],
+    rounds: [{ calls: '-late? code -code?', end: 'FAILED' }],
+  },
+  // The same holds for an earlier attempt. This is a case of its own, because each timeout delays a compensation by 30 s.
+  earlierTimeout: {
+    async main({ run, undoing }) {
+      const twice = { ...TWICE, timeoutMs: 100, ...undoing('doubt') };
+      const doubt = run.step('doubt', ({ attempt, signal }) => (attempt > 1 ? fail() : untilAborted(signal)), twice);
+      expect('the error of a step that had timed out', await outcomeOf(doubt), 'Error');
+      fail();
+    },
+    rounds: [{ calls: '-doubt?', end: 'FAILED' }],
   },
   // A compensation is retried like its step, unless it has options of its own.
   undoOptions: {
