@@ -9,7 +9,8 @@
 // operation's index in the trial, so `1 - slot` is the other operation.
 import type { Row } from '../../changes/change-log.js';
 import { firstOf, itemAt, lastOf, uniqueBy } from '../../../../runtime/collections/lists.js';
-import { RETRY_STATUSES, type Result } from '../programs/protocol.js';
+import type { Result } from '../programs/protocol.js';
+import { RETRY_STATUSES } from '../programs/retry-statuses.js';
 import { resultRows, type Outcome } from './collector.js';
 import type { Comparison, Difference } from './comparison.js';
 import { entriesFor } from './differences.js';

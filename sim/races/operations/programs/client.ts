@@ -4,7 +4,8 @@ import { inspect, types } from 'node:util';
 import { loadDefinition } from '../../../process/inline-client/test-api.js';
 import { observe } from '../../../process/observe.js';
 import type { OperationsDefinition } from '../definition.js';
-import { RETRY_STATUSES, type Command, type Result } from './protocol.js';
+import type { Command, Result } from './protocol.js';
+import { RETRY_STATUSES } from './retry-statuses.js';
 import { currentReplica } from './routing.js';
 import { currentStatuses } from './statuses.js';
 

@@ -1,8 +1,5 @@
 // What the simulator sends to the client's process, and what that process and the sinks observe.
 
-/** Conflict, Locked, Too Many Requests and Service Unavailable. */
-export const RETRY_STATUSES: ReadonlySet<number> = new Set([409, 423, 429, 503]);
-
 export type Command =
   /** `slot` numbers the operations of a trial. `replica` counts from 1. */
   | { readonly operation: string; readonly slot: number; readonly replica: number }
