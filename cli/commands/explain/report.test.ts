@@ -13,7 +13,7 @@ function reportWith(faults: readonly object[]): string {
 }
 
 test('a run from which nothing was removed is not called minimised, and has no empty column', () => {
-  expect(reportWith([])).toContain('1 node, 0 faults; none could be removed');
+  expect(reportWith([])).toContain('1 node, 0 faults; none was removed');
   expect(reportWith([])).not.toContain('fail rate');
 });
 

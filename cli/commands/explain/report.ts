@@ -103,7 +103,7 @@ function describeSizes({ found, runCase, isSmall }: Explanation): string {
   ].join(', ');
   if (isSmall || runCase === found) return sizes;
   const [small, whole] = [runCase.setup, found.setup];
-  if (countParts(runCase) === countParts(found)) return `${sizes}; none could be removed`;
+  if (countParts(runCase) === countParts(found)) return `${sizes}; none was removed`;
   return (
     `minimised to ${small.nodes.length} of ${formatCount(whole.nodes.length, 'node')}` +
     (hasWorkload ? `, ${small.workload.length} of ${formatCount(whole.workload.length, 'request')}` : '') +

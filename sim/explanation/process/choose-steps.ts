@@ -1,6 +1,7 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import type { Turn } from '../capture/turn.js';
+import type { CommandStory } from '../story/commands.js';
 import type { Failure } from '../story/failure.js';
 import { isFinding, OUTCOME_OBSERVATIONS } from '../story/finding.js';
 import type { ProcessDetails, TurnEvent } from '../story/story-event.js';
@@ -71,21 +72,28 @@ export function chooseProcessSteps(
   });
 }
 
-/** The steps that the property points to, those of stuck requests, and those of the requests and other tasks in which `callers` sent a command. */
-export function chooseStepsOfCallers(failure: Failure, callers: readonly Turn[]): readonly TurnEvent[] {
+/**
+ * The steps that the property points to and the senders of what they received, the steps of stuck requests, and those of
+ * the requests and other tasks in which `callers` sent a command.
+ */
+export function chooseStepsOfCallers(failure: Failure, { callers, unapplied }: CommandStory): readonly TurnEvent[] {
   const history = new History([...failure.processSteps.values()].filter(({ atUs }) => atUs <= failure.untilUs));
   const observers = [failure.focus, ...failure.evidenceTurns.slice(-EVIDENCE_STEPS_MAX)];
   const steps = callers.flatMap((caller) => history.stepsAround(caller));
+  const received = failure.violating && history.steps.get(failure.violating.step)?.received;
+  const senders = received?.map(({ sentAt }) => sentAt) ?? [];
   const stuck = failure.stuckRequests.flatMap((request) => request.steps);
   const turns = new Set([
     ...observers,
-    ...[...steps.map(({ step }) => step), ...stuck].map((step) => failure.turns.get(step)),
+    ...[...steps.map(({ step }) => step), ...senders, ...stuck].map((step) => failure.turns.get(step)),
   ]);
   return [...turns].flatMap((turn) => {
     if (turn === undefined || !failure.isOfProcess(turn)) return [];
     const step = history.steps.get(turn.step);
     const process = step === undefined ? emptyStep(turn) : history.detailsOf(step, undefined);
-    const note = failure.stuckRequests.find((request) => request.steps[0] === turn.step)?.note;
+    const note = unapplied.has(turn)
+      ? `no member had applied the command ${unapplied.get(turn)} by the time of the violation`
+      : failure.stuckRequests.find((request) => request.steps[0] === turn.step)?.note;
     return { ...failure.eventOf(turn, false), process, ...(note !== undefined && { note }) };
   });
 }

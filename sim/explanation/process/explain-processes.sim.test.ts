@@ -219,6 +219,34 @@ test('an explanation shows the last command although it mentions no id, and a sh
   ]);
 });
 
+test('an explanation shows a command that was acknowledged before it was applied', async () => {
+  const server = `import { createServer } from 'node:http';
+    import { startNode } from 'orrery/node';
+    import { raftClient, raftMember, stateMachine } from 'orrery/raft';
+    const commands = { add: (ids, id) => ids.push(id) };
+    const machine = stateMachine({ init: () => [], commands });
+    const actors = [raftMember(machine, { members: ['n1'] }), raftMember(machine, { members: ['n1', 'n2'] }, 'stuck')];
+    const node = await startNode({ node: 'n1', cluster: 'c', listen: { host: '127.0.0.1', port: 0 }, peers: {}, dataDirectory: 'data', actors, event() {} });
+    await raftClient(node, machine).add('j0');
+    createServer(({ method, url }, response) => {
+      if (method === 'PUT') void raftClient(node, machine, 'stuck').add(url.slice(1));
+      response.end(method === 'PUT' ? 'accepted' : 'unknown');
+    }).listen(80);`;
+  const client = `await new Promise((resolve) => setTimeout(resolve, 3000));
+    await fetch('http://n1/j1', { method: 'PUT' });
+    await fetch('http://n1/j1').then((response) => response.text());
+    throw new Error('j1 is unknown');`;
+  const { text } = await explain(
+    { 'server.mjs': server, 'client.mjs': client },
+    { n1: 'server.mjs', c1: 'client.mjs' },
+  );
+  expect(text.match(/^(n1 receives from c1|note).*/gm)).toEqual([
+    'n1 receives from c1: PUT /j1',
+    'note: no member had applied the command add by the time of the violation',
+    'n1 receives from c1: GET /j1',
+  ]);
+});
+
 test('the explanation of replicas that differ shows the first command after which they do', async () => {
   const text = await explainMachine(
     '{ init: () => ({}), commands: { add: (jobs, id) => void (jobs[id] = 1), own: (jobs, id) => void (jobs[id] = hostname()) } }',

@@ -12,6 +12,7 @@ import { findSubjects } from '../../properties/subjects.js';
 import { protocolProperty } from '../../protocol-checks/automatic.js';
 
 const COMMANDS_MAX = 6;
+const UNAPPLIED_MAX = 2;
 
 /** A command, and the first turn in which any replica applied it. */
 interface FirstApplied {
@@ -24,6 +25,8 @@ export interface CommandStory {
   /** The turns of processes and other actors that asked for the commands. */
   readonly callers: readonly Turn[];
   readonly calls: readonly Span[];
+  /** The name of each relevant command that was never applied, by the turn that asked for it. */
+  readonly unapplied: ReadonlyMap<Turn, string>;
   /** Whether a turn only replicates commands, and is left out. */
   isFolded(turn: Turn): boolean;
 }
@@ -60,7 +63,23 @@ export function commandStoryOf(failure: Failure, divergence: Divergence | undefi
     const caller = callerOf(applied);
     return caller === undefined ? [] : { caller, fromUs: caller.atUs, untilUs: applied.turn.atUs };
   });
-  return { events, callers: calls.map(({ caller }) => caller), calls, isFolded };
+  const unapplied = new Map(divergence || failure.isAtEnd ? [] : unappliedOf(all, failure));
+  return { events, callers: [...calls.map(({ caller }) => caller), ...unapplied.keys()], calls, unapplied, isFolded };
+}
+
+/** The last calls from processes that mention an id from the violation, and that no replica has applied. */
+function unappliedOf(all: readonly FirstApplied[], failure: Failure): readonly (readonly [Turn, string])[] {
+  const ids = failure.subjects.named.filter(({ value }) => typeof value === 'string');
+  const seen = new Set<unknown>(all.map(({ command }) => command.requestId));
+  const calls = failure.past.flatMap((turn) => {
+    const { type, command } = (turn.message ?? {}) as { type?: string; command?: { name?: unknown } | null };
+    if (type !== 'propose' || typeof command?.name !== 'string' || seen.has(requestIdOf(turn))) return [];
+    const caller = failure.turns.get(turn.cause);
+    if (caller === undefined || !failure.isOfProcess(caller) || findSubjects(command, ids).size === 0) return [];
+    seen.add(requestIdOf(turn));
+    return [[caller, command.name] as const];
+  });
+  return calls.slice(-UNAPPLIED_MAX);
 }
 
 /** Whether one of the user's properties has failed at what a command observed. */

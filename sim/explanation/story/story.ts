@@ -26,7 +26,13 @@ const LOSSES_MAX = 1;
 const NODE_EVENTS_MAX = 4;
 const LEADER_CHANGES_MAX = 2;
 /** A service whose leaders conflict before its first command is explained by its elections, and not by its start. */
-const NO_COMMANDS: CommandStory = Object.freeze({ events: [], callers: [], calls: [], isFolded: () => false });
+const NO_COMMANDS: CommandStory = Object.freeze({
+  events: [],
+  callers: [],
+  calls: [],
+  unapplied: new Map(),
+  isFolded: () => false,
+});
 const LEADERSHIP = Object.freeze(['elected', 'deposed', 'member-dead']);
 
 /**
@@ -64,7 +70,7 @@ function withCommands(failure: Failure, ofActors: readonly TurnEvent[], story: C
   const isMissing = (turn: Turn): boolean => !failure.isOfProcess(turn) && !others.some((one) => one.turn === turn);
   const shown = new Set([...story.callers, ...leadershipTurnsOf(failure)]);
   const callers = [...shown].filter(isMissing).map((turn) => failure.eventOf(turn, false));
-  return [...others, ...callers, ...story.events, ...chooseStepsOfCallers(failure, story.callers)];
+  return [...others, ...callers, ...story.events, ...chooseStepsOfCallers(failure, story)];
 }
 
 /** Work often gets stuck when its group changes leaders. Returns the last such changes after the first command shown. */
