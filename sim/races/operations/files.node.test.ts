@@ -78,6 +78,12 @@ test('a lost update of a file that a periodic job writes too fails', async () =>
   expect(entriesIn(text), text).toEqual(['api:/tmp/n']);
 });
 
+test('a torn line in a file that a periodic job appends to fails', async () => {
+  const code = "for (const part of ['paid', ' 500\\n']) await fs.promises.appendFile('/tmp/payouts.log', part)";
+  const text = await reportOf(`await sleep((await isRacing()) ? 15 : 0); ${code}`, "setInterval(log, 3100, 'alive')");
+  expect(entriesIn(text), text).toEqual(LOG);
+});
+
 test.each([
   [
     'a request log',

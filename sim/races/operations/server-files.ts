@@ -10,7 +10,7 @@ import { groupBy } from '../../../runtime/collections/lists.js';
 import type { AcceptList } from './outcome/accept-list.js';
 import { allRows, withoutReplicas } from './outcome/collector.js';
 import type { Comparison } from './outcome/comparison.js';
-import { FileNoise, hideAlike, type FileText, type MaskedText } from './outcome/file-noise.js';
+import { FileNoise, hideAlike, timelessKey, type FileText, type MaskedText } from './outcome/file-noise.js';
 import type { FileChange } from './trials/file-watch.js';
 import type { BootKind } from './trials/lab.js';
 import { hasFailed, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
@@ -38,6 +38,8 @@ export class ServerFiles {
   private readonly written = new Set<string>();
   private readonly data = new Set<string>();
   private readonly ofIdleServers = new Set<string>();
+  /** The `timelessKey` of each text that idle servers write. */
+  private readonly idleTexts = new Set<string>();
   /** These files get no masks. A value that a periodic job changes would be taken for noise, and so would the digest of bytes. */
   private readonly exact = new Set<string>();
   private readonly noise = new FileNoise();
@@ -61,8 +63,9 @@ export class ServerFiles {
   }
 
   note(run: TrialRun): void {
+    const isIdle = run.trial.operations.length === 0;
+    if (isIdle) for (const text of this.textsOf(run)) this.idleTexts.add(timelessKey(text));
     for (const { name, isOutput, isBinary } of this.changesOf(run)) {
-      const isIdle = run.trial.operations.length === 0;
       this.written.add(name);
       if (!isOutput) this.data.add(name);
       if (isIdle) this.ofIdleServers.add(name);
@@ -132,9 +135,9 @@ export class ServerFiles {
         ...without(own, theirs).map((one) => ({ ...one, isExtra: true })),
         ...without(theirs, own).map((one) => ({ ...one, isExtra: false })),
       ]);
-    // A slow disk shifts the rounds of a periodic job.
-    const isShifted = ({ name }: FileText): boolean =>
-      run.trial.diskDelayMs !== undefined && this.ofIdleServers.has(name);
+    // A slow disk shifts the rounds of a periodic job, so it may write its usual text at other times.
+    const isShifted = (one: FileText): boolean =>
+      run.trial.diskDelayMs !== undefined && this.idleTexts.has(timelessKey(one));
     return (all.sort((a, b) => a.length - b.length)[0] ?? []).filter((one) => !isShifted(one));
   }
 

@@ -4,6 +4,7 @@
 // varied repeat writes `took 9 ms`, that value is noise in the lines of that shape. It stays compared in `paid 5 cents`.
 import { getOrInsert, groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { MOMENTS_AND_UUIDS } from '../../changes/change-log.js';
+import { typeOf } from './fields.js';
 import { fillHoles, templateOf } from './templates.js';
 
 /** A line of output, or all that a trial has left in another file. */
@@ -91,6 +92,11 @@ export function hideAlike(a: MaskedText, b: MaskedText): boolean {
     const isLonger = longer >= shorter * LONGER.factor && longer >= shorter + LONGER.characters;
     return !isLonger || pair.every((one) => DURATION.test(one));
   });
+}
+
+/** Equal for texts of one file that differ only in their times. */
+export function timelessKey({ name, text }: FileText): string {
+  return `${name}\0${text.replace(VALUE, (value) => (typeOf(value) === 'time' ? '\0' : value))}`;
 }
 
 function shapeOf({ name, text }: FileText): string {
