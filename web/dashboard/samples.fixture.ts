@@ -83,6 +83,7 @@ export async function startWithSamples(node: DashboardNode): Promise<void> {
       return run.step('ship', ship, { retry: { maxAttempts: 1 } });
     });
     worker.durable('approval', async (_input: unknown, run) => {
+      run.allowUnread('other');
       await run.step('<b>draft</b>', () => HOSTILE);
       return run.waitFor('review');
     });
