@@ -134,6 +134,9 @@ test('waits before it repeats the submission of an unread signal', () => {
   for (const id of 'ab')
     node.request({ type: 'submit', submissionId: id, task, signal: { id, name: 'add', value: 1 } });
   node.passMs(200, 20);
+  // A run that returns without having read its inbox is replayed once.
+  node.endAllWork();
+  node.passMs(200, 20);
   isFailing = true;
   node.endAllWork();
   node.passMs(1_000, 20);
