@@ -17,7 +17,7 @@ import {
 import type { Cause } from '../sim/races/access/cause.js';
 import { explainRun, raceRemark, storyRows } from '../sim/explanation/index.js';
 import { describeFaultsLeft, Minimiser, runSearch } from '../sim/minimise/index.js';
-import { keepFailedTest, type FailedTest } from '../sim/hunt/test-artifact.js';
+import type { FailedTest } from '../sim/hunt/test-artifact.js';
 import { EXPLORE_OPTIONS, seedsOfTest } from '../sim/hunt/explore.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
 import type { OperationsDefinition } from '../sim/races/operations/definition.js';
@@ -29,6 +29,7 @@ import { describeFailures, describeWarnings, validateAccept } from '../sim/usage
 import { fromEventLoop } from '../sim/process/microtasks.js';
 import { validateOptionNames } from '../runtime/parsing/did-you-mean.js';
 import { quoted, withVariable } from '../terminal/orrery-command.js';
+import { describeArtifact, rerunLines } from './test-report.js';
 
 export type { ServerOptions, ServersDefinition, TimedRequest } from '../sim/process/inline-client/servers-scenario.js';
 
@@ -121,10 +122,14 @@ async function runOperations(
   options: SimulateOptions,
 ): Promise<void> {
   const { testOperations } = await import('../sim/hunt/operations-test.js');
-  const { hasPassed, report } = await testOperations(place, definition, options.timeoutMs ?? TIMEOUT_MS, (failed) =>
-    describeArtifact(failed, options.out ?? OUT),
+  const { hasPassed, report, result } = await testOperations(
+    place,
+    definition,
+    options.timeoutMs ?? TIMEOUT_MS,
+    (failed) => describeArtifact(failed, options.out ?? OUT),
   );
-  if (!hasPassed) throw new SimulationFailure(report);
+  const test = `./${relative(process.cwd(), place.file)}#${place.test}`;
+  if (!hasPassed) throw new SimulationFailure([report, ...rerunLines(result, test)].join('\n'));
   console.log(report);
 }
 
@@ -216,29 +221,6 @@ async function runTest(
   const [warnings, failures] = [describeWarnings(findings), describeFailures(findings)];
   if (warnings.length > 0) console.warn(withName(warnings.map((warning) => `warning: ${warning}`)));
   if (failures.length > 0) throw new SimulationFailure(withName(failures));
-}
-
-/**
- * Saves the failing run as an artifact. Returns instructions for opening the artifact. A write error, such as a full
- * disk, must not hide the test failure.
- */
-async function describeArtifact(failed: FailedTest, folder: string): Promise<readonly string[]> {
-  if (failed.failure.result.setup.nodes.length === 0) return ['  no artifact: the setup of this seed did not finish'];
-  try {
-    const file = relative(process.cwd(), await keepFailedTest(folder, failed));
-    if (failed.finding !== undefined) return [`npx orrery ui ${quoted(file)}`];
-    if (failed.cause !== undefined) return [`  ui or explain: npx orrery explain ${quoted(file)}`];
-    // `orrery explain` and `orrery ui` need a run that finishes and violates a property. For a run that hangs
-    // (`run-ends`), suggest only `orrery replay`.
-    const [violation] = failed.failure.result.violations;
-    const isExplainable = violation !== undefined && violation.property !== 'run-ends';
-    const verbs = isExplainable ? ['replay', 'explain', 'ui'] : ['replay'];
-    return [`  artifact: ${file}`, ...verbs.map((verb) => `  ${verb}: npx orrery ${verb} ${quoted(file)}`)];
-  } catch (error) {
-    return [
-      `  no artifact: cannot write to ${folder}: ${(error as Error).message}. Set the option \`out\` to another folder.`,
-    ];
-  }
 }
 
 /**

@@ -166,7 +166,7 @@ describe('the result of a hunt', () => {
           const document = huntInPieces(rules, course, pieces, 0);
           expect(document.missing).toEqual([]);
           const text = JSON.stringify(document);
-          return { file: `${n + 1}.json`, documents: readDocuments(`${n + 1}.json`, text) };
+          return { file: `${n + 1}.json`, documents: readDocuments(`${n + 1}.json`, JSON.parse(text)) };
         });
         const [merged] = mergeDocuments([...parts].reverse());
         const expected = JSON.parse(JSON.stringify(single)) as HuntDocument;

@@ -14,6 +14,7 @@ export {
   type ShardUsage,
 } from './hunt.js';
 export { PlacedRun, type GuardedResult, type PlacedOptions } from '../placement/placed-run.js';
+export type { OperationsDefinition } from '../races/operations/definition.js';
 export type { Expectations, RuledOutFault } from '../usage/expectations.js';
 export type { RaceCoverage } from '../usage/coverage.js';
 export type { InjectedFaults } from '../usage/fault-totals.js';

@@ -8,7 +8,8 @@ export interface DeclaredTest {
   readonly test: string;
   /** Selects among the file's tests with that name, counting from 0. */
   readonly index: number;
-  readonly hasOperations: boolean;
+  /** The options of `simulateServers`, if they have `operations`. */
+  readonly withOperations: unknown;
 }
 
 /** The tests and suites declared so far by the file or `describe` callback that is currently running. */
@@ -23,6 +24,18 @@ export function needsRunner(): boolean {
 
 export function simulate(name: string, scenario: unknown): void {
   declared.push({ name, scenario });
+}
+
+/** Whether an export of a module is the options of `simulateServers`. */
+export function isServersOptions(exported: unknown): boolean {
+  return typeof exported === 'object' && exported !== null && 'servers' in exported;
+}
+
+/** A file without tests may export the options of `simulateServers`. Each is a test with its export's name, or else the file's. */
+export function declareExports(file: string, exports: object, declare: typeof simulate): void {
+  if (declared.length > 0) return;
+  for (const [name, exported] of Object.entries(exports))
+    if (isServersOptions(exported)) declare(name === 'default' ? file.replace(/^.*[\\/]|\.\w+$/g, '') : name, exported);
 }
 
 export function simulateSeeds(name: string, _testFile: string, scenario: unknown): Promise<void> {
@@ -132,7 +145,9 @@ export async function listDeclared(): Promise<readonly DeclaredTest[]> {
   const tests = await collect();
   return tests.flatMap(({ name, scenario: found }, at) => {
     const index = tests.slice(0, at).filter((other) => other.name === name).length;
-    return found === undefined ? [] : [{ test: name, index, hasOperations: 'hasOperations' in Object(found) }];
+    return found === undefined
+      ? []
+      : [{ test: name, index, withOperations: Reflect.get(Object(found), 'withOperations') as unknown }];
   });
 }
 

@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { BadInputError } from '../artifact/bad-input.js';
 import type { Scenario, ScenarioReference } from '../scenario.js';
-import type { DeclaredTest } from './declared-tests.js';
+import { isServersOptions, type DeclaredTest } from './declared-tests.js';
+import { HasOperations } from './operations-test.js';
 import { isTestExport, TEST_LIST, testExportName } from './test-file.js';
 import { validateScenario } from './validate-scenario.js';
 import { loadUserModule } from './user-module.js';
@@ -17,13 +18,19 @@ export interface ScenarioFile {
 }
 
 /**
- * Loads a module that exports a scenario, or a vitest file that declares one. TypeScript is bundled first.
+ * Loads a module that exports a scenario or the options of `simulateServers`, or a vitest file that declares one. TypeScript is bundled first.
  * @param wanted The name of an export or a test. Default: the default export, or the only scenario.
  * @throws BadInputError that names the file and says how to fix the problem.
  */
 export async function openScenarioFile(path: string, wanted: string | undefined): Promise<ScenarioFile> {
-  const exportName = isTestExport(wanted) ? wanted : ((await chooseTest(path, wanted)) ?? wanted);
+  const hasTests = !isTestExport(wanted) && (await importsVitest(path));
+  const exportName = (hasTests ? await chooseTest(path, wanted) : undefined) ?? wanted;
   const { exports, url, hash, sourceFile } = await loadUserModule(path, 'a scenario', exportName);
+  const candidates = exportName === undefined ? Object.values(exports) : [exports[exportName]];
+  const hasScenario = candidates.some((exported) => validateScenario(exported) === undefined);
+  const test =
+    !hasScenario && Object.values(exports).some(isServersOptions) ? await chooseTest(path, wanted) : undefined;
+  if (test !== undefined) return openScenarioFile(path, test);
   const chosen = exportName ?? chooseExport(path, exports);
   if (!Object.hasOwn(exports, chosen)) {
     throw new BadInputError(`${path}: has no export ${chosen}; it has ${Object.keys(exports).join(', ') || 'none'}`);
@@ -39,11 +46,14 @@ export async function openScenarioFile(path: string, wanted: string | undefined)
   };
 }
 
+async function importsVitest(path: string): Promise<boolean> {
+  // `loadUserModule` reports a file that cannot be read.
+  return /["']orrery\/vitest["']/.test(await readFile(path, 'utf8').catch(() => ''));
+}
+
 /** Returns the export name of a test's scenario, or undefined if the file declares no such tests. */
 async function chooseTest(path: string, name: string | undefined): Promise<string | undefined> {
-  // `loadUserModule` reports a file that cannot be read.
-  if (!/["']orrery\/vitest["']/.test(await readFile(path, 'utf8').catch(() => ''))) return undefined;
-  const { exports } = await loadUserModule(path, 'a scenario', TEST_LIST);
+  const { exports, sourceFile, url, hash } = await loadUserModule(path, 'a scenario', TEST_LIST);
   const tests = exports[TEST_LIST] as readonly DeclaredTest[];
   const [chosen, ...others] = tests.filter(({ test }) => name === undefined || test === name);
   const [first] = tests;
@@ -54,9 +64,10 @@ async function chooseTest(path: string, name: string | undefined): Promise<strin
       `${path}: has the tests ${names}; pass one unique name, as in ${JSON.stringify(`${path}#${first.test}`)}`,
     );
   }
-  if (chosen.hasOperations)
-    throw new BadInputError(`${path}: the test "${chosen.test}" has operations instead of seeds; run it with vitest`);
-  return testExportName({ ...chosen, scenario: '' });
+  const { test, index, withOperations } = chosen;
+  if (withOperations !== undefined)
+    throw new HasOperations(path, { place: { file: sourceFile, test, index }, url, hash });
+  return testExportName({ test, index, scenario: '' });
 }
 
 function chooseExport(path: string, exports: Readonly<Record<string, unknown>>): string {

@@ -29,6 +29,7 @@ export function isTestExport(exportName: string | undefined): exportName is stri
 const STAND_IN = fileURLToPath(new URL(`./declared-tests${extname(import.meta.url)}`, import.meta.url));
 const SERVERS_SCENARIO = new URL('../races/operations/scenario.js', import.meta.url).href;
 const NAMESPACE = 'orrery-test';
+const TEST_API = `${NAMESPACE}:api`;
 
 /** @param name An input name from esbuild's metafile. */
 export function isTestStandIn(name: string): boolean {
@@ -52,14 +53,17 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
     export { simulate, simulateSeeds, SimulationFailure } from ${standIn};
     export const simulateServers = (name, definition) => simulate(name, Object.assign(
       async (url = ${JSON.stringify(SERVERS_SCENARIO)}) => (await import(url)).testScenario(${place}, definition),
-      definition?.operations && { hasOperations: true }));`;
+      definition?.operations && { withOperations: definition }));`;
   const find = exportName === TEST_LIST ? 'listDeclared()' : `findScenario(...${key})`;
   const modules: Readonly<Record<string, string>> = {
-    [TEST_ENTRY]: `import { findScenario, listDeclared } from ${standIn}; import ${testFile};
+    [TEST_ENTRY]: `import { declareExports, findScenario, listDeclared } from ${standIn};
+      import { simulateServers } from '${TEST_API}'; import * as exported from ${testFile};
+      declareExports(${testFile}, exported, simulateServers);
       const found = await ${find}; export { found as ${name} };
       export { needsRunner } from ${standIn};`,
     vitest: `module.exports = require(${standIn}).vitest;`,
     'orrery/vitest': ofOrrery,
+    [TEST_API]: ofOrrery,
     'orrery/sim': `import { scenario as complete } from 'orrery/sim'; import { scenario as remember } from ${standIn};
       export * from 'orrery/sim'; export const scenario = (definition) => remember(complete(definition));`,
   };
@@ -69,6 +73,7 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
       build.onResolve({ filter: /^(orrery-test:entry|vitest|orrery\/(vitest|sim))$/ }, ({ path, namespace }) =>
         namespace === NAMESPACE ? undefined : { path, namespace: NAMESPACE },
       );
+      build.onResolve({ filter: /^orrery-test:api$/ }, ({ path }) => ({ path, namespace: NAMESPACE }));
       // The file is imported for its side effects, even if its package.json declares that it has none.
       build.onResolve({ filter: /.*/, namespace: NAMESPACE }, ({ path }) =>
         path === file ? { path, sideEffects: true } : undefined,

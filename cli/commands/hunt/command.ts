@@ -24,6 +24,7 @@ Examples:
                                                run the second of eight shards
   orrery hunt --merge 1.json 2.json 3.json 4.json 5.json 6.json 7.json 8.json --report hunt.html
                                                combine the results of all eight shards
+  orrery hunt ./races.js                       run each pair of the operations that the file exports
   orrery hunt --from orrery-out/raft-417.json --keep-going --by-cause
                                                look for other failures that start shortly before this one
 
@@ -37,7 +38,7 @@ export function register(program: Command): void {
   program
     .command('hunt')
     .description('Runs many seeds of one or more scenarios in parallel. Each scenario stops at its first failure.')
-    .argument('[scenario...]', 'built-in scenarios, or files that export a scenario')
+    .argument('[scenario...]', 'built-in scenarios, or files that export a scenario or the options of simulateServers')
     .option('-s, --seeds <A..B>', 'seeds to run: A..B, or N for 1..N', '1..100')
     .option('--placement <kind>', 'where nodes run: inline, threads (one per node), or threads:K', 'inline')
     .option(
@@ -66,7 +67,8 @@ export function register(program: Command): void {
     )
     .option('--time-budget <time>', 'start no new seed after this long, such as 90s, 10m or 2h', durationMs)
     .option('--resume <file>', 'save progress to this file, and resume from it if it exists')
-    .option('--shard <I/N>', 'run only shard I of N, to split the seeds across N machines')
+    .option('--shard <I/N>', 'run only shard I of N, to split the seeds or operations across N machines')
+    .option('--only <name>', 'with operations: run only this check, such as "pay + refund"')
     .option('--merge <file...>', 'merge the JSON results of all shards instead of hunting')
     .option('--explore <strategy>', 'search strategy: random, swarm, pct, coverage, exhaustive or portfolio', 'swarm')
     .option(
@@ -92,7 +94,9 @@ export function register(program: Command): void {
     .option('--max-steps <n>', 'fail a seed after this many steps (default: 20 million)', wholeNumber(1, 1e12))
     .option('--seed-memory <MB>', 'fail a seed whose heap exceeds this size', wholeNumber(16, 1_000_000))
     .addHelpText('after', EXAMPLES)
-    .action(async (scenarios: readonly string[], flags: HuntFlags) => {
+    .action(async (scenarios: readonly string[], values: HuntFlags, command: Command) => {
+      const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+      const flags = { ...values, given: given.flatMap(({ long }) => long ?? []) };
       if (flags.merge !== undefined) {
         const { runMerge } = await import('./merge.js');
         process.exitCode = runMerge(scenarios, flags.merge, flags);

@@ -1,7 +1,10 @@
 import { availableParallelism } from 'node:os';
 
 export interface HuntFlags {
+  /** The options that the command line has, such as `--seeds`. */
+  readonly given?: readonly string[];
   readonly seeds: string;
+  readonly only?: string;
   readonly shard?: string;
   readonly merge?: readonly string[];
   readonly placement: string;

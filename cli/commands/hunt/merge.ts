@@ -1,10 +1,12 @@
 import { FILE_BYTES_MAX, readLimited } from '../../../sim/artifact/limited-file.js';
 import type { HuntDocument } from '../../../sim/hunt/files/document.js';
-import { mergeDocuments, readDocuments } from '../../../sim/hunt/files/merge-documents.js';
+import { mergeDocuments, parseJson, readDocuments } from '../../../sim/hunt/files/merge-documents.js';
 import { Reduction } from '../../../sim/hunt/outcomes/reduction.js';
 import { huntPage } from '../../../web/report/hunt-page.js';
 import { exitCodeOf } from '../../../terminal/exit-code.js';
 import type { HuntFlags } from './flags.js';
+import { mergeShards } from './operations/document.js';
+import { reportOperations, requireOperationsOptions } from './operations/report.js';
 import { reportFailure, reportScenario, type HuntSummary } from './report.js';
 import { isVacuous } from '../../../sim/usage/findings.js';
 import { textOfDocuments } from './run-hunt.js';
@@ -23,7 +25,12 @@ export function runMerge(names: readonly string[], files: readonly string[], fla
     );
   }
   const { output, files: written } = openOutputs({ '--json': flags.json, '--report': flags.report });
-  const read = files.map((file) => ({ file, documents: readDocuments(file, readLimited(file, FILE_BYTES_MAX)) }));
+  const parsed = files.map((file) => ({ file, data: parseJson(file, readLimited(file, FILE_BYTES_MAX)) }));
+  if (parsed.some(({ data }) => 'operations' in Object(data))) {
+    requireOperationsOptions(flags, ['--merge', '--json', '--fail-on-warnings']);
+    return reportOperations(mergeShards(parsed), flags, { output, files: written });
+  }
+  const read = parsed.map(({ file, data }) => ({ file, documents: readDocuments(file, data) }));
   const merged = mergeDocuments(read, flags);
   for (const one of merged) report(output, one);
   written.write(flags.json, () => textOfDocuments(merged.length === 1, merged));

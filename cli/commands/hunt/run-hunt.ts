@@ -30,6 +30,7 @@ import { madeByThis } from '../../../sim/artifact/made-by.js';
 import { MINIMISE_DEFAULTS } from '../minimise/flags.js';
 import { minimiseArtifact } from '../minimise/run-minimise.js';
 import type { OpenedScenario } from '../../../sim/loading/opened-scenario.js';
+import { HasOperations } from '../../../sim/loading/operations-test.js';
 import { openScenario } from '../../runs/open-run.js';
 import { processOutput, type Output } from '../../../terminal/output.js';
 import { OutputFiles } from '../../files/output-files.js';
@@ -66,7 +67,16 @@ export async function runHunt(names: readonly string[], flags: HuntFlags, pool: 
   const output = processOutput(flags.json, flags.report);
   return failOnProcessExit('hunt', async () => {
     const scenarios: OpenedScenario[] = [];
-    for (const name of new Set(names)) scenarios.push(await openScenario(name));
+    try {
+      for (const name of new Set(names)) scenarios.push(await openScenario(name));
+    } catch (error) {
+      if (!(error instanceof HasOperations) || names.length > 1) throw error;
+      await pool.close();
+      const { huntOperations } = await import('./operations/hunt-operations.js');
+      return huntOperations(names.join(), error.test, flags, output);
+    }
+    if (flags.only !== undefined)
+      throw new UsageError('--only needs a test with operations. Use --seeds to run one seed.');
     const files = new OutputFiles(output);
     return interruptible(async (signal) => {
       const branch =

@@ -82,7 +82,10 @@ simulate('fails', { ...base, properties: { always: { p: () => ({ observe: () => 
   expect((await hunt('./one.test.ts')).code).toBe(1);
   expect((await orrery('replay', 'orrery-out/bank-1.json')).stdout).toContain('wrong');
   expect((await hunt('./two.test.mjs#fails')).code).toBe(1);
-  expect(await hunt('./two.test.mjs#pairs')).toMatchObject({ code: 2, stderr: expect.stringContaining('with vitest') });
+  expect(await hunt('./two.test.mjs#pairs')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--seeds does not apply'),
+  });
 });
 
 it('finds the scenario of a test in a file that does not export it', async () => {

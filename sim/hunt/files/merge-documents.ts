@@ -3,6 +3,7 @@ import { BadInputError } from '../../artifact/bad-input.js';
 import { StateCounts, type Confidence } from '../../exploration/confidence.js';
 import { applyOptions, FINDING_KINDS, type FindingOptions } from '../../usage/findings.js';
 import { unpackCensus, type HuntDocument } from './document.js';
+import { requireWholeHunt, type ShardFile } from './shard-set.js';
 import { endingOf, missingOf } from '../outcomes/ending.js';
 import { Reduction } from '../outcomes/reduction.js';
 import type { RunSummary } from '../outcomes/seed-outcome.js';
@@ -83,17 +84,20 @@ interface Part {
   readonly document: HuntDocument;
 }
 
-/**
- * Parses a file that contains one document or an array of documents.
- * @throws BadInputError naming the file and the field.
- */
-export function readDocuments(file: string, text: string): readonly HuntDocument[] {
-  let data: unknown;
+/** @throws BadInputError naming the file. */
+export function parseJson(file: string, text: string): unknown {
   try {
-    data = JSON.parse(text);
+    return JSON.parse(text);
   } catch (error) {
     throw new BadInputError(`${file}: not JSON: ${(error as Error).message}`);
   }
+}
+
+/**
+ * Checks the contents of a file that has one document or an array of documents.
+ * @throws BadInputError naming the file and the field.
+ */
+export function readDocuments(file: string, data: unknown): readonly HuntDocument[] {
   const all = Array.isArray(data) ? (data as readonly unknown[]) : [data];
   const read = z.array(document).safeParse(all);
   if (read.success) return all as readonly HuntDocument[];
@@ -123,8 +127,7 @@ export function mergeDocuments(
 }
 
 function mergeScenario(parts: readonly Part[], options: FindingOptions): HuntDocument {
-  requireSameHunt(parts);
-  requireEachShardOnce(parts);
+  requireWholeHunt(parts.map(shardFileOf));
   const { shard, census: _census, confidence: _confidence, usage: _usage, ...whole } = parts[0]!.document;
   const runs: RunSummary[] = [];
   const reduction = new Reduction(whole.seeds, whole.failuresWanted ?? Infinity, ({ run }) => runs.push(run));
@@ -173,49 +176,8 @@ function confidenceOf(parts: readonly Part[], reached: Readonly<Record<string, n
   return counts.confidence(reached);
 }
 
-function requireSameHunt([first, ...others]: readonly Part[]): void {
-  const settingsOf = ({ document: one }: Part): Readonly<Record<string, unknown>> => ({
-    placement: one.placement,
-    seeds: one.seeds,
-    build: one.build,
-    sometimes: one.sometimes,
-    explore: one.explore,
-    'distinct failures': one.failuresWanted,
-    shards: one.shard?.of ?? 1,
-  });
-  const expected = settingsOf(first!);
-  for (const part of others) {
-    const found = settingsOf(part);
-    for (const name of Object.keys(expected)) {
-      const [here, there] = [JSON.stringify(expected[name]), JSON.stringify(found[name])];
-      if (here === there) continue;
-      throw new BadInputError(
-        `${part.file}: ${part.document.scenario}: ${name} ${there}, but ${here} in ${first!.file}; all shards must come from the same hunt`,
-      );
-    }
-  }
-}
-
-function requireEachShardOnce(parts: readonly Part[]): void {
-  const of = parts[0]!.document.shard?.of ?? 1;
-  const fileOf = new Map<number, string>();
-  for (const { file, document: one } of parts) {
-    const index = one.shard?.index ?? 1;
-    const before = fileOf.get(index);
-    if (before !== undefined) {
-      throw new BadInputError(
-        `${file}: ${one.scenario}: shard ${index}/${of} is already in ${before}; pass each shard once`,
-      );
-    }
-    fileOf.set(index, file);
-  }
-  const absent = Array.from({ length: of }, (_, n) => n + 1).filter((index) => !fileOf.has(index));
-  if (absent.length === 0) return;
-  const list = absent
-    .slice(0, 10)
-    .map((index) => `${index}/${of}`)
-    .join(', ');
-  const more = absent.length > 10 ? ` and ${absent.length - 10} more` : '';
-  const missing = absent.length === 1 ? `shard ${list} is missing` : `shards ${list}${more} are missing`;
-  throw new BadInputError(`${parts[0]!.document.scenario}: ${missing}; pass all shards`);
+function shardFileOf({ file, document: one }: Part): ShardFile {
+  const { scenario, shard, placement, seeds, build, sometimes, explore, failuresWanted } = one;
+  const settings = { placement, seeds, build, sometimes, explore, 'distinct failures': failuresWanted };
+  return { file, name: scenario, shard, settings };
 }

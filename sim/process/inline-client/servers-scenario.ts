@@ -3,6 +3,7 @@ import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { orUndefined } from '../../../runtime/assert.js';
 import { isArbitrary, type Arbitrary } from '../../arbitrary-workload.js';
 import { DEFAULT_DURATIONS, scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
@@ -154,7 +155,7 @@ function mainFileOf(name: string, module: unknown, testFile: string): string {
 /** The client's process loads the test file again, so the function finds its imports and variables, fresh for every seed. */
 function clientProcess({ file, test, index }: TestPlace, preload: URL, replicated: readonly string[]): ActorSpec {
   const standIn = new URL('./test-modules.cjs', import.meta.url);
-  const vitest = createRequire(file).resolve('vitest/package.json');
+  const vitest = orUndefined(() => createRequire(file).resolve('vitest/package.json'));
   return nodeProcess(file, {
     env: {
       NODE_OPTIONS: `--import ${preload.href}`,

@@ -1,11 +1,12 @@
 // Runs inside a simulated process. Stands in for vitest and Orrery while an inline client's test file is loaded again.
 import { pathToFileURL } from 'node:url';
-import { findDeclared, simulate, vitest } from '../../loading/declared-tests.js';
+import { declareExports, findDeclared, simulate, vitest } from '../../loading/declared-tests.js';
 import { Assertions } from './assertions.js';
 import type { TestPlace } from './servers-scenario.js';
 
 export const place = JSON.parse(process.env['ORRERY_TEST']!) as TestPlace & {
-  readonly vitest: string;
+  /** The path of vitest's package.json, if the project has it. */
+  readonly vitest?: string;
   /** The host names that have replicas. */
   readonly replicated: readonly string[];
 };
@@ -14,7 +15,7 @@ let assertions: Assertions | undefined;
 
 /** Loads the test file, and returns the options of the test. */
 export async function loadDefinition<Definition>(): Promise<Definition> {
-  await import(pathToFileURL(place.file).href);
+  declareExports(place.file, (await import(pathToFileURL(place.file).href)) as object, simulate);
   const definition = await findDeclared(place.test, place.index);
   if (definition === undefined) {
     throw new Error(
@@ -31,6 +32,8 @@ export function loadedAssertions(): Assertions | undefined {
 }
 
 function loadAssertions(): Assertions {
+  if (place.vitest === undefined)
+    throw new Error("expect() and assert need the package vitest; install it, or import assert from 'node:assert'");
   const loaded = new Assertions(place.vitest);
   for (const name of ['soft', 'poll', 'assertions', 'hasAssertions'])
     Reflect.set(loaded.expect, name, unavailable(`expect.${name}`));

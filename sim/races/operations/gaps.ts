@@ -105,13 +105,7 @@ function describeTrial({ operations: [name], interruption, diskDelayMs }: Trial)
   return `In ${name}, the ${isReply ? 'reply from' : 'message to'} ${subject} ${event}.`;
 }
 
-export function warningsOf({ idle, accepted }: Baseline): readonly string[] {
-  const warnings: string[] = [];
+export function warningsOf({ idle }: Baseline): readonly string[] {
   const exempted = [...idle.exempted.keys()].filter((entry) => !idle.hiddenWrites.has(entry));
-  if (exempted.length > 0)
-    warnings.push(`Not compared, because only idle servers change them: ${exempted.join(', ')}.`);
-  for (const entry of accepted.unused)
-    if (!idle.exempted.has(entry))
-      warnings.push(`accept: '${entry}' matches no finding and no changed data. Correct or remove it.`);
-  return warnings;
+  return exempted.length > 0 ? [`Not compared, because only idle servers change them: ${exempted.join(', ')}.`] : [];
 }

@@ -29,7 +29,8 @@ import {
 } from './gaps.js';
 import { allRows } from './outcome/collector.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
-import type { Coverage, SearchResult } from './report/report.js';
+import type { Coverage, SearchResult } from './report/result.js';
+import { select, type Selection } from './selection.js';
 import {
   addsTo,
   assertionSuspects,
@@ -43,7 +44,9 @@ import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
 import { hasFailed, type TrialRun } from './trials/trial.js';
 
 export interface SearchHost {
-  /** Called before each trial. The search stops if it throws. */
+  readonly selection: Selection;
+  /** Both are called before each trial. */
+  shouldStop(): boolean;
   onProgress(status: string, shareDone: number): void;
   /** Called as soon as there is a finding, or a reason why the search will be slow. */
   announce(line: string): void;
@@ -56,18 +59,21 @@ const HEAL_MS = 10_000;
 /** A check tries this many shared boots before each of its trials gets a fresh one. */
 const USED_BOOTS_MAX = 2;
 
-/** Runs all checks of a test. Its fields hold what is known so far. */
-export class OperationSearch implements SearchResult {
-  readonly operations: readonly Operation[];
-  readonly findings: Finding[] = [];
-  readonly gaps = new Map<string, Gap>();
-  readonly warnings = new Set<string>();
-  readonly coverage = new Map<string, Coverage>();
-  /** The checks whose findings the test's `accept` list suppressed. */
-  readonly acceptedFindings = new Set<string>();
-  readonly hasReplicas: boolean;
-  readonly lab: Lab;
-  readonly tested = new Set<string>();
+/** Ends a search from the middle of a check. Its message says where the search was. */
+class Stopped extends Error {}
+
+/** Runs the selected checks of a test. */
+export class OperationSearch {
+  private readonly operations: readonly Operation[];
+  private readonly findings: Finding[] = [];
+  private readonly gaps = new Map<string, Gap>();
+  private readonly warnings = new Set<string>();
+  private readonly coverage = new Map<string, Coverage>();
+  private readonly acceptedChecks = new Set<string>();
+  private readonly hasReplicas: boolean;
+  private readonly lab: Lab;
+  private readonly tested = new Set<string>();
+  private checkNames: readonly string[] = [];
   private readonly baseline: Baseline;
   /** The checks that are done, so that the search skips them when it resumes. */
   private readonly completed = new Set<string>();
@@ -86,12 +92,37 @@ export class OperationSearch implements SearchResult {
     this.operations = readOperations(definition);
     this.hasReplicas = drawSetup(scenario, 1, {}).nodes.some(({ hostName }) => hostName !== undefined);
     this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS, (error) => this.noteFailedRestore(error));
-    this.baseline = new Baseline(this.lab, definition.accept ?? [], () =>
-      host.onProgress(`${this.status}, trial ${this.lab.trials + 1}`, this.shareDone),
-    );
+    this.baseline = new Baseline(this.lab, definition.accept ?? [], () => {
+      const status = `${this.status}, trial ${this.lab.trials + 1}`;
+      if (host.shouldStop()) throw new Stopped(status);
+      host.onProgress(status, this.shareDone);
+    });
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<SearchResult> {
+    const stoppedAt = await this.runChecks().catch((error: unknown) => {
+      if (error instanceof Stopped) return error.message;
+      throw error;
+    });
+    const { accepted, idle } = this.baseline;
+    return {
+      operations: this.operations.map(({ name }) => name),
+      hasReplicas: this.hasReplicas,
+      checks: this.checkNames,
+      findings: this.findings,
+      gaps: [...this.gaps.values()],
+      warnings: [...this.warnings],
+      unusedEntries: this.tested.size === 0 ? [] : accepted.unused.filter((entry) => !idle.exempted.has(entry)),
+      coverage: Object.fromEntries(this.coverage),
+      acceptedChecks: [...this.acceptedChecks],
+      tested: [...this.tested],
+      trials: this.lab.trials,
+      boots: this.lab.boots,
+      stoppedAt,
+    };
+  }
+
+  private async runChecks(): Promise<undefined> {
     try {
       await this.runRemainingChecks();
     } catch (error) {
@@ -99,7 +130,7 @@ export class OperationSearch implements SearchResult {
       // Trials on fresh boots must all last equally long to be comparable. One overran, so `Lab` has raised the length.
       // Drop the shorter runs and resume. The recursion ends, because operations time out.
       this.baseline.forgetFreshRuns();
-      await this.run();
+      await this.runChecks();
     } finally {
       this.lab.close();
     }
@@ -109,7 +140,10 @@ export class OperationSearch implements SearchResult {
     const failed = await this.baseline.idle.watch((trial) => this.baseline.run(trial, 'used'));
     if (failed !== undefined) return this.reportError('setup', failed);
     const usable = await this.usableOperations();
-    const checks = this.checksOf(usable);
+    const all = this.checksOf(usable);
+    this.checkNames = [...new Set(all.map(({ name }) => name))];
+    const selected = new Set(select(this.checkNames, this.host.selection));
+    const checks = all.filter(({ name }) => selected.has(name));
     for (const [index, check] of checks.entries()) {
       const id = `${check.kind} ${check.name}`;
       if (this.completed.has(id)) continue;
@@ -120,7 +154,16 @@ export class OperationSearch implements SearchResult {
       this.completed.add(id);
       this.baseline.forgetFreshRuns();
     }
+    if (checks.length < all.length) await this.tryAfterOthers(usable);
     this.addGaps(usable);
+  }
+
+  /** An operation may succeed only after another one, in a pair that was not selected. It must not count as always failing. */
+  private async tryAfterOthers(usable: readonly Operation[]): Promise<void> {
+    for (const { name } of usable)
+      for (const first of usable)
+        if (!this.baseline.succeeded.has(name))
+          await this.baseline.run({ operations: [first.name, name], isAcross: this.hasReplicas }, 'fresh');
   }
 
   /** Runs each operation alone. Returns those that neither crash nor hang, and that leave the same data each time. */
@@ -301,7 +344,7 @@ export class OperationSearch implements SearchResult {
   /** Returns whether the test accepts the findings of a check, and notes for the report that it had one. */
   private applyAccept(name: string): boolean {
     const isAccepted = this.baseline.accepted.applyToFinding(name);
-    if (isAccepted) this.acceptedFindings.add(name);
+    if (isAccepted) this.acceptedChecks.add(name);
     return isAccepted;
   }
 
@@ -310,7 +353,7 @@ export class OperationSearch implements SearchResult {
     if (suspect.kind === 'error') return suspect;
     const entries = suspect.entries.filter((entry) => !this.baseline.accepted.applyToPart(entry));
     if (this.applyAccept(suspect.name)) return undefined;
-    if (entries.length === 0) this.acceptedFindings.add(suspect.name);
+    if (entries.length === 0) this.acceptedChecks.add(suspect.name);
     return entries.length === 0 ? undefined : { ...suspect, entries };
   }
 

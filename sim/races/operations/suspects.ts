@@ -113,8 +113,10 @@ function named(name: string, run: TrialRun, problem: Problem): Suspect {
   return { ...problem, name, run, entries: problem.entries.map((part) => `${problem.operation ?? name}: ${part}`) };
 }
 
+type Named = Pick<Suspect, 'name' | 'kind' | 'entries'>;
+
 /** Whether a suspect shows something that the known ones do not: other wrong data, or its check's first error. */
-export function addsTo(known: readonly Pick<Suspect, 'name' | 'kind' | 'entries'>[], suspect: Suspect): boolean {
+export function addsTo(known: readonly Named[], suspect: Named): boolean {
   if (suspect.kind === 'error') return !known.some(({ name, kind }) => kind === 'error' && name === suspect.name);
   return suspect.entries.some((entry) => !known.some(({ entries }) => entries.includes(entry)));
 }

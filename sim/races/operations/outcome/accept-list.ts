@@ -67,6 +67,7 @@ export class AcceptList {
   }
 }
 
-function bothOrders(name: string): readonly string[] {
+/** A pair has the same findings under either order of its names. */
+export function bothOrders(name: string): readonly string[] {
   return [name, name.split(' + ').reverse().join(' + ')];
 }

@@ -5,14 +5,17 @@ import { reportLines } from './report.js';
 function legendOf(coverage?: { trials: number; missed: number }): string {
   const checks = { 'a + b': { trials: 10, missed: 0 }, 'b + b': { trials: 10, missed: 0 }, 'a + a': coverage };
   const lines = reportLines({
-    operations: [{ name: 'a' }, { name: 'b' }],
+    operations: ['a', 'b'],
+    checks: [],
     findings: [],
-    gaps: new Map(),
-    warnings: new Set(),
-    coverage: new Map(Object.entries(checks)),
-    acceptedFindings: new Set(),
-    tested: new Set(),
-    lab: { trials: 1, boots: 1 },
+    gaps: [],
+    warnings: [],
+    unusedEntries: [],
+    coverage: checks,
+    acceptedChecks: [],
+    tested: [],
+    trials: 1,
+    boots: 1,
   });
   return lines.slice(lines.findIndex((line) => line.includes('#2 b')) + 1).join('\n');
 }

@@ -1,31 +1,8 @@
 // Formats the result of a test with `operations`: the gaps, the findings by cause, the warnings, and a table of what was tried.
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { EFFECT_KINDS } from '../checks.js';
-import type { Gap } from '../gaps.js';
 import { headline, printable, type Finding } from './finding.js';
-
-/** What was tried for one check. */
-export interface Coverage {
-  readonly trials: number;
-  /** The trials in which the operation never got to the place of its interruption. */
-  readonly missed: number;
-  readonly usedFreshBoots: boolean;
-}
-
-export interface SearchResult {
-  readonly operations: readonly { readonly name: string }[];
-  readonly findings: readonly Finding[];
-  /** Each gap and each finding fails the test. */
-  readonly gaps: ReadonlyMap<string, Gap>;
-  readonly warnings: ReadonlySet<string>;
-  /** By the name of the check. */
-  readonly coverage: ReadonlyMap<string, Coverage>;
-  readonly acceptedFindings: ReadonlySet<string>;
-  /** The operations that succeeded and reached a server. Empty until the search has ended. */
-  readonly tested: ReadonlySet<string>;
-  readonly hasReplicas: boolean;
-  readonly lab: { readonly trials: number; readonly boots: number };
-}
+import { isEmpty, type SearchResult } from './result.js';
 
 /** The legend. Each line is printed if a cell matches its pattern. */
 const MARKS = [
@@ -40,31 +17,36 @@ const MARKS = [
     'm/n: of n trials, m reached the statement to delay or interrupt. The others took another path, and were checked too.',
   ],
   [/^0(?!\/)/, '0: no trial, because there was nothing to interrupt, a serial order failed, or the test stopped'],
-  [/-/, '-: not checked, because it was not asked for, an operation cannot be checked, or the test stopped'],
+  [
+    /-/,
+    '-: not checked, because it was not asked for, an operation cannot be checked, the test stopped, or only a part of it ran',
+  ],
 ] as const;
 
 export function reportLines(result: SearchResult): readonly string[] {
-  const { findings, gaps, warnings, operations, lab } = result;
-  const found = `${counted(findings.length + gaps.size, 'failure')} and ${counted(warnings.size, 'warning')}`;
-  const effort = `${counted(lab.trials, 'trial')}, ${counted(lab.boots, 'boot')}`;
-  const lines = [`${found} in ${counted(operations.length, 'operation')} (${effort})`];
+  const { findings, gaps, operations, checks } = result;
+  const warnings = [
+    ...result.warnings,
+    ...result.unusedEntries.map(
+      (entry) => `accept: '${entry}' matches no finding and no changed data. Correct or remove it.`,
+    ),
+  ];
+  const found = `${counted(findings.length + gaps.length, 'failure')} and ${counted(warnings.length, 'warning')}`;
+  const effort = `${counted(result.trials, 'trial')}, ${counted(result.boots, 'boot')}`;
+  const lines = [
+    ...(isEmpty(result) ? ['No operation tested anything.'] : []),
+    `${found} in ${counted(operations.length, 'operation')} (${effort})`,
+  ];
   if (findings.some(({ kind }) => !['response', 'assertion', 'error'].includes(kind)))
     lines.push('A + row is only in this run. A - row is missing from it, compared with the nearest serial order.');
   for (const [heading, group] of groupBy(findings, ({ cause }) => cause)) lines.push(...groupLines(heading, group));
   // A gap often follows from a finding, as a doubled line in a file does.
-  for (const { text, details = [], entries } of gaps.values())
-    lines.push('', text, ...details, `  ${acceptLine(entries)}`);
-  if (warnings.size > 0) lines.push('', ...[...warnings].map((warning) => `Warning: ${warning}`));
-  if (findings.length + gaps.size === 0 && ![...result.coverage.keys()].some((name) => name.endsWith(' delayed')))
+  for (const { text, details = [], entries } of gaps) lines.push('', text, ...details, `  ${acceptLine(entries)}`);
+  if (warnings.length > 0) lines.push('', ...warnings.map((warning) => `Warning: ${warning}`));
+  if (findings.length + gaps.length === 0 && !checks.some((name) => name.endsWith(' delayed')))
     lines.push('', 'Add faults: {} to also interrupt each operation and delay its replies.');
-  if (result.coverage.size > 0) lines.push('', ...tableLines(result));
-  const example = findings.find(({ kind }) => kind !== 'error');
-  if (example && operations.length > example.operations.length) lines.push('', rerunLine(example));
+  if (Object.keys(result.coverage).length > 0) lines.push('', ...tableLines(result));
   return lines.map(printable);
-}
-
-function rerunLine({ name, operations }: Finding): string {
-  return `To rerun one pair, for example ${name}, comment out all operations except ${operations.join(' and ')}, and run the test again.`;
 }
 
 /** The entries are JavaScript strings, so that the line can be copied into the test. */
@@ -82,26 +64,26 @@ function groupLines(heading: string, findings: readonly Finding[]): readonly str
 }
 
 /** A cell such as `3/4b!`: three of four trials reached their statement, and `MARKS` explains the rest. */
-function cellOf(check: string, { coverage, findings, acceptedFindings, gaps }: SearchResult): string {
-  const hasFailed = [...findings, ...gaps.values()].some(({ name }) => name === check);
-  const tried = coverage.get(check);
+function cellOf(check: string, { coverage, findings, acceptedChecks, gaps }: SearchResult): string {
+  const hasFailed = [...findings, ...gaps].some(({ name }) => name === check);
+  const tried = coverage[check];
   if (tried === undefined) return hasFailed ? '!' : '-';
   const { trials, missed, usedFreshBoots } = tried;
   const text = `${missed > 0 ? `${trials - missed}/` : ''}${trials}${usedFreshBoots ? 'b' : ''}`;
   if (hasFailed) return `${text}!`;
-  return acceptedFindings.has(check) ? `${text}a` : text;
+  return acceptedChecks.includes(check) ? `${text}a` : text;
 }
 
 /** The table of what was tried: a triangle with one cell for each pair, and a further column for each kind of single-operation check. */
 function tableLines(result: SearchResult): readonly string[] {
-  const { operations, coverage, hasReplicas, tested } = result;
-  const names = operations.map(({ name }) => name);
-  const effectKinds = EFFECT_KINDS.filter((kind) => names.some((name) => coverage.has(`${name} ${kind}`)));
+  const { operations: names, coverage, hasReplicas, tested } = result;
+  const effectKinds = EFFECT_KINDS.filter((kind) => names.some((name) => `${name} ${kind}` in coverage));
   const cells = names.map((name, row) => [
     ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`, result))),
     ...effectKinds.map((kind) => cellOf(`${name} ${kind}`, result)),
   ]);
-  const labelOf = (name: string): string => (tested.size === 0 || tested.has(name) ? name : `${name} (tested nothing)`);
+  const labelOf = (name: string): string =>
+    tested.length === 0 || tested.includes(name) ? name : `${name} (tested nothing)`;
   const header = ['', '', ...names.map((_, index) => `#${index + 1}`), ...effectKinds];
   const rows = [header, ...names.map((name, index) => [`#${index + 1}`, labelOf(name), ...itemAt(cells, index)])];
   const widths = header.map((_, column) => Math.max(...rows.map((row) => itemAt(row, column).length)));

@@ -1,0 +1,23 @@
+// Chooses the checks that one search runs, so that a hunt can share them among shards and threads, or repeat one.
+import { EFFECT_KINDS } from './checks.js';
+import { bothOrders } from './outcome/accept-list.js';
+
+export interface Selection {
+  /** The name of a finding, such as `pay + refund` or `pay interrupted`. */
+  readonly only?: string | undefined;
+  /** Each takes every `of`th of the remaining checks, starting with the `index`th. */
+  readonly shares?: readonly { readonly index: number; readonly of: number }[];
+}
+
+export function select(checks: readonly string[], { only, shares = [] }: Selection): readonly string[] {
+  const named = only === undefined ? checks : checks.filter((name) => bothOrders(only).includes(name));
+  return shares.reduce((left, { index, of }) => left.filter((_, at) => at % of === index - 1), named);
+}
+
+/** The names that the checks of these operations can have. */
+export function possibleChecks(operations: readonly string[]): readonly string[] {
+  return operations.flatMap((a, index) => [
+    ...operations.slice(index).map((b) => `${a} + ${b}`),
+    ...EFFECT_KINDS.map((kind) => `${a} ${kind}`),
+  ]);
+}
