@@ -93,7 +93,7 @@ test.each([
   ['a log that numbers its requests', 'const id = ++requests; await isRacing(); log(JSON.stringify({ req: { id } }))'],
   [
     'a log of client ports',
-    'const remotePort = 32768 + running + 2 * requests++; await isRacing(); log(JSON.stringify({ remotePort }))',
+    'const remotePort = 32768 + running; await isRacing(); log(JSON.stringify({ remotePort }))',
   ],
   ['a log of a total in memory', "await isRacing(); log('total ' + (requests += 500))"],
   [

@@ -10,7 +10,14 @@ import { groupBy } from '../../../runtime/collections/lists.js';
 import type { AcceptList } from './outcome/accept-list.js';
 import { allRows, withoutReplicas } from './outcome/collector.js';
 import type { Comparison } from './outcome/comparison.js';
-import { FileNoise, hideAlike, timelessKey, type FileText, type MaskedText } from './outcome/file-noise.js';
+import {
+  FileNoise,
+  hideAlike,
+  timelessKey,
+  withoutClientPorts,
+  type FileText,
+  type MaskedText,
+} from './outcome/file-noise.js';
 import type { FileChange } from './trials/file-watch.js';
 import type { BootKind } from './trials/lab.js';
 import { hasFailed, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
@@ -146,7 +153,7 @@ export class ServerFiles {
       // A name such as `api:/tmp/*.json` stands for many paths.
       const prefix = name.endsWith(path) ? '' : `${path}: `;
       const parts = isOutput ? text.split('\n').slice(0, -1) : [text];
-      return parts.map((part) => ({ name, text: withoutReplicas(prefix + part) }));
+      return parts.map((part) => ({ name, text: withoutClientPorts(withoutReplicas(prefix + part)) }));
     });
   }
 

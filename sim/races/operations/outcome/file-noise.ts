@@ -20,8 +20,10 @@ const RANDOM_ID = /^(?=.*[a-z])[\w-]{16,}$/i;
 
 /** The length of such a number means nothing, and neither do the digits that two runs share. */
 const DURATION = /^\d{1,5}(\.\d+)?[a-z]{0,2}$/;
-/** The text before the id of a request or connection, as in `"id":`, `reqId=` or `remotePort=`. */
-const ID_LABEL = /(\b[iI][dD]|_id|[a-z]I[dD]|[\W_]port|[a-z]Port)\W{1,4}$/;
+/** The text before the id of a request, as in `"id":` or `reqId=`. */
+const ID_LABEL = /(\b[iI][dD]|_id|[a-z]I[dD])\W{1,4}$/;
+/** A port that the system has chosen for a client, as in `remotePort=32768`. Serial requests share a connection, and so never show that it varies. */
+const CLIENT_PORT = /(?<=(?:[\W_]port|[a-z]Port)\W{1,4})(?:3[2-9]|[45]\d|60)\d{3}\b/g;
 /** A random value is taken for several if it is this much longer than another, as a factor and in characters. */
 const LONGER = { factor: 1.3, characters: 4 };
 
@@ -92,6 +94,10 @@ export function hideAlike(a: MaskedText, b: MaskedText): boolean {
     const isLonger = longer >= shorter * LONGER.factor && longer >= shorter + LONGER.characters;
     return !isLonger || pair.every((one) => DURATION.test(one));
   });
+}
+
+export function withoutClientPorts(text: string): string {
+  return text.replace(CLIENT_PORT, '<port>');
 }
 
 /** Equal for texts of one file that differ only in their times. */
