@@ -94,15 +94,17 @@ export function register(program: Command): void {
     .option('--max-steps <n>', 'fail a seed after this many steps (default: 20 million)', wholeNumber(1, 1e12))
     .option('--seed-memory <MB>', 'fail a seed whose heap exceeds this size', wholeNumber(16, 1_000_000))
     .addHelpText('after', EXAMPLES)
-    .action(async (scenarios: readonly string[], values: HuntFlags, command: Command) => {
-      const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
-      const flags = { ...values, given: given.flatMap(({ long }) => long ?? []) };
-      if (flags.merge !== undefined) {
-        const { runMerge } = await import('./merge.js');
-        process.exitCode = runMerge(scenarios, flags.merge, flags);
-        return;
-      }
-      const { startHunt } = await import('./start-hunt.js');
-      process.exitCode = await startHunt(scenarios, flags);
-    });
+    .action(act);
+}
+
+async function act(scenarios: readonly string[], values: HuntFlags, command: Command): Promise<void> {
+  const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+  const flags = { ...values, given: given.flatMap(({ long }) => long ?? []) };
+  if (flags.merge !== undefined) {
+    const { runMerge } = await import('./merge.js');
+    process.exitCode = runMerge(scenarios, flags.merge, flags);
+    return;
+  }
+  const { startHunt } = await import('./start-hunt.js');
+  process.exitCode = await startHunt(scenarios, flags);
 }

@@ -4,7 +4,7 @@ import { Worker } from 'node:worker_threads';
 import type { NonEmpty } from '../../../../runtime/collections/lists.js';
 import { hashBuild } from '../../../../sim/artifact/build-hash.js';
 import { parseShard } from '../../../../sim/hunt/shard.js';
-import { operationsOf, type OperationsTest } from '../../../../sim/loading/operations-test.js';
+import type { OperationsTest } from '../../../../sim/loading/operations-test.js';
 import { readOperations } from '../../../../sim/races/operations/definition.js';
 import { mergeResults, type SearchResult } from '../../../../sim/races/operations/report/result.js';
 import { operationsScenario } from '../../../../sim/races/operations/scenario.js';
@@ -14,6 +14,7 @@ import type { Output } from '../../../../terminal/output.js';
 import { UsageError } from '../../../../terminal/usage-error.js';
 import { OutputFiles } from '../../../files/output-files.js';
 import { defaultWorkers, type HuntFlags } from '../flags.js';
+import { loadOperations } from './load-operations.js';
 import { reportOperations, requireOperationsOptions } from './report.js';
 import type { SearchOrder } from './worker.js';
 
@@ -70,7 +71,7 @@ export async function huntOperations(
 
 /** Returns the names of the operations. */
 async function validOperations(text: string, test: OperationsTest): Promise<readonly string[]> {
-  const definition = await operationsOf(test);
+  const definition = await loadOperations(test);
   try {
     const operations = readOperations(definition);
     operationsScenario(test.place, definition);

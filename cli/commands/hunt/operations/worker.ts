@@ -1,9 +1,10 @@
 // A thread that runs some checks of a test with `operations`, and posts their result.
 import { parentPort, workerData } from 'node:worker_threads';
 import { searchOperations } from '../../../../sim/hunt/operations-test.js';
-import { operationsOf, type OperationsTest } from '../../../../sim/loading/operations-test.js';
+import type { OperationsTest } from '../../../../sim/loading/operations-test.js';
 import type { Selection } from '../../../../sim/races/operations/selection.js';
 import { describeArtifact } from '../../../../testing/test-report.js';
+import { loadOperations } from './load-operations.js';
 
 export interface SearchOrder extends Selection {
   readonly test: OperationsTest;
@@ -15,7 +16,7 @@ export interface SearchOrder extends Selection {
 }
 
 const { test, out, accept, stop, ...selection } = workerData as SearchOrder;
-const definition = await operationsOf(test);
+const definition = await loadOperations(test);
 const result = await searchOperations(
   test.place,
   { ...definition, accept: [...(definition.accept ?? []), ...accept] },
