@@ -3,6 +3,7 @@ import { execFileSync, spawn } from 'node:child_process';
 
 const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   bench: {
+    actors: 'bench/peers/actors',
     archive: 'bench/archive/main',
     backlog: 'bench/backlog/main',
     bugs: 'bench/bugs/main',
