@@ -27,6 +27,7 @@ export {
 export {
   compareType,
   coordinatorErrorType,
+  entryMeets,
   findMultiVersionField,
   keyValueType,
   ONE_PAGE,

@@ -1,3 +1,5 @@
+import type { Plain } from '../../runtime/schema/data.js';
+import { comparePlain, plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer, type Type, type Variants } from '../../runtime/schema/schema.js';
 
 /*
@@ -156,4 +158,33 @@ const PLAIN_COMPARE_FIELDS: ReadonlySet<string> = new Set(['key', 'target', 'ope
 export function findMultiVersionField(asked: Operation | Compare): string | undefined {
   if (!('kind' in asked)) return Object.keys(asked).find((name) => !PLAIN_COMPARE_FIELDS.has(name));
   return asked.kind === 'txn' ? 'a nested transaction' : Object.keys(asked).find((name) => !PLAIN_FIELDS.has(name));
+}
+
+/** Whether a key's entry satisfies a comparison. As in etcd, a value comparison on a missing key is always false. */
+export function entryMeets(entry: KeyValue | undefined, { target, operator, operand }: Compare): boolean {
+  switch (target) {
+    case 'create':
+      return relates(entry?.createRevision ?? 0, operator, operand);
+    case 'mod':
+      return relates(entry?.modRevision ?? 0, operator, operand);
+    case 'version':
+      return relates(entry?.version ?? 0, operator, operand);
+    case 'lease':
+      return relates(entry?.leaseId ?? '', operator, operand);
+    case 'value':
+      return entry !== undefined && relates(entry.value, operator, operand);
+  }
+}
+
+/** Only two numbers, two strings or two byte strings are ordered. For other values `<` and `>` are false. */
+function relates(actual: Plain, operator: Compare['operator'], operand: Plain): boolean {
+  if (operator === '=') return plainEqual(actual, operand);
+  if (operator === '!=') return !plainEqual(actual, operand);
+  const ordered =
+    (typeof actual === 'number' && typeof operand === 'number') ||
+    (typeof actual === 'string' && typeof operand === 'string') ||
+    (actual instanceof Uint8Array && operand instanceof Uint8Array);
+  if (!ordered) return false;
+  const order = comparePlain(actual, operand);
+  return operator === '<' ? order < 0 : order > 0;
 }

@@ -1,8 +1,8 @@
-import type { Compare } from '../../coordinator/index.js';
+import { entryMeets, type Compare } from '../../coordinator/index.js';
 import type { RequestOptions } from '../../../runtime/node/request-error.js';
 import type { RunningNode } from '../../../runtime/node/running-node.js';
 import { CoordinationError } from './coordination-error.js';
-import { askOnce, newRequestId } from './requests.js';
+import { askOnce } from './requests.js';
 import { LinkedController, repeat } from '../../../runtime/node/requests/signals.js';
 
 /** The argument of the function that runs while it holds a *right*: a lock, or the leadership of an election. */
@@ -86,12 +86,15 @@ export class Claim {
    * actor has restarted and forgotten the claim.
    */
   keepChecking(guard: readonly Compare[]): void {
+    // A transaction could evaluate the guard, but would be written to every member's disk.
+    const operations = guard.map(({ key }) => ({ kind: 'get', key }) as const);
     repeat(this.ttlMs / 4, this.ended, () => {
       if (this.loss !== undefined) return;
-      const txn = { type: 'txn', requestId: newRequestId(), compare: guard, then: [], else: [] } as const;
-      askOnce(this.node, txn, { timeoutMs: this.ttlMs }).then(
-        ({ succeeded }) => {
-          if (!succeeded) this.lose('its key in the store was deleted or replaced');
+      askOnce(this.node, { type: 'read', operations }, { timeoutMs: this.ttlMs }).then(
+        ({ results }) => {
+          const entries = results.map((result) => (result.kind === 'get' ? (result.found ?? undefined) : undefined));
+          if (!guard.every((compare, place) => entryMeets(entries[place], compare)))
+            this.lose('its key in the store was deleted or replaced');
         },
         () => undefined,
       );

@@ -1,6 +1,5 @@
 import type { Claim } from './claim.js';
 import { ask, askOnce, isLeaseGone, newRequestId } from './requests.js';
-import { repeat } from '../../../runtime/node/requests/signals.js';
 
 /**
  * The holder considers its lease lost this share of the TTL before the store does. That allows for clock drift, and
@@ -32,37 +31,48 @@ export async function keepLease(claim: Claim): Promise<string> {
     const revoke = { type: 'lease-revoke', requestId: newRequestId(), leaseId } as const;
     return ask(node, what, revoke, { timeoutMs: Math.min(ttlMs, REVOKE_MAX_MS) });
   });
-  repeat(ttlMs * RENEW_AGAIN_AFTER, claim.ended, () => {
+  const renewAt = alarm(claim.ended, () => {
+    if (claim.isOverdue) return;
     const sentMs = performance.now();
-    if (claim.isOverdue || sentMs - renewedMs < ttlMs * RENEW_AFTER) return;
+    renewAt(sentMs + ttlMs * RENEW_AGAIN_AFTER);
     askOnce(node, { type: 'lease-keep-alive', leaseId }, { timeoutMs: ttlMs }).then(
       () => {
         renewedMs = Math.max(renewedMs, sentMs);
         extend(renewedMs);
+        // The reply to an old renewal does not replace the next try.
+        if (performance.now() < renewedMs + ttlMs * RENEW_AFTER) renewAt(renewedMs + ttlMs * RENEW_AFTER);
       },
       (error: unknown) => {
         if (isLeaseGone(error)) claim.lose('the store has ended its lease');
       },
     );
   });
+  renewAt(renewedMs + ttlMs * RENEW_AFTER);
   return leaseId;
 }
 
 /** Returns a function that moves the claim's deadline to one TTL, less the margin, after `sentMs`. */
 function deadlineKeeper(claim: Claim): (sentMs: number) => void {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const arm = (deadlineMs: number): void => {
-    clearTimeout(timer);
-    const leftMs = deadlineMs - performance.now();
-    // A timer can fire early, so it measures again.
-    if (leftMs <= 0) claim.loseIfOverdue();
-    else if (!claim.ended.aborted) timer = setTimeout(() => arm(deadlineMs), Math.ceil(leftMs));
-  };
-  claim.ended.addEventListener('abort', () => clearTimeout(timer), { once: true });
+  const arm = alarm(claim.ended, () => claim.loseIfOverdue());
   return (sentMs) => {
     // An acknowledgement that comes after the deadline must not revive the lease of a holder that has given up.
     if (claim.isOverdue) return;
     claim.deadlineMs = sentMs + claim.ttlMs * (1 - MARGIN);
     arm(claim.deadlineMs);
   };
+}
+
+/** Returns a function that sets or moves the time, by `performance.now()`, at which `ring` is called once. */
+function alarm(ended: AbortSignal, ring: () => void): (dueMs: number) => void {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const set = (dueMs: number): void => {
+    clearTimeout(timer);
+    if (ended.aborted) return;
+    const leftMs = dueMs - performance.now();
+    // A timer can fire early, so it measures again.
+    if (leftMs <= 0) ring();
+    else timer = setTimeout(() => set(dueMs), Math.ceil(leftMs));
+  };
+  ended.addEventListener('abort', () => clearTimeout(timer), { once: true });
+  return set;
 }

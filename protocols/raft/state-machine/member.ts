@@ -16,15 +16,17 @@ import { applyCommitted } from '../replication/commit.js';
 import { abandonBackgroundSnapshot } from '../snapshots/background.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
+import { armChores, scheduleChores, type MemberState } from './chores.js';
 import { ANNOUNCEMENT, announceVersion, isVersionDue, raiseVersion } from './cluster-version.js';
 import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
 import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { checkIntroduction, onFounders } from './founders.js';
-import { updateSlack, type Pauses } from './pauses.js';
+import { updateSlack } from './pauses.js';
 import { isProvisional, ownState } from './replica.js';
 import { dropOldResults } from './stored-results.js';
 import { isCall } from './requests.js';
 import {
+  hasEntriesBeforeUpgrade,
   isUpgradeDue,
   needsUpgrade,
   replicaOfMember,
@@ -44,13 +46,6 @@ const upgradeMessages = messages('raft', {
 });
 type MemberMessage = RaftMessage | MessageOf<typeof upgradeMessages>;
 
-interface MemberState extends RaftState {
-  readonly upgrade: Upgrade;
-  readonly comparison: Comparison;
-  readonly pauses: Pauses;
-}
-
-const TIMER = 'upgrade';
 /** The pause between the steps of an upgrade or of a hash. */
 const STEP_PAUSE_MS = 5;
 
@@ -70,9 +65,9 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
       raft.start!(context, state, params);
       const suspect = findNondeterminism(definition);
       if (suspect !== undefined) warn(context, 'nondeterminism', suspect);
-      context.setTimer(TIMER, params.heartbeatMs, { type: 'upgrade-due' });
+      scheduleChores(context, state);
     },
-    on: {
+    on: withChores({
       ...raft.on,
       propose(context, state, message) {
         const refusal = findRefusal(turnOf(context, state), state.upgrade, own, message);
@@ -99,17 +94,35 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
         checkIntroduction(turnOf(context, state), message);
       },
       founders: (context, state, { members, disk }) => onFounders(turnOf(context, state), members, disk),
-      'hash-state': (context, state, { index, seed }) => onHashState(turnOf(context, state), own, { index, seed }),
+      'hash-state'(context, state, { index, seed }) {
+        const turn = turnOf(context, state);
+        onHashState(turn, own, { index, seed });
+        reportHash(turn, state.comparison);
+      },
       'state-hashed'(context, state, { index, seed, hash, calls }) {
         const sender = context.sender === context.self ? state.self : sendingMember(context, state);
         if (sender === '' || !plainEqual({ index, seed }, { ...state.comparison.request })) return;
         state.comparison.hashes.set(sender, { hash, calls });
         compareHashes(turnOf(context, state), state.comparison, index, state.upgrade);
       },
+    }),
+    signals: {
+      ...withChores(raft.signals ?? {}),
+      stopping: (context, state) => onStopping(turnOf(context, state), own),
     },
-    signals: { ...raft.signals, stopping: (context, state) => onStopping(turnOf(context, state), own) },
   };
   return member as AnyActorDefinition as RaftActor;
+}
+
+function withChores<Table extends object>(handlers: Table): Table {
+  type Handler = (context: Context<MemberMessage>, state: MemberState, input: unknown) => unknown;
+  const wrap =
+    (handler: Handler): Handler =>
+    (context, state, input) => {
+      handler(context, state, input);
+      scheduleChores(context, state);
+    };
+  return Object.fromEntries(Object.entries(handlers).map(([name, handler]) => [name, wrap(handler)])) as Table;
 }
 
 function extendState(definition: AnyDefinition, state: RaftState): MemberState {
@@ -129,7 +142,8 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   const state = turn.state as MemberState;
   const { upgrade } = state;
   updateSlack(turn, state.pauses);
-  announceVersion(turn, state.peers);
+  state.pauses.dueMs = Infinity;
+  if (state.peers.includes(state.leader)) announceVersion(turn, [state.leader]);
   const isRaising = isVersionDue(turn, upgrade.announcedMs);
   const isDue = isRaising || isUpgradeDue(turn, upgrade);
   if (isRaising || !isDue) upgrade.writing = undefined;
@@ -145,14 +159,11 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
-  reportHash(turn, state.comparison);
   if (!isDue) requestHashes(turn, state.comparison);
+  reportHash(turn, state.comparison);
   compactAfterUpgrade(turn, own);
   dropOldResults(state);
-  const isBusy = isDue || replicaOfMember(state).hashing.running !== undefined;
-  const delayMs = isBusy ? STEP_PAUSE_MS : state.parameters.heartbeatMs;
-  state.pauses.dueMs = context.nowMs() + delayMs;
-  context.setTimer(TIMER, delayMs, { type: 'upgrade-due' });
+  if (isDue || replicaOfMember(state).hashing.running !== undefined) armChores(context, state, STEP_PAUSE_MS);
 }
 
 /** Drops the entries before an upgrade, because later code, as on a new member, may be unable to replay them. */
@@ -160,7 +171,7 @@ function compactAfterUpgrade(turn: RaftTurn, own: Signature): void {
   const { state } = turn;
   const replica = replicaOfMember(state);
   const { upgradedAt } = replica;
-  if (upgradedAt <= Math.max(state.obsoleteIndex ?? 0, state.log.firstIndex - 1)) return;
+  if (!hasEntriesBeforeUpgrade(state)) return;
   const isBusy = state.taking !== undefined || state.durableIndex < state.applied;
   // A follower that still needs those entries would have to get the state a second time.
   const isNeeded = [...state.progress].some(

@@ -1,4 +1,4 @@
-import type { RaftTurn } from '../state.js';
+import type { RaftState, RaftTurn } from '../state.js';
 import { replicaOfMember } from './upgrade.js';
 
 /*
@@ -7,7 +7,7 @@ import { replicaOfMember } from './upgrade.js';
  */
 
 export interface Pauses {
-  /** When the member's timer should fire next. */
+  /** When the member's timer should fire next, or Infinity. */
   dueMs: number;
   /** Until when the longest recent pause counts. */
   untilMs: number;
@@ -21,10 +21,19 @@ const SLACK_PER_PAUSE = 2;
 /** Limits the extra time that it takes to replace a dead leader. */
 const SLACK_MAX_IN_TIMEOUTS = 2;
 
+function isLarge(state: RaftState): boolean {
+  const { running, latest } = replicaOfMember(state).hashing;
+  return Math.max(running?.bytes ?? 0, latest?.bytes ?? 0, state.snapshot?.head.size ?? 0) >= LARGE_BYTES;
+}
+
+/** Whether the timer must keep firing, to measure pauses or to take back the slack of a state that has shrunk. */
+export function watchesPauses(state: RaftState): boolean {
+  return isLarge(state) || (state.slackMs ?? 0) > 0;
+}
+
 /** Call this when the timer fires. Its delay is the length of a pause. */
 export function updateSlack({ context, state }: RaftTurn, pauses: Pauses): void {
-  const { running, latest } = replicaOfMember(state).hashing;
-  if (Math.max(running?.bytes ?? 0, latest?.bytes ?? 0, state.snapshot?.head.size ?? 0) < LARGE_BYTES) {
+  if (!isLarge(state)) {
     if (state.slackMs !== undefined) state.slackMs = 0;
     return;
   }

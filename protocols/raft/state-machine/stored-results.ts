@@ -8,14 +8,17 @@ const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 const SMALL_BYTES = 1024;
 const DROPPED: Outcome = Object.freeze({ isDropped: true });
 
+export function hasOldResults(state: RaftState): boolean {
+  return replicaOfMember(state).newResultBytes >= KEPT_BYTES_MAX / 2;
+}
+
 /**
  * Bounds the size of the results that Raft keeps for retries, by dropping the oldest large ones. The request ids stay, so
  * a retry still takes no effect. Members need not drop the same results.
  */
 export function dropOldResults(state: RaftState): void {
-  const machine = replicaOfMember(state);
-  if (machine.newResultBytes < KEPT_BYTES_MAX / 2) return;
-  machine.newResultBytes = 0;
+  if (!hasOldResults(state)) return;
+  replicaOfMember(state).newResultBytes = 0;
   const { requests } = state.replica;
   let keptBytes = 0;
   for (const [requestId, applied] of [...requests].reverse()) {

@@ -58,8 +58,13 @@ export function needsUpgrade(state: RaftState): boolean {
   return state.role === 'leader' && hasCommittedInTerm(state) && !replicaOfMember(state).runsAgreed;
 }
 
-function needsRepair(state: RaftState, { differedAt }: Upgrade): boolean {
+export function needsRepair(state: RaftState, { differedAt }: Upgrade): boolean {
   return state.role === 'leader' && hasCommittedInTerm(state) && differedAt >= replicaOfMember(state).upgradedAt;
+}
+
+/** Whether the log still has entries from before the last upgrade, and no snapshot has been started to drop them. */
+export function hasEntriesBeforeUpgrade(state: RaftState): boolean {
+  return replicaOfMember(state).upgradedAt > Math.max(state.obsoleteIndex ?? 0, state.log.firstIndex - 1);
 }
 
 /** The peers that have no recent time in `confirmedMs`. */

@@ -72,14 +72,14 @@ export class Peers {
   /** Sends keep-alives to the peers that get no other messages, for as long as `isUp` returns true. */
   keepAlive(isUp: () => boolean): void {
     if (!isUp()) return;
-    const { host, loop } = this.system;
+    const { host } = this.system;
     const { cluster, oldestVersion } = this.identity;
     const message = { type: KEEP_ALIVE, cluster, ...(oldestVersion !== undefined && { oldestVersion }) };
     for (const peer of this.table?.endpoints.keys() ?? []) {
       if (!this.#sentSinceKeepAlive.delete(peer) && host.nodes.includes(peer))
         host.send(addressOf(peer, PROCESS_ACTOR), message);
     }
-    loop.after(KEEP_ALIVE_US, KEEP_ALIVE, () => this.keepAlive(isUp));
+    host.callActors(KEEP_ALIVE_US, () => this.keepAlive(isUp));
   }
 
   get #nowUs(): number {
