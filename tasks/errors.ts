@@ -3,6 +3,11 @@ import { PERMANENT_FAILURE } from '../scheduler/model/index.js';
 /** The request was invalid or was refused, and had no effect. The message says why. */
 export class TaskRejected extends Error {
   override readonly name = 'TaskRejected';
+  /**
+   * Why a signal was rejected. With `ended`, no run will ever read it. With `unknown-run` or `inbox-full`, send it again
+   * later. Undefined for any other rejection.
+   */
+  declare readonly code?: 'ended' | 'unknown-run' | 'inbox-full';
 }
 
 /** A run finished without a result, because its last attempt failed or it was cancelled. Thrown by `run.result()`. */

@@ -119,7 +119,8 @@ export async function sendSubmission(
   if (!reply.ok) requireWellFormed(name, request);
   const answer = unwrapReply(reply);
   if (answer.type === 'accepted' || answer.type === 'signalled') return answer;
-  throw new TaskRejected(`${name}: ${rejectionReason(answer)}`);
+  const rejection = new TaskRejected(`${name}: ${rejectionReason(answer)}`);
+  throw answer.type === 'not-signalled' ? Object.assign(rejection, { code: answer.code }) : rejection;
 }
 
 function rejectionReason(answer: SchedulerAnswer): string {

@@ -29,6 +29,13 @@ export type SignalContinuation = Caller & {
   readonly executionId: string;
   /** The id in the request. It differs from `executionId` if it names a reusable dedupe key. */
   readonly addressedTo: string;
+  /** See `familyIdOf`. For a signal without a submission, it is known once a run was found. */
+  readonly familyId?: string;
+  /** Set if the run's dedupe key can pass to another run. */
+  readonly sharesKey?: true;
+  readonly areKeysFull?: true;
+  /** Set while the rejection of a late signal is being recorded. */
+  readonly lateReason?: string;
   /** An ended run that has got a signal with this key. The signal is a duplicate unless an open run lacks it. */
   readonly duplicateOf?: string;
   /** Set if the run has continued as new. */

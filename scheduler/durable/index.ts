@@ -9,6 +9,7 @@ export type {
   JournalCallOf,
   JournalCursor,
   JournalReply,
+  LeftEffects,
   Shortage,
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';

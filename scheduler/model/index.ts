@@ -1,9 +1,11 @@
 export { NEWEST_VERSION, OLDEST_VERSION } from './cluster-versions.js';
-export { hasStarted, wasGivenBack } from './run/attempt-effect.js';
+export { hasStarted, reportsNoResponse, wasGivenBack } from './run/attempt-effect.js';
 export {
   CANCELLED_BY_REQUEST,
   hasLooseEnds,
+  keptEffectsNote,
   looseEndsOf,
+  uncoveredEffectsNote,
   remainingEffectsNote,
   unreadSignalsNote,
   isTerminal,

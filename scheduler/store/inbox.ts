@@ -1,6 +1,11 @@
 import type { Compare, KeyValue, Operation, OperationResult } from '../../protocols/coordinator/index.js';
 import type { Transaction } from '../../protocols/recipes/client/client.js';
-import { storedMessageType, type InboxMessage, type StoredMessage } from '../model/durable/protocol.js';
+import {
+  storedMessageType,
+  type InboxMessage,
+  type LeftEffects,
+  type StoredMessage,
+} from '../model/durable/protocol.js';
 import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
 import { looseEndsOf, reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
@@ -71,13 +76,23 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const last = history.at(-1);
   const reason = last === undefined ? '' : reasonOf(last);
   const failure = state === 'FAILED' && last ? reason : `it was cancelled${looseEndsOf(reason)}`;
-  const error = state !== 'SUCCEEDED' ? failure : after.isKeptLonger === true ? 'COMPENSATED' : '';
-  const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : null;
+  const left = leftEffectsOf(after);
+  const success = [after.isKeptLonger === true ? 'COMPENSATED' : '', ...(left?.labels ?? [])].join('\n');
+  const error = state === 'SUCCEEDED' ? success : failure;
+  const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : (left ?? null);
   const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
   const hasUndo = state === 'SUCCEEDED' && last?.mayHaveHappened === true;
   const outcome = { state, error, ...value, ...((isInDoubt || hasUndo) && { mayHaveHappened: true }) };
   return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
+}
+
+/** Undefined if they are not known, as for a plain handler that has started. */
+function leftEffectsOf({ leftEffects, continued, retryOf, snooze, history }: RunRecord): LeftEffects | undefined {
+  if (continued !== undefined)
+    return { ...leftEffects, labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])] };
+  const isUntouched = retryOf === undefined && (snooze === undefined || snooze.isUnstarted === true);
+  return leftEffects ?? (isUntouched && !history.some(mayHaveHappened) ? { labels: [] } : undefined);
 }
 
 export function sendChildEnd(parentId: string, childId: string, message: StoredMessage): readonly Operation[] {

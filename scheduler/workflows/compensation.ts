@@ -33,7 +33,7 @@ export function advanceCompensation(turn: Turn, given: RunRecord): RunRecord {
   if (run.undo === undefined) return run;
   const { steps, isOver } = compensateNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
   if (!isOver) return { ...run, steps };
-  const labels = new Set(irreversibleSteps(stepsIn(run.task), steps).map(({ path }) => `step ${path}`));
+  const labels = new Set(irreversibleSteps(stepsIn(run.task), steps, true).map(({ path }) => `step ${path}`));
   const problem = describeFailedCompensation(steps) ?? findStillRunning(steps);
   return undone({ ...run, steps }, turn.nowMs, problem, remainingEffectsNote([...labels]));
 }
@@ -65,17 +65,20 @@ interface Irreversible {
   readonly isLast: boolean;
 }
 
-/** The steps without an `undo` that may have had their effect, and depend on a step that is to be compensated. */
+/**
+ * The steps without an `undo` that may have had their effect. Unless `takesAll` is set, only those that depend on a step
+ * that is to be compensated.
+ */
 function irreversibleSteps(
   definitions: readonly Step[],
   steps: readonly StepRun[],
-  followsUndo = false,
+  takesAll = false,
 ): readonly Irreversible[] {
   const stepOf = ({ id }: Step): StepRun | undefined => steps.find((step) => step.id === id);
   const toCompensate = definitions.filter((one) => isAnyToUndo([one], steps, isDone));
   const dependents = new Set(toCompensate.flatMap(({ id }) => laterThan(id, definitions)));
   return definitions.flatMap((definition) => {
-    const [step, follows] = [stepOf(definition), followsUndo || dependents.has(definition)];
+    const [step, follows] = [stepOf(definition), takesAll || dependents.has(definition)];
     if (step === undefined || definition.undo !== undefined) return [];
     const isLast = !laterThan(step.id, definitions).some((one) => stepOf(one)?.state === 'SUCCEEDED');
     if (!hasUndo(definition)) return follows && branchesOf([step]).some(isDone) ? [{ path: step.id, isLast }] : [];

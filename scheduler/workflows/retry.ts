@@ -11,7 +11,7 @@ import {
   type ElementRun,
   type StepRun,
 } from '../model/workflow/steps.js';
-import { definitionsBelow } from '../model/workflow/tree.js';
+import { definitionsBelow, mapBranches } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hasSameInput, isWithin, type PlannedStep, type RetryRequest } from '../retries/index.js';
 import { hasOwnKey } from './turn.js';
@@ -147,7 +147,7 @@ export function planWorkflow(
   const sharing = old.filter(({ definition }) => definition !== undefined && !hasOwnKey(definition));
   const needsKeys = sharing.some(({ mayHaveEffect }) => mayHaveEffect);
   const changesKeys = sharing.some(({ isNewWork, isAfterCut }) => isNewWork === true || (isAfterCut && !needsKeys));
-  const confirmed = new Set(sharing.filter((step) => step.mayHaveEffect && step.isAfterCut).map(({ path }) => path));
+  const confirmed = sharing.filter((step) => step.mayHaveEffect && step.isAfterCut).map(({ path }) => path);
   const steps = old.flatMap((step): WorkflowPlan['steps'] => {
     const { path, definition, mayHaveEffect, isAfterCut, losesKey } = step;
     const planned = { path: [path], kind: 'step' as const, isReliedOn: mayHaveEffect };
@@ -160,8 +160,18 @@ export function planWorkflow(
       { ...again, action: 'repeat', obstacle: isAfterCut && mayHaveEffect && !keepOthers ? 'effect' : undefined },
     ];
   });
-  const next = level.next.map((step) => (confirmed.has(step.id) ? { ...step, isUncertain: true } : step));
-  return { steps, start: { ...(!changesKeys && { retryOf }), steps: next } };
+  return { steps, start: { ...(!changesKeys && { retryOf }), steps: withUsedKeys(level.next, confirmed) } };
+}
+
+/**
+ * Marks the steps whose keys the old run may have used. A sub-workflow or fan-out after the cut starts empty, so it gets
+ * the mark, and later passes it to its parts.
+ */
+function withUsedKeys(steps: readonly StepRun[], paths: readonly string[]): readonly StepRun[] {
+  return mapBranches('', steps, (branch, id) => {
+    const isEmpty = branch.steps === undefined && !('elements' in branch);
+    return isEmpty && paths.some((path) => isWithin(`+${path}`, [id])) ? { ...branch, isUncertain: true } : branch;
+  });
 }
 
 /** The steps of one workflow or sub-workflow: their old and new definitions, and their initial states in the retry. */
@@ -171,6 +181,7 @@ interface Level {
   readonly next: readonly StepRun[];
   readonly prefix: string;
   readonly isAfterCut: boolean;
+  readonly losesKey?: boolean;
 }
 
 function oldStepsAmong(steps: readonly StepRun[], level: Level): readonly OldStep[] {
@@ -186,21 +197,22 @@ function oldStepsAmong(steps: readonly StepRun[], level: Level): readonly OldSte
       return { path, mayHaveEffect: isDone(step) && step.state !== 'SKIPPED' };
     const isChanged = mayBeRenamed || !hasSameShape(definition, was);
     const isAfterCut = level.isAfterCut || isChanged || !definition.after.every(isKept);
+    // The keys of a broadcast are numbered, and other workers may have those numbers now.
+    const losesKey = level.losesKey === true || isChanged || (isAfterCut && was.broadcast !== undefined);
     const oldStepsIn = (branch: Branch, next: Branch | undefined, own: string): readonly OldStep[] => {
       const { steps: below } = branch;
       const hasRun = branch.state === 'RUNNING' || branch.state === 'SUCCEEDED';
       if (next !== undefined && !isOpen(next)) return [{ path: own, mayHaveEffect: hasRun }];
       if (below !== undefined && definition.executor.kind === 'workflow') {
         const [earlier, definitions] = [definitionsBelow(was, below), definitionsBelow(definition, below)];
-        return oldStepsAmong(below, { earlier, definitions, next: next?.steps ?? [], prefix: `${own}+`, isAfterCut });
+        const place = { prefix: `${own}+`, isAfterCut, losesKey };
+        return oldStepsAmong(below, { earlier, definitions, next: next?.steps ?? [], ...place });
       }
       if (!hasRun && !hasFailed(branch) && branch.isUncertain !== true) return [];
       const isUndone = branch.undo?.state === 'SUCCEEDED';
       const mayHaveEffect = !isUndone && (hasRun || branch.isUncertain === true || hasLostElements(was, branch));
       if (mayBeRenamed && !mayHaveEffect) return [];
       const isNewWork = isUndone || !hasSameInput(was, definition);
-      // A sub-workflow or fan-out after the cut starts empty, and would forget that a part has used its key.
-      const losesKey = isAfterCut && (isChanged || own !== step.id || isFannedOut(was));
       return [{ path: own, definition, mayHaveEffect, isAfterCut, isNewWork, losesKey }];
     };
     const next = level.next.find(({ id }) => id === step.id);

@@ -4,7 +4,7 @@ import { withinLength } from '../store/workflow-events.js';
 import { plannedSteps } from './plans.js';
 import { bytesOfSteps } from './record-space.js';
 import type { Scope } from './scope.js';
-import { Started, type Turn } from './turn.js';
+import { hasOwnKey, Started, type Turn } from './turn.js';
 import {
   ENDED_BEFORE,
   findFailure,
@@ -40,7 +40,14 @@ export function startSubRun<B extends Branch>(
   // When a workflow is retried, the reused steps are already in the record and need no more space.
   if (branch.steps === undefined && !turn.room.reserve(bytesOfSteps(scope.id, fresh), isConcurrent)) return branch;
   const deadlineMs = Math.min(scope.deadlineMs, turn.nowMs + timeoutMs);
-  return { ...branch, state: 'RUNNING', steps: branch.steps ?? fresh, deadlineMs };
+  return { ...branch, state: 'RUNNING', steps: branch.steps ?? withDoubtOf(branch, definition, fresh), deadlineMs };
+}
+
+/** If an earlier run may have used the keys of a sub-workflow, that is true for each step that shares them. */
+function withDoubtOf({ isUncertain }: Branch, definition: Step, steps: readonly StepRun[]): readonly StepRun[] {
+  if (isUncertain !== true) return steps;
+  const sharing = definitionsBelow(definition, steps).filter((one) => !hasOwnKey(one));
+  return steps.map((step) => (sharing.some(({ id }) => id === step.id) ? { ...step, isUncertain } : step));
 }
 
 /**

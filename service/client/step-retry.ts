@@ -10,6 +10,7 @@ import {
 } from '../../scheduler/durable/index.js';
 import {
   CANCELLED_BY_REQUEST,
+  hasLooseEnds,
   hasStarted,
   isTerminal,
   storedValue,
@@ -29,6 +30,7 @@ import {
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
+import { uncoveredEffectsOf } from '../journal/recorded-values.js';
 import {
   inAppends,
   isFailure,
@@ -92,6 +94,7 @@ export class RetryJournals {
     const children = new Map(await mapInBatches(unfinished, async (call) => [call.id, await childOf(call)] as const));
     const cut = cutOf({ ...read, calls }, this.request, onlyReplays ? undefined : children);
     const undone = calls.filter((call) => isWork(call) && call.isUndone);
+    const uncovered = undone.filter((call) => !isNamed(call.id) && mayOutlastUndo(call)).map(({ id }) => id);
     const hasUndone = undone.length > 0 || (!onlyReplays && children.values().some((child) => child.hasUndone));
     const doubtsSignals = hasUndone && !repeat.includes(SAME_SIGNALS);
     const planned = await mapInBatches([...calls.entries()], async ([index, call]) => {
@@ -99,7 +102,9 @@ export class RetryJournals {
       const child = next.child && !next.outcome ? (children.get(call.id) ?? (await childOf(call))) : undefined;
       if (child?.refusal !== undefined) throw new Refusal(child.refusal);
       const keepsSignal = doubtsSignals && next.outcome !== undefined && (await this.#hasTakenSignal(call));
-      const obstacle = cut.effects.get(call.id) ?? (keepsSignal ? 'earlySignal' : undefined);
+      const obstacle = uncovered.includes(call.id)
+        ? 'childEffects'
+        : (cut.effects.get(call.id) ?? (keepsSignal ? 'earlySignal' : undefined));
       const step = { path: [...parents, call.id], kind: call.kind, obstacle };
       const own: PlannedStep = child?.steps
         ? { ...step, action: 'continue' }
@@ -132,6 +137,7 @@ export class RetryJournals {
       hasUndone,
       effects: [
         ...cut.effects.keys(),
+        ...uncovered,
         ...new Set(unread.flatMap((one) => unreadName(one) || [])),
         ...(mayLackSteps ? ['an interrupted step'] : []),
         ...(isContinued ? ['the steps before continueAsNew'] : []),
@@ -322,6 +328,12 @@ function failedRunOf(
     return { ...call, outcome };
   });
   return { ...failed, calls, caughtTurn: Infinity, doubts, onlyReplays, mayLackSteps };
+}
+
+/** Whether a child has left something that the `undo` of its call may not have reversed. */
+function mayOutlastUndo({ kind, outcome }: Call): boolean {
+  if (kind !== 'call' || outcome === undefined) return false;
+  return uncoveredEffectsOf(outcome).length > 0 || hasLooseEnds(outcome.error?.message ?? '');
 }
 
 function inputRecordsOf({ task: { executor } }: RunRecord, records: readonly JournalRecord[]): JournalRecord[] {

@@ -1,4 +1,4 @@
-import type { InboxMessage } from '../../scheduler/durable/index.js';
+import type { InboxMessage, LeftEffects } from '../../scheduler/durable/index.js';
 import { LIMITS, whyNotKept } from '../../scheduler/model/index.js';
 import { thrownText } from '../process/user-code.js';
 import { decodeValue } from '../values/decode.js';
@@ -51,25 +51,42 @@ function clipped(text: string, length: number): string {
   return text.slice(0, length).toWellFormed();
 }
 
+type Body = Exclude<InboxMessage['body'], { readonly kind: 'cancel' }>;
+type ChildEnd = Extract<Body, { readonly kind: 'child-ended' }>;
+
 /** The outcome that a signal or the end of a child gives to its wait. */
-export function outcomeOf(body: Exclude<InboxMessage['body'], { readonly kind: 'cancel' }>): Partial<Ended> {
-  if (body.kind === 'child-ended' && body.state !== 'SUCCEEDED') {
-    const value = { runId: body.executionId, state: body.state };
-    const error = { name: 'TaskFailed', message: body.error, value };
-    const isInDoubt = body.state === 'CANCELLED' || body.mayHaveHappened === true;
-    const [isUndoFailed, isCutOff] = [body.value === 'UNDO_FAILED', body.value === 'CUT_OFF'];
-    const notes = { ...(isUndoFailed && { isUndoFailed }), ...(isCutOff && { isCutOff }) };
-    return { error, ...(isInDoubt && { mayHaveHappened: true }), ...notes };
-  }
-  if (body.kind === 'child-ended' && whyNotKept(body.value) !== undefined) {
-    const text = `the child has succeeded, but its result was not stored: ${whyNotKept(body.value)}`;
-    return { error: { ...recordError(text), name: 'TypeError' }, mayHaveHappened: true };
-  }
-  const hasInnerUndo = body.kind === 'child-ended' && body.mayHaveHappened === true;
-  return {
-    value: body.value,
-    ...(hasInnerUndo && { hasInnerUndo }),
-    ...(body.kind === 'child-ended' && body.error === 'COMPENSATED' && { hasCompensated: true }),
-    ...(body.types !== undefined && { types: body.types }),
+export function outcomeOf(body: Body): Partial<Ended> {
+  const result = { value: body.value, ...(body.types !== undefined && { types: body.types }) };
+  if (body.kind === 'signal') return result;
+  if (body.state !== 'SUCCEEDED') return failureOfChild(body);
+  const [mark, ...innerEffects] = body.error.split('\n');
+  const notes = {
+    ...(body.mayHaveHappened === true && { hasInnerUndo: true as const }),
+    ...(mark === 'COMPENSATED' && { hasCompensated: true as const }),
+    ...(innerEffects.length > 0 && { innerEffects }),
   };
+  const why = whyNotKept(body.value);
+  if (why === undefined) return { ...result, ...notes };
+  const error = { ...recordError(`the child has succeeded, but its result was not stored: ${why}`), name: 'TypeError' };
+  return { error, mayHaveHappened: true, hasSucceeded: true, ...notes };
+}
+
+function failureOfChild({ executionId, state, error, value, mayHaveHappened }: ChildEnd): Partial<Ended> {
+  const left = typeof value === 'object' ? (value as LeftEffects | null) : null;
+  return {
+    error: { name: 'TaskFailed', message: error, value: { runId: executionId, state } },
+    ...((state === 'CANCELLED' || mayHaveHappened === true) && { mayHaveHappened: true }),
+    ...(value === 'UNDO_FAILED' && { isUndoFailed: true }),
+    ...(value === 'CUT_OFF' && { isCutOff: true }),
+    ...(left !== null && { innerEffects: left.labels }),
+    ...(left?.areKept === true && { keepsEffects: true }),
+  };
+}
+
+/**
+ * The steps without an `undo` in a child that the `undo` of its call may not reverse. A refund certainly covers a child
+ * that only charges, but not one that also ships.
+ */
+export function uncoveredEffectsOf({ innerEffects = [], hasInnerUndo }: Ended): readonly string[] {
+  return innerEffects.length > 1 || hasInnerUndo ? innerEffects : [];
 }

@@ -26,6 +26,8 @@ export type Failure = {
   readonly hadNoEffect?: true;
   /** An aborted attempt did not return within the grace period. */
   readonly isStillRunning?: true;
+  /** The work is done, and only its result could not be stored. */
+  readonly hasSucceeded?: true;
 };
 
 /** A step, a wait or a child has started. A stored journal may lack this record for a step. */
@@ -69,6 +71,10 @@ export type Ended = OfStep &
     readonly owesUndo?: true;
     /** The child has succeeded, and has steps with an `undo`, which it no longer compensates. */
     readonly hasInnerUndo?: true;
+    /** The labels of the child's `LeftEffects`. Absent if they are not known. */
+    readonly innerEffects?: readonly string[];
+    /** The child has failed without compensating. */
+    readonly keepsEffects?: true;
     /** The child has succeeded after it compensated a step. */
     readonly hasCompensated?: true;
     /** An attempt of the child was cut off, so its request may still arrive. */

@@ -7,8 +7,6 @@ import { labelOf, type Ended } from '../../service/journal/records.js';
 
 const RESULT_LOST =
   'its result did not fit in the store, and the worker no longer has it; compensate the steps without a stored result by hand';
-const CHILD_LACKS_UNDO =
-  'the child has lost a race, but has succeeded and so keeps its steps; give the call an undo, and retry the run';
 const UNDO_REMOVED =
   'the step was called with an undo, but the code no longer has one; deploy it again, and retry the run';
 
@@ -44,8 +42,8 @@ export class Compensations {
 
   /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
-  /** The earliest turn that has called a step whose compensation has started. A harmless step does not count. */
-  firstTurn: number = Infinity;
+  /** Whether a compensation has started. That of a harmless step does not count. */
+  hasReversed = false;
   /** The latest `cutOffMs` of the steps and children that have ended. */
   cutOffMs: number = -Infinity;
 
@@ -57,8 +55,9 @@ export class Compensations {
     return this.#owed.length === 0 && this.#current === undefined;
   }
 
-  get owesAny(): boolean {
-    return this.#owed.length > 0;
+  /** The steps whose effects stay if no further compensation runs. */
+  get standing(): readonly Operation[] {
+    return this.#owed.filter(({ isHarmless }) => !isHarmless);
   }
 
   /** The compensation that has started, and has not ended. */
@@ -135,18 +134,21 @@ export class Compensations {
     this.#owed.push(operation);
     // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
     // the function may already have gone on.
-    if (isUnwanted || (error !== undefined && ended.owesUndo === true && !operation.isKept))
-      this.#unwanted.add(operation);
+    const isNewFailure = error !== undefined && ended.owesUndo === true && !operation.isKept;
+    if ((isUnwanted || isNewFailure) && !ended.keepsEffects) this.#unwanted.add(operation);
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
   }
 
-  /** Marks steps that have succeeded as unwanted. The compensation of a child without an `undo` will fail. */
+  /** Marks steps that have succeeded as unwanted. */
   abandon(steps: readonly Operation[]): void {
-    for (const step of steps) {
-      if (!step.hasUndo && !this.#unwanted.has(step) && step.compensation === undefined) this.#owed.push(step);
-      if (step.compensation === undefined) this.#unwanted.add(step);
-    }
+    for (const step of steps) if (step.compensation === undefined) this.#unwanted.add(step);
+  }
+
+  /** Keeps the steps that have succeeded after the function's end, but have lost no race. It forgot to await them. */
+  keepForgotten(): void {
+    for (const step of this.#unwanted)
+      if (step.outcome.error === undefined && !step.readers.isAbandoned) this.#unwanted.delete(step);
   }
 
   /**
@@ -186,7 +188,7 @@ export class Compensations {
     this.#unwanted.delete(compensated);
     if (this.#compensated !== undefined) this.#omitted.delete(this.#compensated);
     this.#compensated = compensated;
-    if (!compensated.isHarmless) this.firstTurn = Math.min(this.firstTurn, compensated.calledInTurn);
+    this.hasReversed ||= !compensated.isHarmless;
     this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);
     this.#current.earlier = compensated.earlier;
     this.#current.cutOffMs = compensated.cutOffMs;
@@ -196,7 +198,7 @@ export class Compensations {
 
   #workFor(compensated: Operation): Work {
     const { undo } = compensated.request;
-    if (undo === undefined) return failing(new TypeError(compensated.hasUndo ? UNDO_REMOVED : CHILD_LACKS_UNDO));
+    if (undo === undefined) return failing(new TypeError(UNDO_REMOVED));
     const { call, policy } = undo;
     const outcome = this.#omitted.get(compensated) ?? compensated.outcome;
     // Discard the compensation's result. Nobody reads it, and storing it could fail, or keep a secret.

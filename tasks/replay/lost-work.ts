@@ -4,7 +4,13 @@ import type { Operation } from './operation.js';
 import type { IsIgnored } from './races/dead-ends.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
-import { neverAwaitedReason, notAwaitedReason, swallowedSignalReason } from './reasons.js';
+import {
+  cancelledLoserReason,
+  keptChildReason,
+  neverAwaitedReason,
+  notAwaitedReason,
+  swallowedSignalReason,
+} from './reasons.js';
 import type { SignalMessage } from './waits.js';
 
 /**
@@ -18,6 +24,8 @@ import type { SignalMessage } from './waits.js';
 export class LostWork {
   /** The operations whose errors have been delivered. */
   readonly #failed: Operation[] = [];
+  /** Those of them that are children, and may have failed through no decision of any function. */
+  readonly #failedChildren: Operation[] = [];
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that have taken a signal in this run, without the function making a call in response. */
@@ -40,6 +48,7 @@ export class LostWork {
     const { signalName, outcome, readers } = operation;
     const { settledLoser, settledTurn, turnNumber } = this.races;
     if (outcome.error !== undefined) this.#failed.push(operation);
+    if (outcome.keepsEffects || (outcome.error && operation.isCancelledLoser)) this.#failedChildren.push(operation);
     if (signalName === undefined) return;
     this.#latestWaits.set(signalName, operation);
     if (outcome.value === undefined) return;
@@ -48,6 +57,12 @@ export class LostWork {
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
     if (!hasReacted && !operation.isKept) this.#unanswered.push(operation);
     if (isIgnored !== undefined && !hasReacted && settledTurn !== turnNumber) this.#deadEnds.set(operation, isIgnored);
+  }
+
+  /** A child's failure that the function must neither catch nor answer with a rollback. */
+  get unsafeFailure(): { readonly call: Operation; readonly reason: string } | undefined {
+    const call = this.#failedChildren.find(({ outcome, readers }) => outcome.keepsEffects ?? !readers.isAbandoned);
+    return call && { call, reason: (call.outcome.keepsEffects ? keptChildReason : cancelledLoserReason)(call) };
   }
 
   /** The signals that a wait has taken, but that the function may have ended without acting on. */

@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { assert } from '../../runtime/assert.js';
-import type { StoredValue } from '../../scheduler/model/index.js';
+import { reportsNoResponse, type StoredValue } from '../../scheduler/model/index.js';
 import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
@@ -63,6 +63,8 @@ export class Operation {
   isInFlight = false;
   /** When an attempt last timed out, or was given up after its worker had stopped. Its request may still arrive. */
   cutOffMs: number | undefined;
+  /** Whether it is a child that was cancelled because it had lost a race, while the function went on. */
+  isCancelledLoser = false;
   /** Whether the function has got the outcome. */
   isDelivered = false;
   /** Whether it had already lost a race by then. */
@@ -153,12 +155,27 @@ export class Operation {
 
   /** Whether a step or child may have had its effect so far. */
   get mayHaveEffect(): boolean {
-    return this.ended === undefined ? this.started !== undefined : this.ended.hadNoEffect !== true;
+    if (this.ended !== undefined) return this.ended.hadNoEffect !== true;
+    return this.started !== undefined || this.earlier?.isOwed === true;
+  }
+
+  /** Whether it is a child that has not succeeded, and has compensated all that it did. */
+  get hasLeftNothing(): boolean {
+    const { error, innerEffects, keepsEffects } = this.ended ?? {};
+    // A child that continues an earlier one may have been stopped before it got as far.
+    const mayHaveMore = this.earlier?.isOwed === true;
+    return error !== undefined && innerEffects?.length === 0 && keepsEffects !== true && !mayHaveMore;
+  }
+
+  /** Whether it is a step or child that waits for its first start, and is no loser. */
+  get isAboutToStart(): boolean {
+    return isWork(this) && this.started === undefined && this.attempts === 0 && !this.isHeld;
   }
 
   /** Whether it is a step or child without an `undo` that may have had its effect. Steps that 0.5.0 has run do not count. */
   get isIrreversible(): boolean {
-    return isWork(this) && !this.hasUndo && this.mayHaveEffect && (this.started !== undefined || this.isKept);
+    if (!isWork(this) || this.hasUndo || !this.mayHaveEffect || this.hasLeftNothing) return false;
+    return this.started !== undefined || this.isKept || this.earlier?.isOwed === true;
   }
 
   get runsCode(): boolean {
@@ -207,7 +224,9 @@ export class Operation {
     if (record.type !== 'started' && record.mayHaveHappened) {
       const wasInterrupted =
         this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
-      const isCutOff = record.error?.name === 'TimeoutError' || 'isCutOff' in record;
+      const { name, message } = record.error ?? {};
+      // A child says so itself, because a durable one has already waited.
+      const isCutOff = this.kind === 'call' ? 'isCutOff' in record : reportsNoResponse(`${name}: ${message}`);
       if (wasInterrupted || isCutOff) this.cutOffMs = record.atMs;
     }
     this.isInFlight = record.type === 'started' && this.kind === 'step';

@@ -1,4 +1,4 @@
-import type { InboxMessage, Shortage } from '../../scheduler/durable/index.js';
+import type { InboxMessage, LeftEffects, Shortage } from '../../scheduler/durable/index.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
 import type { StallTotal } from '../../service/executors/attempt-timer.js';
 import type { RunLogger } from '../../service/executors/run-logger.js';
@@ -46,6 +46,7 @@ export interface Append<Child extends PreparedChild = PreparedChild> {
 export interface LastRead {
   /** It is a child, and has steps with an `undo`. */
   readonly hasUndo?: true;
+  readonly leftEffects?: LeftEffects;
 }
 
 /** Everything that one execution of a durable function needs from the scheduler. */

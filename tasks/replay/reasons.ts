@@ -90,6 +90,19 @@ export function stoppedHalfwayReason(step: Operation): string {
   return `the function ended, but ${labelOf(step)} has no undo, and belongs to code that lost a race or a Promise.all and was stopped halfway; await that code, or give the step undo: 'harmless' if it needs nothing after it, like a reminder`;
 }
 
+export function unclaimedReason(loser: Operation, next?: Operation): string {
+  const start = next === undefined ? 'the function ended, but' : `${labelOf(next)} was not started, because`;
+  return `${start} ${labelOf(loser)} has lost a race, has no undo, and may have had its effect; await it again, use timeoutMs instead of a race, or give a lookup or a mail undo: 'harmless'`;
+}
+
+export function cancelledLoserReason(child: Operation): string {
+  return `the function awaited ${labelOf(child)} again, which was cancelled because it had lost a race and another step was to start; give that step undo: 'harmless', or await the child first`;
+}
+
+export function keptChildReason(child: Operation): string {
+  return `${labelOf(child)} failed without compensating: ${child.outcome.error?.message}`;
+}
+
 export function unansweredSignalReason(wait: Operation): string {
   return `the function ended, but ${labelOf(wait)} took a signal in code that then lost a race or a Promise.all, and was stopped halfway; race only the wait, or throw an error to compensate the run`;
 }
@@ -100,11 +113,6 @@ export function unsettledChildrenNote(children: readonly Operation[], shown: str
   const [first, ...others] = children.filter((child) => children.length > 1 || !shown.includes(noteOf(child)));
   if (first === undefined) return '';
   return `${noteOf(first)} (in ${labelOf(first)})${others.length > 0 ? `; see also ${listOf(others, labelOf)}` : ''}`;
-}
-
-export function unreadInChildReason(name: string): string {
-  const quoted = JSON.stringify(name);
-  return `the function did not read the signal ${quoted}; if it is optional, call run.allowUnread(${quoted})`;
 }
 
 export function halfUndoneReason(abandoned: Operation, earlier: Operation): string {

@@ -159,20 +159,32 @@ export class ReplayedFunction implements ContextHost {
   }
 
   /**
-   * Returns why the run must fail although the function has not thrown, if it must. For example, it has returned
-   * without awaiting a step.
+   * Returns why the run must fail whatever the function wants, if it must. For example, it has returned without awaiting
+   * a step. That is only a suspicion, so the run keeps its effects: they may be a good order.
    */
   mistake(open: ReadonlyMap<string, Operation>): Pick<Stopped, 'reason' | 'keepsEffects'> | undefined {
+    const suspicion =
+      this.#lostWork.unsafeFailure?.reason ?? (this.end?.type === 'threw' ? undefined : this.#suspicion(open));
+    if (suspicion !== undefined) return { reason: suspicion, keepsEffects: true };
     if (this.end?.type === 'threw') return undefined;
-    const lost = this.#lostWork;
-    const reason =
-      this.#staleSignals.reason ??
-      (this.end ? lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) : lost.whileRunning(open));
-    if (reason !== undefined) return { reason };
-    const undecided = this.end && this.effects.whyUndecided(open);
-    if (undecided !== undefined) return { reason: undecided, keepsEffects: true };
-    const unsafe = this.end ? this.effects.whyUnsafe(open) : this.effects.whyNotToGoOn(open, this.#failures);
-    return unsafe === undefined ? undefined : { reason: unsafe };
+    // A loser's effect is certainly unwanted. A rollback is then right, unless it would refund a shipment.
+    const reason = this.end ? this.effects.whyUnsafe(open) : this.effects.whyNotToGoOn(open, this.#failures);
+    if (reason === undefined) return undefined;
+    return this.effects.reliesOnReversible(open) ? { reason, keepsEffects: true } : { reason };
+  }
+
+  #suspicion(open: ReadonlyMap<string, Operation>): string | undefined {
+    const [lost, { reason }] = [this.#lostWork, this.#staleSignals];
+    if (this.end === undefined) return reason ?? lost.whileRunning(open) ?? this.effects.unclaimed.whyNotToGoOn(open);
+    return reason ?? lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ?? this.effects.whyUndecided(open);
+  }
+
+  /** Whether the function has thrown because the result of work without an `undo` could not be stored. */
+  get hasThrownForSuccess(): boolean {
+    const handled = new Set(this.handledPositions);
+    return this.#failures.some(
+      ({ outcome, hasUndo, position }) => outcome.hasSucceeded && !hasUndo && !handled.has(position),
+    );
   }
 
   /** Finds a signal that a function which has ended should have seen. It may still be in the inbox of `waits`. */
@@ -210,7 +222,11 @@ export class ReplayedFunction implements ContextHost {
   get handledPositions(): number[] | undefined {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
-    const passed = this.#failures.slice(0, this.#failuresBeforeLastCall).filter((one) => !this.#unread.has(one));
+    const unsafe = this.#lostWork.unsafeFailure?.call;
+    const passed = this.#failures.filter(
+      (one, index) =>
+        (index < this.#failuresBeforeLastCall || one.isCancelledLoser) && !this.#unread.has(one) && one !== unsafe,
+    );
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ position }) => position);
   }
 
@@ -355,6 +371,7 @@ export class ReplayedFunction implements ContextHost {
     this.#turnNumber = number;
     this.#hasCalledInTurn = false;
     this.#races.turnNumber = number;
+    this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
     this.#races.settledLoser = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {

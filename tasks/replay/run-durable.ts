@@ -84,8 +84,6 @@ class Execution {
    * The new `value` and `patch` records. No step starts until they are durable, because the step may depend on them.
    */
   readonly #decisions = new Set<JournalRecord>();
-  /** The step ids of the children that have been cancelled. */
-  readonly #cancelled = new Set<string>();
   #stopped: Stopped | undefined;
   /** Whether `windDown` has run, which happens once, after the `stopped` record is applied. */
   #isWoundDown = false;
@@ -112,6 +110,8 @@ class Execution {
       compensations: this.#compensations,
       interruptions: this.#interruptions,
       launcher: this.#launcher,
+      open: this.#open,
+      childrenToStop: () => this.#function.effects.unclaimed.childrenToStop(this.#open),
       waits: this.#waits,
       window: this.#window,
       writer: this.#writer,
@@ -166,9 +166,7 @@ class Execution {
     await begin();
     await this.#deliver();
     await this.#applyAll(port.records);
-    // An earlier execution may have started these steps before it lost its worker.
-    for (const operation of port.isResumed ? this.#runnable.operations : [])
-      operation.mayHaveHappened = operation.kind === 'step' && !this.#compensations.blocks(operation);
+    if (port.isResumed) this.#runnable.doubtSteps();
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
       this.#changes.reset();
@@ -218,9 +216,7 @@ class Execution {
     const isUnwanted = isAfterEnd && !this.#function.effects.isReliedOn(operation);
     this.#compensations.stepEnded(operation, operation.outcome, isUnwanted);
     this.#function.effects.ended(operation);
-    // A child can succeed although it was cancelled. Its steps are then as unwanted as if it had compensated them.
-    if (isAfterEnd && operation.outcome.hasInnerUndo && this.#function.end?.type !== 'threw')
-      this.#compensations.abandon([operation]);
+    if (this.#stopped?.keepsEffects) this.#compensations.keepForgotten();
   }
 
   /** Whether the function may get another outcome. */
@@ -303,7 +299,8 @@ class Execution {
       if (operation !== undefined) return this.#applyTo(operation, record);
       this.#mismatch(labelOf(record));
     } else if (record.type === 'stopped') this.#applyStop(record);
-    else if (record.type === 'child-cancelled') this.#cancelled.add(record.child);
+    else if (record.type === 'child-cancelled')
+      this.#runnable.childCancelled(record.child, this.#stopped === undefined);
     else if (record.type === 'undo-resumed') this.#compensations.resume();
     else if (this.#lacksPatch(record)) this.#pause(missingPatchReason(record.name));
     else this.#decisions.delete(record);
@@ -365,6 +362,7 @@ class Execution {
     this.#stopped = record;
     this.#launcher.isStopping = true;
     if (record.cause === 'finished' && record.owesUndo) this.#compensations.abandon(this.#function.effects.succeeded);
+    if (record.keepsEffects) this.#compensations.keepForgotten();
     this.#launcher.stopSteps(record.cause, this.#interruptions.isOverdue);
   }
 
@@ -389,7 +387,7 @@ class Execution {
     if (owesUndo && this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
     if (this.#stopped !== undefined && !this.#isWoundDown) {
       this.#isWoundDown = true;
-      this.#runnable.windDown(this.#stopped, this.#cancelled);
+      this.#runnable.windDown(this.#stopped);
     }
 
     // Start the work that is ready. Nothing starts between a cancellation or the decision to stop, and the wind-down.
@@ -508,12 +506,15 @@ class Execution {
 
   #compensateOrEnd(): void {
     if (this.#nextCompensation() !== undefined) return;
-    const outcome = finalOutcome(this.#function, this.#stopped, this.#status, this.#port.runId);
+    const status = this.#status;
+    const outcome = finalOutcome(this.#function, this.#stopped, status);
     // The run's owner may compensate it next, and must not overtake a request that is still on its way.
     const quietMs = this.#compensations.cutOffMs + finishingMs(this.attachment.options.abortGraceMs);
     if (this.#port.isInSaga === true && 'reason' in outcome && quietMs > this.#port.nowMs())
       return this.#suspend(quietMs, 'waiting for the request of a step that was cut off');
-    const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, this.#waits, this.#port.runId);
+    const lastRead = this.#lastRead
+      ? undefined
+      : lastReadOf(this.#function, outcome, this.#stopped, status, this.#port);
     if (lastRead === undefined) return this.#end(outcome);
     this.#lastRead = lastRead;
     this.#readInbox();

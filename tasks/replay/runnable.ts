@@ -6,6 +6,7 @@ import type { Launcher } from './launcher.js';
 import type { Operation } from './operation.js';
 import type { Attachment } from './port.js';
 import type { Interruptions } from './races/interruptions.js';
+import { mustWaitForLosers } from './races/unclaimed-work.js';
 import type { StepWindow } from './step-window.js';
 import { STOP_MESSAGES } from './stopping.js';
 import type { Waits } from './waits.js';
@@ -19,12 +20,19 @@ interface Parts {
   readonly waits: Waits;
   readonly window: StepWindow;
   readonly writer: JournalWriter;
+  readonly open: ReadonlyMap<string, Operation>;
+  /** See `UnclaimedWork`. */
+  childrenToStop(): readonly Operation[];
   isOver(): boolean;
 }
 
 /** The open operations that have to be started, or started again. It passes each to the launcher once it may start. */
 export class Runnable {
   readonly operations: Set<Operation> = new Set();
+  /** The step ids of the children that have been cancelled. */
+  readonly #cancelled = new Set<string>();
+  /** Whether a child that has lost a race must end before more work starts. */
+  #awaitsLosers = false;
 
   constructor(private readonly parts: Parts) {}
 
@@ -33,7 +41,31 @@ export class Runnable {
   }
 
   #isBlocked(operation: Operation): boolean {
-    return operation.isHeld || this.parts.compensations.blocks(operation);
+    return operation.isHeld || this.#mustWait(operation);
+  }
+
+  #mustWait(operation: Operation): boolean {
+    return this.parts.compensations.blocks(operation) || (this.#awaitsLosers && mustWaitForLosers(operation));
+  }
+
+  /** Marks the steps that an earlier execution may have started before it lost its worker. */
+  doubtSteps(): void {
+    this.#awaitsLosers = this.parts.childrenToStop().length > 0;
+    for (const operation of this.operations)
+      operation.mayHaveHappened = operation.kind === 'step' && !this.#mustWait(operation);
+  }
+
+  /** Applies a `child-cancelled` record. */
+  childCancelled(step: string, isLoser: boolean): void {
+    this.#cancelled.add(step);
+    const child = this.parts.open.get(step);
+    if (isLoser && child !== undefined) child.isCancelledLoser = true;
+  }
+
+  #cancel({ step, started }: Operation): void {
+    if (started?.taskId === undefined || this.#cancelled.has(step)) return;
+    this.#cancelled.add(step);
+    this.parts.writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
   }
 
   addCompensation(compensation: Operation): void {
@@ -44,17 +76,16 @@ export class Runnable {
   }
 
   /** Cancels the children, and gives up the waits and the steps that are not running. */
-  windDown({ cause }: Stopped, cancelled: ReadonlySet<string>): void {
+  windDown({ cause }: Stopped): void {
     // The oldest children are running. Cancelling them first would free their slots for the others.
     for (const operation of [
       ...this.operations,
       ...[...this.parts.waits.operations].reverse(),
       ...this.parts.waits.abandoned,
     ]) {
-      const { kind, step, started, request, attempts } = operation;
+      const { kind, started, request, attempts } = operation;
       if (kind === 'undo') continue;
-      if (started?.taskId !== undefined && !cancelled.has(step))
-        this.parts.writer.add({ type: 'child-cancelled', child: step }, { cancel: { step, taskId: started.taskId } });
+      this.#cancel(operation);
       // A child compensates its own steps, and must have done so before this run compensates its own or ends.
       if (started?.taskId !== undefined) continue;
       this.operations.delete(operation);
@@ -74,6 +105,9 @@ export class Runnable {
   /** @param awaitsDecisions A new `value` or `patch` record is not durable yet. */
   launch(nowMs: number, awaitsDecisions: boolean): void {
     if (this.operations.size === 0) return;
+    const losers = this.parts.launcher.isStopping ? [] : this.parts.childrenToStop();
+    this.#awaitsLosers = losers.length > 0;
+    for (const child of losers) this.#cancel(child);
     const holdsSteps = awaitsDecisions || this.mustYield();
     const isOutrun = this.parts.interruptions.outrun(nowMs);
     for (const operation of this.operations) {

@@ -128,7 +128,8 @@ export class StepAttempt implements CodeOwner {
       this.#end({ result: recordValue(value) });
     } catch (error) {
       // The step has done its work, so it must not run again.
-      const failure = { error: { name: 'TypeError', message: thrownText(error) }, mayHaveHappened: true } as const;
+      const unstorable = { name: 'TypeError', message: thrownText(error) };
+      const failure = { error: unstorable, mayHaveHappened: true, hasSucceeded: true } as const;
       this.#end({ failure, advice: { classes: [PERMANENT_FAILURE] } });
     }
   }

@@ -1,18 +1,24 @@
 import { assert } from '../../runtime/assert.js';
 import { isChildRunId, unreadSignalReason, type UnreadSignal } from '../../scheduler/durable/index.js';
-import { remainingEffectsNote, unreadSignalsNote, whyNotKept } from '../../scheduler/model/index.js';
+import {
+  keptEffectsNote,
+  remainingEffectsNote,
+  uncoveredEffectsNote,
+  unreadSignalsNote,
+  whyNotKept,
+} from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import { labelOf, type Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
-import type { LastRead, Outcome } from './port.js';
+import type { DurablePort, LastRead, Outcome } from './port.js';
 import {
   droppedWorkReason,
   failureReason,
   limitReason,
   staleFailureReason,
-  unreadInChildReason,
+  unclaimedReason,
   unsettledChildrenNote,
 } from './reasons.js';
 import type { ReplayedFunction } from './replayed-function.js';
@@ -33,7 +39,9 @@ export const STOP_MESSAGES = {
 
 const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
 const UNSETTLED_CHILD = 'the function ended, but a child that it had stopped has left something to settle by hand';
-const NOT_COMPENSATED = { state: 'UNDO_FAILED', reason: 'a retry compensates all its steps' } as const;
+/** A child names this many of its effects to its parent. */
+const LABELS_MAX = 5;
+const LABEL_LENGTH = 200;
 
 export interface RunStatus {
   readonly waits: Pick<Waits, 'cancelReason' | 'dropped' | 'isInboxEmpty'>;
@@ -73,13 +81,12 @@ export function stopOf(
   if (end === undefined)
     return exceededLimit === undefined ? undefined : { cause: 'failed', reason: limitReason(exceededLimit) };
   // If a child's result cannot be stored, its parent gets a failure, and may then do the work in another way. So the
-  // child must fail and compensate.
-  const mustDeliver = end.type !== 'threw' && !compensations.isEmpty && isChildRunId(runId);
+  // child must fail, which stops the parent.
+  const mustDeliver = !compensations.isEmpty && isChildRunId(runId);
   const unstorable = mustDeliver && end.type === 'returned' ? whyUnstorable(end.value) : undefined;
-  if (unstorable !== undefined) return { cause: 'failed', reason: unstorable };
-  if (mustDeliver && status.unread !== undefined)
-    return { cause: 'failed', reason: unreadInChildReason(status.unread.name) };
+  if (unstorable !== undefined) return { cause: 'failed', reason: unstorable, keepsEffects: true };
   if (end.type !== 'threw') return finish(durable, status);
+  if (durable.hasThrownForSuccess) return { cause: 'failed', reason: failureReason(end.error), keepsEffects: true };
   // In a retry, the function got a failure of the earlier run and threw without a new one. The reason says so.
   if (recordedFailure !== undefined && !durable.isNewFailure(end.error))
     return { cause: 'failed', reason: staleFailureReason(end.error, recordedFailure) };
@@ -93,7 +100,8 @@ export function stopOf(
 function finish(durable: ReplayedFunction, { open }: RunStatus): Stop | undefined {
   const wanted = [...open.values()].filter(({ isStillWanted }) => isStillWanted);
   if (wanted.some(({ isInFlight }) => isInFlight)) return undefined;
-  if (wanted.length > 0) return { cause: 'failed', reason: droppedWorkReason(wanted), isMistake: true };
+  if (wanted.length > 0)
+    return { cause: 'failed', reason: droppedWorkReason(wanted), keepsEffects: true, isMistake: true };
   return open.size + durable.effects.succeeded.length > 0 ? { cause: 'finished', reason: '' } : undefined;
 }
 
@@ -132,56 +140,73 @@ function whyUnstorable(value: unknown): string | undefined {
 
 /**
  * The read of the inbox that must precede `outcome`: to name the unread signals, to confirm that the function has
- * considered its messages, or to tell a parent of the run's `undo`s.
+ * considered its messages, or to tell a parent what the run leaves behind.
  */
 export function lastReadOf(
   durable: ReplayedFunction,
   outcome: Outcome,
-  waits: RunStatus['waits'],
-  runId: string,
+  stopped: Stopped | undefined,
+  status: RunStatus,
+  { runId, isInSaga }: Pick<DurablePort, 'runId' | 'isInSaga'>,
 ): LastRead | undefined {
-  if (outcome.type === 'returned' && isChildRunId(runId) && durable.effects.keepsReversible) return { hasUndo: true };
-  return 'reason' in outcome || (outcome.type === 'returned' && !waits.isInboxEmpty) ? {} : undefined;
+  const hasFailed = 'reason' in outcome;
+  if (!hasFailed && outcome.type !== 'returned') return undefined;
+  const bare = hasFailed || !status.waits.isInboxEmpty ? {} : undefined;
+  if (!isChildRunId(runId)) return bare;
+  const { irreversible, keepsReversible } = durable.effects;
+  const labels = irreversible.slice(0, LABELS_MAX).map((label) => label.slice(0, LABEL_LENGTH).toWellFormed());
+  const areKept = hasFailed && keptEffectsOf(durable, stopped, status).length > 0;
+  const leftEffects = { labels, ...(areKept && { areKept }) };
+  if (hasFailed) return { leftEffects };
+  if (keepsReversible) return { hasUndo: true, leftEffects };
+  // The effects of a success matter only to an `undo` of the call.
+  return isInSaga === true && labels.length > 1 ? { leftEffects } : bare;
+}
+
+/** The labels of all effects of a run that fails without compensating. Empty for any other unsuccessful run. */
+function keptEffectsOf(durable: ReplayedFunction, stopped: Stopped | undefined, status: RunStatus): string[] {
+  const { compensations, waits } = status;
+  const hasThrown = stopped === undefined && durable.end?.type === 'threw';
+  if (hasThrown || compensations.isResumed || compensations.result?.state === 'UNDO_FAILED') return [];
+  if (whichToCompensate(stopped, waits.cancelReason !== undefined) === 'all') return [];
+  return [...compensations.standing.map(labelOf), ...durable.effects.remaining(true)];
 }
 
 /**
  * How a run ends once it has no work and no compensation left. Unless it succeeds, it names the effects that remain, and
  * the signals that no code will read.
  */
-export function finalOutcome(
-  durable: ReplayedFunction,
-  stopped: Stopped | undefined,
-  status: RunStatus,
-  runId: string,
-): Outcome {
-  const outcome = bareOutcome(durable, stopped, status, runId);
+export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undefined, status: RunStatus): Outcome {
+  const outcome = bareOutcome(durable, stopped, status);
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
-  const remaining = durable.effects.remainingSince(status.compensations.firstTurn);
-  const unread = new Set([...status.waits.dropped, ...durable.lostSignals.map(({ name }) => name)]);
-  const own = remainingEffectsNote(remaining.map(labelOf)) + unreadSignalsNote([...unread]);
+  const { effects, lostSignals } = durable;
+  const { standing, hasReversed } = status.compensations;
+  const kept = standing.length > 0 ? keptEffectsOf(durable, stopped, status) : [];
+  const remaining = kept.length > 0 ? keptEffectsNote(kept) : remainingEffectsNote(effects.remaining(hasReversed));
+  const unread = new Set([...status.waits.dropped, ...lostSignals.map(({ name }) => name)]);
+  const own = remaining + uncoveredEffectsNote(effects.uncovered) + unreadSignalsNote([...unread]);
   // After a failed compensation, only the start of the reason is kept.
   const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');
-  const note = own + unsettledChildrenNote(durable.effects.unsettled, shown);
+  const note = own + unsettledChildrenNote(effects.unsettled, shown);
   return note === '' ? outcome : { ...outcome, note };
 }
 
 function bareOutcome(
   durable: ReplayedFunction,
   stopped: Stopped | undefined,
-  { compensations, unread }: RunStatus,
-  runId: string,
+  { compensations, unread, open }: RunStatus,
 ): Outcome {
   const { cause = 'finished', reason = '' } = stopped ?? {};
   const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
-  // A parent assumes that a failed child has compensated its steps, unless the child says otherwise.
-  const keepsChildEffects = compensations.owesAny && !hasFailed && isChildRunId(runId);
-  if (stopped?.keepsEffects && keepsChildEffects) return { type: 'failed', reason, undo: NOT_COMPENSATED };
   if (cause !== 'finished') return { type: cause, reason, ...(undo && { undo }) };
   if (hasFailed || hasUncompensatedChild || isResumed)
     return { type: 'failed', reason: UNWANTED_EFFECT, ...(undo && { undo }) };
-  const { end } = durable;
+  const { end, effects } = durable;
   assert(end !== undefined, 'a function that awaits nothing has ended');
   if (end.type === 'threw') return { type: 'failed', reason: failureReason(end.error) };
-  const why = durable.effects.hidesUnsettled ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
-  return why === undefined ? end : { type: 'failed', reason: why, ...(keepsChildEffects && { undo: NOT_COMPENSATED }) };
+  // The children that the end of the function has stopped have now said what they leave behind.
+  const unclaimed = effects.unclaimed.find(open);
+  if (unclaimed !== undefined) return { type: 'failed', reason: unclaimedReason(unclaimed) };
+  const why = effects.hidesUnsettled ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
+  return why === undefined ? end : { type: 'failed', reason: why };
 }

@@ -1,6 +1,7 @@
-import { expect, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { batched, PermanentFailure, Snooze, type DurableContext } from '../../tasks/index.js';
 import { delay, fail } from '../durable/trial.fixture.js';
+import { reasonOf, startedShop } from './shop.fixture.js';
 import { startedScheduler } from './test-scheduler.fixture.js';
 
 const ONCE = { retry: { maxAttempts: 1 } };
@@ -157,4 +158,43 @@ test('a key still addresses its open run after dedupeForMs, but no longer holds 
   await order.signal('k', 'paid', 1);
   expect((await order.submit(null, { key: 'k' })).isDuplicate).toBe(false);
   expect(await run.result()).toBe(1);
+});
+
+describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with %j', (options) => {
+  test.each(['has ended', 'is being compensated'])('a webhook stays rejected after its run %s', async (when) => {
+    const { scheduler, act, ledger } = await startedShop();
+    const body = async (_input: null, run: DurableContext) => {
+      await run.step('reserve', () => 0, { undo: () => delay(5_000) });
+      if (!(await run.waitFor('paid', { timeoutMs: 10_000 }))) fail('not paid');
+      await run.step('ship', act('ship'));
+    };
+    const order = scheduler.durable('order', body, options);
+    const run = await order.submit(null, { key: 'o1' });
+    await scheduler.advance(when === 'has ended' ? '20s' : '12s');
+    const pay = (key: string) => order.signal('o1', 'paid', true, { key });
+    await expect(pay('e1')).rejects.toMatchObject({ name: 'TaskRejected', code: 'ended' });
+    await reasonOf(run);
+    const retry = await run.retry();
+    await expect(pay('e1')).rejects.toMatchObject({ code: 'ended' });
+    await expect(retry.signal('paid', true, { key: 'e1' })).rejects.toMatchObject({ code: 'ended' });
+    const signal = { name: 'paid', payload: true, key: 'e1' };
+    await expect(order.submitWithSignal(null, signal, { key: 'o1' })).rejects.toMatchObject({ code: 'ended' });
+    await pay('e2');
+    expect([await reasonOf(retry), ledger]).toEqual(['succeeded', ['ship']]);
+  });
+
+  test('a webhook stays a duplicate for days after its run has ended', async () => {
+    const { scheduler } = await startedShop({ history: {} });
+    const order = scheduler.durable('order', (_input: null, run) => run.waitFor('paid'), options);
+    const pay = (key: string) => order.signal('o1', 'paid', key, { key });
+    await order.submit(null, { key: 'o1' });
+    await pay('e1');
+    await scheduler.advance('3d');
+    await pay('e1');
+    const next = await order.submit(null, { key: 'o1' });
+    if (next.isDuplicate) return;
+    await pay('e1');
+    await pay('e2');
+    expect(await next.result()).toBe('e2');
+  });
 });

@@ -3,26 +3,34 @@ import { batchLimit, type Settled } from '../../../protocols/recipes/client/clie
 import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { LONG_SIGNAL, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../model/durable/protocol.js';
-import { dedupedRunId, isResubmissionId, taskIdOf } from '../../model/run/ids.js';
+import { taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
-import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
-import { hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { closeInbox, messageIdOf, putMessage } from '../../store/inbox.js';
-import { inboxKey, openKey, signalDedupeKey, signalKey, submissionsPrefix } from '../../store/keys.js';
+import { inboxKey, openKey, signalKey, submissionsPrefix } from '../../store/keys.js';
 import { foundIn, isAbsent, isPresent, put } from '../../store/operations.js';
 import type { SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import type { ApiContext, ApiState, SignalLine } from '../state.js';
 import { freeBytesOf, hasRoom, wouldOverfill } from '../../capacity/gate.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
+import {
+  familyReceiptsOf,
+  formatOf,
+  keyHashesOf,
+  longKeyMs,
+  receiptsOf,
+  receiptsToWrite,
+  rejectAsLate,
+  sharedReceiptWrites,
+  type Addressed,
+} from './signal-receipts.js';
 
 /*
  * Writes the signals for one run in groups, one group at a time. The store cannot compare a number of keys. So every
@@ -42,76 +50,6 @@ const NO_ROOM =
   "the cluster's store is full and accepts no large signals: retry when some runs have finished, or send a reference to the data";
 
 const CLOSED = 'the run has failed or was cancelled, and is being compensated';
-
-type Addressed = Pick<
-  SignalContinuation,
-  'executionId' | 'addressedTo' | 'isContinued' | 'runKeyUntilMs' | 'signal' | 'submission'
->;
-
-/**
- * The keys that can show that a signal was stored. A request id is remembered under the id that the client used, so
- * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key belongs to
- * one run. A retry gets a copy of the keys whose signals it has.
- */
-export function receiptsOf({ signal, executionId, addressedTo }: Addressed): readonly string[] {
-  return [
-    signalKey(addressedTo, `=${signal.id}`),
-    ...keyHashesOf(signal).map((hash) => signalDedupeKey(executionId, hash)),
-  ];
-}
-
-/** A key belongs to one signal name. A member of version 14 knows only the first hash, which covers all names. */
-function keyHashesOf({ name, key = '' }: Signal): readonly string[] {
-  return key === '' ? [] : [hashOf(key), hashOf(JSON.stringify([name, key]))];
-}
-
-/** The index of the hash that this cluster stores. Both are read. */
-function formatOf({ clusterVersion }: ApiState): number {
-  return clusterVersion === OLDEST_VERSION ? 0 : 1;
-}
-
-/** How long a signal's key is remembered if a duplicate would otherwise be taken for a new signal. */
-export function longKeyMs({ options }: ApiState): number {
-  return Math.max(options.dedupeKeyMs, DURABLE_LIMITS.signalKeyMs);
-}
-
-/** Whether the signal adds a key that lasts `longKeyMs`. A submission that the conductor repeats has its key already. */
-export function addsLongKey({
-  signal,
-  submission,
-  isContinued,
-}: Pick<Addressed, 'signal' | 'submission' | 'isContinued'>): boolean {
-  if (submission !== undefined && isResubmissionId(submission.submissionId)) return false;
-  const isShared = submission !== undefined && sharedReceiptsOf(submission.execution.task, signal).length > 0;
-  return isShared || (isContinued === true && keyHashesOf(signal).length > 0);
-}
-
-/** One receipt is enough if a resent request reaches the same run again, as a submission does. */
-function receiptsToWrite(state: ApiState, request: Addressed): readonly string[] {
-  const { executionId, addressedTo, signal, submission } = request;
-  const hash = keyHashesOf(signal)[formatOf(state)];
-  const ofRequest = signalKey(addressedTo, `=${signal.id}`);
-  if (hash === undefined) return [ofRequest];
-  const isRedirected = addressedTo !== executionId && submission === undefined;
-  return [...(isRedirected ? [ofRequest] : []), signalDedupeKey(executionId, hash)];
-}
-
-/** Where a submission's signal key is remembered beyond its run, because the dedupe key can pass to another run. */
-export function sharedReceiptsOf(task: TaskDefinition, signal: Signal | undefined): readonly string[] {
-  if (signal === undefined || task.dedupeKey === '' || !hasReusableKey(task)) return [];
-  return keyHashesOf(signal).map((hash) => signalDedupeKey(dedupedRunId(task.id, task.dedupeKey), hash));
-}
-
-function sharedReceiptWrites(state: ApiState, request: Addressed, task: TaskDefinition, atMs: number): Operation[] {
-  const { executionId, signal } = request;
-  const key = sharedReceiptsOf(task, signal)[formatOf(state)];
-  if (key === undefined || receiptsOf(request).includes(key)) return [];
-  const lifetime = {
-    untilMs: atMs + longKeyMs(state),
-    ...(request.isContinued !== true && { whileOpen: true }),
-  };
-  return [put(key, { executionId, ...lifetime } satisfies ExpiringKey)];
-}
 
 export function isLongSignal({ value, types = null }: Signal): boolean {
   return Math.max(jsonLength(value), jsonLength(types)) > LIMITS.shortValueLength;
@@ -168,7 +106,7 @@ function messageWrites(
   const leastMs = request.isContinued === true ? longKeyMs(state) : DURABLE_LIMITS.signalKeyMs;
   // A duplicate that an ended run rejects looks like a payment that nothing has handled.
   const keyMs = Math.max(leastMs, (request.runKeyUntilMs ?? 0) - atMs);
-  const receipts = receiptsToWrite(state, request).map((key) => {
+  const receipts = [...receiptsToWrite(state, request), ...familyReceiptsOf(state, request)].map((key) => {
     const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : keyMs;
     // The journal's limit bounds the keys of an open run, unless the run continues as new.
     const whileOpen = key !== ofRequest && request.isContinued !== true;
@@ -247,8 +185,7 @@ function refuseIfNeeded(context: ApiContext, state: ApiState, line: SignalLine, 
   const { executionId, signal, reserveHolders } = request;
   const usesReserve = mayUseReserve(state, line, request);
   const why = whyNoRoom(state, line, signal);
-  if (line.isClosed && !isRepeatable(request))
-    respond(context, request, { type: 'not-signalled', executionId, code: 'ended', reason: CLOSED });
+  if (line.isClosed && !isRepeatable(request)) rejectAsLate(context, state, request, CLOSED, line.revision);
   else if (reserveHolders !== undefined && !usesReserve) reject(context, request, NO_ROOM);
   else if (why !== undefined) {
     const reason = `the run has ${why}; retry when it has received some`;

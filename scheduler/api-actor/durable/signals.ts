@@ -12,6 +12,8 @@ import { ancestryOf, ownerOf } from '../../capacity/runs.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
+import type { RunRecord } from '../../model/run/records.js';
+import { hasReusableKey } from '../../model/task.js';
 import { validateUserKey } from '../../model/user-key.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
 import { storedValue } from '../../model/values/value-types.js';
@@ -34,7 +36,8 @@ import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, KEYS, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
-import { confirm, countInbox, countsIn, addsLongKey, receiptsOf, settleGroup, storeSignal } from './signal-lines.js';
+import { confirm, countInbox, countsIn, settleGroup, storeSignal } from './signal-lines.js';
+import { addsLongKey, familyIdOf, receiptsOf, rejectAsLate, rejectionsOf, respondAsLate } from './signal-receipts.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { needsDispatcher } from '../needs-dispatcher.js';
 
@@ -44,6 +47,9 @@ export const NO_RUN_TO_SIGNAL = Object.freeze({
   reason:
     'there is no such run: it has not started, or has ended and given up its key; send a signal that may come first with submitWithSignal',
 } as const);
+
+const WAS_REJECTED =
+  'a signal with this key came after the run had ended, and its sender may have refunded it; if it still applies, send it with another key';
 
 export function signalRun(context: ApiContext, state: ApiState, { executionId, signal }: RequestOf<'signal'>): void {
   const caller = callerOf(context);
@@ -73,6 +79,7 @@ export function signalExisting(
   const request = {
     executionId,
     addressedTo: executionId,
+    familyId: familyIdOf(submission.execution),
     signal,
     triesLeft: LOOKUPS_MAX,
     replyTo: submission.replyTo,
@@ -114,10 +121,10 @@ function validateSignal({ id, name, value, types = null, key = '' }: Signal): st
   return `the signal's value has ${bytes} bytes, and the limit is ${LIMITS.valueBytes}; send a reference to the data instead`;
 }
 
-/** The signal's receipts, and then `keysFull` if the signal has a key. */
+/** The signal's receipts. If it has a key, `keysFull` and its rejections follow. */
 function keysToRead(request: SignalContinuation): readonly string[] {
   const receipts = receiptsOf(request);
-  return receipts.length > 1 ? [...receipts, KEYS.keysFull] : receipts;
+  return receipts.length > 1 ? [...receipts, KEYS.keysFull, ...rejectionsOf(request)] : receipts;
 }
 
 function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinuation, place?: string): void {
@@ -135,52 +142,60 @@ function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinu
 }
 
 export function signalSettled(context: ApiContext, state: ApiState, settled: Completed<SignalContinuation>): void {
-  const {
-    continuation: { isMeasuring, ...request },
-    revision,
-  } = settled;
+  const { isMeasuring, lateReason, ...request } = settled.continuation;
   if (isMeasuring) {
     const holders = foundIn(settled.results[0]!)?.value;
     const reserveHolders = Array.isArray(holders) ? (holders as readonly string[]) : [];
-    return lookUp(context, state, state.store.isFull ? { ...request, reserveHolders } : request);
-  }
-  const { executionId, submission } = request;
-  const entries = settled.results.slice(0, keysToRead(request).length).map(foundIn);
-  const results = settled.results.slice(entries.length);
-  const [requestReceipt, anyNameReceipt, keyReceipt, keysFull] = entries;
+    lookUp(context, state, state.store.isFull ? { ...request, reserveHolders } : request);
+  } else if (lateReason === undefined) lookedUp(context, state, request, settled);
+  else if (settled.kind === 'done') respondAsLate(context, request, lateReason);
+  else lookUp(context, state, request);
+}
+
+function lookedUp(
+  context: ApiContext,
+  state: ApiState,
+  given: SignalContinuation,
+  { results: all, revision }: Completed<SignalContinuation>,
+): void {
+  const { executionId, submission } = given;
+  const entries = all.slice(0, keysToRead(given).length).map(foundIn);
+  const results = all.slice(entries.length);
+  const [requestReceipt, anyNameReceipt, keyReceipt, keysFull, ...rejections] = entries;
   const [ofRequest, ofKey] = [requestReceipt, anyNameReceipt ?? keyReceipt].map(expiringKeyIn);
   const [holder, successor, signalRecord] = results.slice(0, 3).map((result) => expiringKeyIn(foundIn(result)));
   const { open, done, execution: run, movedTo } = findRun(results.slice(5));
   const receipt = ofRequest ?? (open && ofKey);
-  if (receipt !== undefined) return confirm(context, request, receipt.executionId, true);
-  if (movedTo !== undefined) return lookUp(context, state, request, movedTo);
+  if (receipt !== undefined) return confirm(context, given, receipt.executionId, true);
+  if (rejections.some(Boolean)) return respondAsLate(context, given, WAS_REJECTED);
+  if (movedTo !== undefined) return lookUp(context, state, given, movedTo);
+  const familyId = given.familyId ?? (run && familyIdOf(run));
+  const request = {
+    ...given,
+    ...(familyId !== undefined && { familyId }),
+    ...(keysFull && { areKeysFull: true as const }),
+  };
   if (done === undefined && run !== undefined) {
-    const isDurable = run.task.durable === true;
-    const ancestors = [ownerOf(run) ?? executionId, ancestryOf(run).root];
-    const addressed: SignalContinuation = run.continued === undefined ? request : { ...request, isContinued: true };
+    if (rejectionsOf(request).length > rejections.length) return lookUp(context, state, request);
+    const addressed = addressedTo(run, request, state);
     if (keysFull !== undefined && addsLongKey(addressed))
       return refuse(context, submission ?? request, keysAreFull(keysFull));
-    const inbox = { createdMs: run.createdMs, isClosed: signalRecord?.closedRunMs === run.createdMs };
-    const lifetime = keysFull === undefined && { runKeyUntilMs: run.createdMs + state.options.dedupeKeyMs };
-    return storeSignal(
-      context,
-      state,
-      { ...addressed, ...lifetime },
-      {
-        isDurable,
-        ancestors,
-        ...inbox,
-        ...countsIn(results.slice(3, 5)),
-        revision,
-      },
-    );
+    return storeSignal(context, state, addressed, {
+      isDurable: run.task.durable === true,
+      ancestors: [ownerOf(run) ?? executionId, ancestryOf(run).root],
+      createdMs: run.createdMs,
+      isClosed: signalRecord?.closedRunMs === run.createdMs,
+      ...countsIn(results.slice(3, 5)),
+      revision,
+    });
   }
   const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
   const own = submission?.execution;
   if ((open ?? duplicateOf) === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
+  // A reusable key leads to the run that has got this signal, and otherwise to its holder.
   const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
-  const next = (isKey && holder?.executionId !== executionId ? holder : undefined) ?? successor;
+  const next = (isKey ? [ofKey, holder] : []).find((one) => one && one.executionId !== executionId) ?? successor;
   const { isContinued: _isContinued, runKeyUntilMs: _runKeyUntilMs, ...anyRun } = request;
   // A retry may lack a signal that this run has got. Each hop leads to a newer run, so it does not count as a try.
   if (open === undefined && next !== undefined) {
@@ -189,10 +204,20 @@ export function signalSettled(context: ApiContext, state: ApiState, settled: Com
   }
   // A submission gets the latest retry, because the earlier runs have failed.
   if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
-  const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
   // A run that holds a key, or retries another, may have left the history.
   const hasEnded = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
-  respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code: 'ended', reason }) });
+  if (!hasEnded) return respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId });
+  rejectAsLate(context, state, request, `the run has already ended${run ? `: ${run.state}` : ''}`, revision);
+}
+
+/** Adds the facts about an open run that decide where and how long the signal's key is remembered. */
+function addressedTo(run: RunRecord, request: SignalContinuation, { options }: ApiState): SignalContinuation {
+  return {
+    ...request,
+    ...(run.continued !== undefined && { isContinued: true }),
+    ...(run.task.dedupeKey !== '' && hasReusableKey(run.task) && { sharesKey: true }),
+    ...(request.areKeysFull !== true && { runKeyUntilMs: run.createdMs + options.dedupeKeyMs }),
+  };
 }
 
 /** The run that held the submission's key has just ended. Deletes the `note` that makes the submission its duplicate. */

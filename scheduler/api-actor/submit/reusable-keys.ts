@@ -12,7 +12,7 @@ import { hasReusableKey } from '../../model/task.js';
 import { latestCreatedMs } from '../../retention/remembered-key.js';
 import { runIn } from '../../store/stored-run.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { sharedReceiptsOf } from '../durable/signal-lines.js';
+import { familyIdOf, rejectionsOf, sharedReceiptsOf } from '../durable/signal-receipts.js';
 import { accept, createQueued, conflictReads, scheduleAllowing } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
@@ -57,7 +57,10 @@ function isCancellation(entry: KeyValue | undefined): boolean {
 
 /** The conductor repeats a submission because no run has read its signal, so that is not a duplicate. */
 function receiptsToCheck({ submissionId, execution, signal }: CreateContinuation): readonly string[] {
-  return isResubmissionId(submissionId) ? [] : sharedReceiptsOf(execution.task, signal);
+  const receipts = isResubmissionId(submissionId) ? [] : sharedReceiptsOf(execution.task, signal);
+  if (signal === undefined || receipts.length === 0) return [];
+  // A rejection also leads to the run that gave it, and is repeated there.
+  return [...receipts, ...rejectionsOf({ signal, addressedTo: familyIdOf(execution) })];
 }
 
 export function keysOf({ executionId, task }: RunRecord): readonly [ofKey: string, ofSubmission: string] {

@@ -7,16 +7,28 @@ import { taskDefinitionType } from '../task.js';
  * the journal's records.
  */
 
+/** What a child leaves behind when it ends. */
+export const leftEffectsType = t.object({
+  /** Some of its steps that have no `undo` and may have had their effect, such as `step "ship"`. */
+  labels: t.array(t.string),
+  /** It has failed without compensating, so its parent must not compensate either. */
+  areKept: t.optional(t.bool),
+});
+export type LeftEffects = Infer<typeof leftEffectsType>;
+
 const messageBodies = {
   signal: { name: t.string, value: t.plain, types: t.optional(t.plain) },
-  /** `executionId` identifies the child. If it succeeded, `error` is '', or 'COMPENSATED' if it reversed a step. */
+  /**
+   * `executionId` identifies the child. If it succeeded, the first line of `error` is '', or 'COMPENSATED' if it reversed
+   * a step. The other lines are the labels of its `LeftEffects`.
+   */
   'child-ended': {
     executionId: t.string,
     step: t.string,
     state: t.oneOf('SUCCEEDED', 'FAILED', 'CANCELLED'),
     /**
      * The result of a child that has succeeded. Otherwise 'UNDO_FAILED' if its compensation has failed, 'CUT_OFF' if its
-     * request may still arrive, or null. A worker of 0.5.0 would reject new fields.
+     * request may still arrive, its `LeftEffects` if they are known, or null. A worker of 0.5.0 would reject new fields.
      */
     value: t.plain,
     types: t.optional(t.plain),
@@ -77,9 +89,17 @@ export const journalCallType = t.variants({
    * Reads the messages with a sequence above `after`. With `wait`, waits until there is one. Reply: `messages`.
    * A success counts only if no message has come after the last read without `wait`. Otherwise the run starts again.
    * With `isLast`, that applies to any end of the run.
-   * `hasUndo` says that the run has steps with an `undo`, which its parent learns if it succeeds.
+   * `hasUndo` says that the run has steps with an `undo`, which its parent learns if it succeeds. It learns
+   * `leftEffects` in any case.
    */
-  inbox: { ...callFields, after: t.int, wait: t.bool, isLast: t.optional(t.bool), hasUndo: t.optional(t.bool) },
+  inbox: {
+    ...callFields,
+    after: t.int,
+    wait: t.bool,
+    isLast: t.optional(t.bool),
+    hasUndo: t.optional(t.bool),
+    leftEffects: t.optional(leftEffectsType),
+  },
   /** Adds at least one record to a journal that has `at` records. All changes are one transaction. Reply: `appended`. */
   append: {
     ...callFields,

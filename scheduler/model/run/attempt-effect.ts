@@ -19,11 +19,22 @@ export function mayHaveHappened(attempt: Attempt): boolean {
   return attempt.mayHaveHappened ?? readLegacyDetail(attempt);
 }
 
-/** Whether an attempt ended without a response from its handler, so that its request may still be on its way. */
+/** How clients and gateways say that they have stopped waiting, while the server may still be working. */
+const NO_RESPONSE =
+  /time(d |d-|d_|d)?out|deadline.exceeded|aborted|ECONNRESET|EPIPE|hang up|other side closed|connection (was )?(reset|closed|lost|terminated)|no answer: |\b50[24]\b/i;
+
+/** Whether the text of an error says that a request got no response. The frames of a stack trace do not count. */
+export function reportsNoResponse(text: string): boolean {
+  return NO_RESPONSE.test(text.replaceAll(/^\s+at .*/gm, ''));
+}
+
+/** Whether an attempt ended without a response, so that its request may still be on its way. */
 export function wasCutOff({ task, history }: RunRecord): boolean {
   // A durable run waits for the requests of its own steps.
   if (task.durable === true) return false;
-  return history.some((attempt) => CUT_OFF.includes(attempt.outcome) && mayHaveHappened(attempt));
+  const lacksResponse = ({ outcome, detail }: Attempt): boolean =>
+    CUT_OFF.includes(outcome) || (outcome === 'failed' && reportsNoResponse(detail));
+  return history.some((attempt) => lacksResponse(attempt) && mayHaveHappened(attempt));
 }
 
 export function wasGivenBack(attempt: Attempt): boolean {

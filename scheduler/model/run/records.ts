@@ -1,3 +1,4 @@
+import { leftEffectsType } from '../durable/protocol.js';
 import { t, type Infer, type Type } from '../../../runtime/schema/schema.js';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../task.js';
@@ -158,6 +159,8 @@ export const runRecordType = t.object({
   canBeUndone: t.optional(t.bool),
   /** For a workflow step or a child: a compensation may follow it, so a cancellation first lets its attempt finish. */
   isInSaga: t.optional(t.bool),
+  /** For a durable child that has ended. */
+  leftEffects: t.optional(leftEffectsType),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */
   undo: t.optional(compensationType),
   /** For a run that a durable run has created: that run, and its step. */

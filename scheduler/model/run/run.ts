@@ -282,14 +282,24 @@ export function lastOutcome(after: RunRecord): AttemptOutcome {
 /* The notes that end the reason of an unsuccessful run, and list what somebody may have to settle by hand. */
 
 const NAMED_MAX = 10;
-const NO_UNDO = 'no undo, so any effect of';
+const REMAINS = ', so any effect of ';
 const NOT_READ = '; it has not read ';
 
-/** @param labels The steps without an `undo` that followed a compensated step, such as `step ship`. */
+/** @param labels The steps without an `undo` of a run that has compensated others, such as `step ship`. */
 export function remainingEffectsNote(labels: readonly string[]): string {
   if (labels.length === 0) return '';
   const [verb, pronoun] = labels.length === 1 ? ['has', 'it'] : ['have', 'them'];
-  return `; ${listOf(labels)} ${verb} ${NO_UNDO} ${pronoun} remains`;
+  return `; ${listOf(labels)} ${verb} no undo${REMAINS}${pronoun} remains`;
+}
+
+/** @param labels The steps of a run that has failed without compensating. */
+export function keptEffectsNote(labels: readonly string[]): string {
+  return `; the run was not compensated${REMAINS}${listOf(labels)} remains`;
+}
+
+/** @param labels The steps without an `undo` inside children whose calls were compensated. */
+export function uncoveredEffectsNote(labels: readonly string[]): string {
+  return labels.length === 0 ? '' : `; check that the undo of its call has reversed ${listOf(labels)}`;
 }
 
 export function unreadSignalsNote(names: readonly string[]): string {
@@ -297,7 +307,7 @@ export function unreadSignalsNote(names: readonly string[]): string {
 }
 
 export function hasLooseEnds(reason: string): boolean {
-  return reason.includes(NO_UNDO) || reason.includes(NOT_READ);
+  return reason.includes(REMAINS) || reason.includes(NOT_READ);
 }
 
 /** The notes at the end of a reason, or an empty string. */

@@ -120,6 +120,7 @@ function reply(state: RunnerState, call: InboxCall, page: InboxPage): void {
   if (!call.wait) attempt.readSequence = page.messages.at(-1)?.sequence ?? call.after;
   if (call.isLast === true) attempt.isReadLast = true;
   if (call.hasUndo === true) attempt.hasUndo = true;
+  if (call.leftEffects !== undefined) attempt.leftEffects = call.leftEffects;
   state.journal.replies.push({ kind: 'messages', ...idOf(call), ...page });
 }
 

@@ -54,7 +54,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     // A stripped input can still be large. The index of finished runs must list it as detached.
     const detached = attempt.strippedInput && isTerminal(ended.state) ? detachInput(ended) : undefined;
     const grown = withGrowth(state.store, attempt, detached?.run ?? ended);
-    const after = attempt.hasUndo && grown.state === 'SUCCEEDED' ? withEffect(grown, true) : grown;
+    const after = withLastRead(grown, attempt);
     const move = listingEnd(after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
@@ -160,4 +160,10 @@ export function releaseSettled(
 /** The watch can report a deleted assignment before the worker's write returns. If it did, this forgets the attempt. */
 function forgetIfDeleted(state: RunnerState, key: string): void {
   if (!entriesOf(state.store, WORK_MIRROR).has(key)) state.attempts.delete(lastPartOf(key));
+}
+
+/** Adds what a durable child has said about itself for its parent. */
+function withLastRead(run: RunRecord, { hasUndo, leftEffects }: AssignedAttempt): RunRecord {
+  const marked = hasUndo && run.state === 'SUCCEEDED' ? withEffect(run, true) : run;
+  return leftEffects !== undefined && isTerminal(run.state) ? { ...marked, leftEffects } : marked;
 }

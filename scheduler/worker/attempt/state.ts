@@ -79,6 +79,8 @@ export interface Attempt {
   isReadLast?: true;
   /** For a durable child that is about to succeed: whether it has steps with an `undo`. */
   hasUndo?: true;
+  /** For a durable child that is about to end. */
+  leftEffects?: RunRecord['leftEffects'];
   /** For a durable run: the size of the records that this attempt has read and appended. */
   journalBytes?: number;
   /** See `AttemptResult`. */

@@ -38,7 +38,10 @@ export function startElements(turn: Turn, scope: Scope, definition: Step, step: 
   if (typeof elements === 'string') return { ...step, state: 'FAILED', reason: elements };
   const added = elements?.filter(({ node }) => !kept.some((other) => other.node === node));
   if (added === undefined || !turn.room.reserve(bytesOfElements(scope.id, added))) return step;
-  return { ...step, state: 'RUNNING', elements: [...kept, ...added] };
+  // An earlier run may have used the key of any element.
+  const { isUncertain } = step;
+  const doubted = isUncertain === true ? added.map((element) => ({ ...element, isUncertain })) : added;
+  return { ...step, state: 'RUNNING', elements: [...kept, ...doubted] };
 }
 
 function waitingElements(turn: Turn, scope: Scope, definition: Step): readonly ElementRun[] | string | undefined {

@@ -1,5 +1,6 @@
 import { hasLooseEnds } from '../../../scheduler/model/index.js';
-import { isWork } from '../../../service/journal/records.js';
+import { uncoveredEffectsOf } from '../../../service/journal/recorded-values.js';
+import { isWork, labelOf } from '../../../service/journal/records.js';
 import type { Operation } from '../operation.js';
 import {
   abandonedEffectReason,
@@ -9,9 +10,11 @@ import {
   notStartedReason,
   stoppedHalfwayReason,
   unansweredSignalReason,
+  unclaimedReason,
 } from '../reasons.js';
 import type { Races } from './races.js';
 import type { Readers } from './readers.js';
+import { isOpenChild, isUnclaimed, UnclaimedWork } from './unclaimed-work.js';
 
 /**
  * Decides whether a function that has ended may succeed although its losers have had effects.
@@ -23,8 +26,9 @@ import type { Readers } from './readers.js';
 export class AbandonedEffects {
   /** The steps and children with an `undo` that have succeeded. */
   readonly #reversible: Operation[] = [];
-  /** The children without an `undo` that have succeeded, and have steps with one. */
-  readonly #sagas: Operation[] = [];
+  /** The children whose steps the `undo` of their call may not cover. */
+  readonly #uncovered: Operation[] = [];
+  readonly unclaimed: UnclaimedWork;
   /** The steps and children without an `undo` that have ended, and may have had an effect. */
   readonly #irreversible: Operation[] = [];
   /** The unsuccessful children that have left an effect or an unread signal behind. */
@@ -38,19 +42,23 @@ export class AbandonedEffects {
   /** The calls whose outcomes have settled a loser that was not known to await them. */
   readonly #lastCalls = new Map<Readers, Operation>();
 
-  constructor(private readonly races: Races) {}
+  constructor(private readonly races: Races) {
+    this.unclaimed = new UnclaimedWork(races);
+  }
 
   ended(operation: Operation): void {
     if (operation.kind === 'call' && hasLooseEnds(operation.outcome.error?.message ?? ''))
       this.unsettled.push(operation);
     if (!isWork(operation) || !operation.mayHaveEffect) return;
-    if (!operation.hasUndo && operation.outcome.hasInnerUndo) this.#sagas.push(operation);
-    if (!operation.hasUndo) this.#irreversible.push(operation);
+    this.unclaimed.ended(operation);
+    if (!operation.isHarmless && uncoveredEffectsOf(operation.outcome).length > 0) this.#uncovered.push(operation);
+    if (!operation.hasUndo && !operation.hasLeftNothing) this.#irreversible.push(operation);
     else if (operation.outcome.error === undefined) this.#reversible.push(operation);
   }
 
   /** Called after the turn that has delivered an outcome. */
   delivered(operation: Operation): void {
+    this.unclaimed.delivered(operation);
     if (!isWork(operation) && this.#reversible.length > 0) this.#waits.push(operation);
     if (operation.outcome.messageId !== undefined && operation.readers.wasAwaited) this.#signals.push(operation);
     const { settledLoser, enteredTurn, turnNumber } = this.races;
@@ -65,9 +73,9 @@ export class AbandonedEffects {
       this.#beforeRace.add(step);
   }
 
-  /** The losers' steps and children that have succeeded, and have an `undo` or contain one. */
+  /** The losers' steps and children that have succeeded, and have an `undo`. */
   get succeeded(): Operation[] {
-    return [...this.#reversible.filter(mayBeAbandoned), ...this.#sagas].filter(({ readers }) => readers.isLost);
+    return this.#reversible.filter((one) => mayBeAbandoned(one) && one.readers.isLost);
   }
 
   /** Whether the function has not got the error of a child that has left something behind. */
@@ -80,19 +88,40 @@ export class AbandonedEffects {
   }
 
   /**
-   * The work without an `undo` that a run leaves behind if it does not succeed: every saga that a child has completed,
-   * and all that was called in `turn` or later.
+   * The labels of the work without an `undo` that an unsuccessful run names. Unless it has compensated a step, those are
+   * only the sagas that its children have completed.
    */
-  remainingSince(turn: number): Operation[] {
-    return this.#irreversible.filter(
-      ({ calledInTurn, outcome, compensation }) =>
-        compensation === undefined && (calledInTurn >= turn || outcome.hasInnerUndo === true),
-    );
+  remaining(hasCompensated: boolean): string[] {
+    return this.#irreversible.filter(({ outcome }) => hasCompensated || outcome.hasInnerUndo).map(labelOf);
+  }
+
+  /** The labels of the steps that may have outlasted the compensation of their child's call. */
+  get uncovered(): string[] {
+    return this.#uncovered.filter(({ compensation }) => compensation !== undefined).flatMap(innerLabelsOf);
+  }
+
+  /** The labels of all work without an `undo`, also inside children. */
+  get irreversible(): string[] {
+    const own = new Set(this.#irreversible).difference(new Set(this.#uncovered));
+    return [...own.values().map(labelOf), ...this.#uncovered.flatMap(innerLabelsOf)];
   }
 
   /** Whether a success leaves an effect that a failure would have compensated. */
   get keepsReversible(): boolean {
-    return this.#sagas.length > 0 || this.#reversible.some((one) => one.compensation === undefined && !one.isHarmless);
+    const isReversible = (one: Operation): boolean => one.compensation === undefined && !one.isHarmless;
+    return this.#reversible.some(isReversible) || this.#irreversible.some(({ outcome }) => outcome.hasInnerUndo);
+  }
+
+  /** Whether work without an `undo` may rely on an earlier effect, as a shipment relies on its charge. */
+  reliesOnReversible(open: ReadonlyMap<string, Operation>): boolean {
+    const work = [...this.#reversible, ...this.#irreversible, ...unfinishedWork(open)];
+    const last = work.filter((one) => !one.hasUndo).reduce<Operation | undefined>(later, undefined);
+    return (
+      calledBefore(
+        work.filter((one) => one.hasUndo && !one.isHarmless),
+        last,
+      ) !== undefined
+    );
   }
 
   /**
@@ -104,6 +133,8 @@ export class AbandonedEffects {
     if (effect !== undefined) return halfDoneReason(effect);
     const wait = this.#unansweredSignal(open);
     if (wait !== undefined) return unansweredSignalReason(wait);
+    const unclaimed = this.unclaimed.find(open);
+    if (unclaimed !== undefined) return unclaimedReason(unclaimed);
     const step = this.#stoppedHalfway(open);
     return step && stoppedHalfwayReason(step);
   }
@@ -122,7 +153,7 @@ export class AbandonedEffects {
     const finished = new Set(undelivered.map((one) => names.has(one.signalName) && one.previousIrreversible));
     for (const call of undelivered) {
       if (call.isStillWanted && call.ended === undefined) continue;
-      if (call.isIrreversible && !call.readers.isBare) return call;
+      if (call.isIrreversible && !call.readers.isBare && !(isOpenChild(call) && isUnclaimed(call))) return call;
       const step = call.previousIrreversible;
       if (step === undefined || finished.has(step)) continue;
       // The second condition is the guess of `#suspects`, for a loser whose calls are not known.
@@ -154,7 +185,10 @@ export class AbandonedEffects {
    */
   whyNotToGoOn(open: ReadonlyMap<string, Operation>, failures: readonly Operation[]): string | undefined {
     if (!this.races.mayHaveOutrunWork) return undefined;
-    const next = open.values().filter(isAboutToStart).reduce<Operation | undefined>(later, undefined);
+    const next = open
+      .values()
+      .filter((call) => call.isAboutToStart && !call.hasUndo)
+      .reduce<Operation | undefined>(later, undefined);
     if (next === undefined) return undefined;
     const lost = this.#abandoned(open)
       .values()
@@ -219,8 +253,8 @@ function unfinishedWork(open: ReadonlyMap<string, Operation>): Operation[] {
   return [...open.values()].filter((one) => isWork(one) && one.mayHaveEffect);
 }
 
-function isAboutToStart(call: Operation): boolean {
-  return isWork(call) && !call.hasUndo && call.started === undefined && call.attempts === 0 && !call.isHeld;
+function innerLabelsOf(child: Operation): string[] {
+  return uncoveredEffectsOf(child.outcome).map((label) => `${label} in ${labelOf(child)}`);
 }
 
 function isSuspect(effect: Operation): boolean {

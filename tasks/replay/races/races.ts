@@ -29,6 +29,8 @@ type Combine = (this: unknown, items: unknown) => Promise<unknown>;
 export class Races {
   /** The number of the function's current turn. */
   turnNumber = 0;
+  /** Whether a sleep or a signal has started that turn. */
+  isTurnOfWait = false;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
   /** The latest turn in which an entrant has settled. */
@@ -132,6 +134,7 @@ export class Races {
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
         else this.#noteLosers(sources);
         this.mayHaveOutrunWork ||= rejects;
+        race.isWonByWait = this.isTurnOfWait;
         race.decide(method === 'all' ? undefined : source);
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));

@@ -26,6 +26,8 @@ export class Readers {
   method: string | undefined;
   /** If the promise is the result of a race: how many of its sources have not given it a value. */
   missingCount = 0;
+  /** If the promise is the result of a race: whether a sleep or a signal has decided it. */
+  isWonByWait = false;
   listener: AwaitListener | undefined;
   /** The promises that are derived from this one, or have adopted an `await` of it. */
   readonly #derived: Readers[] = [];
@@ -107,6 +109,13 @@ export class Readers {
   /** Whether the promise leads to a `Promise.race` or `Promise.any` that is over. */
   get isInFinishedRace(): boolean {
     return (this.#isDecided && this.method !== 'all') || this.#derived.some((one) => one.isInFinishedRace);
+  }
+
+  /** The calls of `Promise.race` and `Promise.any` that the promise has lost, directly or through other code. */
+  get lostRaces(): readonly Readers[] {
+    return this.#derived.flatMap((one) =>
+      one.#isDecided && one.method !== 'all' && one.#winner !== this ? one : one.lostRaces,
+    );
   }
 
   /** Whether no code lies between the promise and the races that it has lost, so that nothing was to follow it. */

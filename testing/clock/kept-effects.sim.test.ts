@@ -1,0 +1,151 @@
+import { describe, expect, test } from 'vitest';
+import { PermanentFailure, type DurableContext } from '../../tasks/index.js';
+import { delay, fail, ONCE } from '../durable/trial.fixture.js';
+import { reasonOf, startedShop } from './shop.fixture.js';
+
+type Act = Awaited<ReturnType<typeof startedShop>>['act'];
+type Rest = (run: DurableContext, act: Act) => Promise<unknown>;
+
+const decline = () => Promise.reject(new PermanentFailure('declined'));
+
+function circular(): object {
+  const response: Record<string, unknown> = {};
+  return Object.assign(response, { request: { response } });
+}
+
+describe.each(['the function', 'a child', 'a child with an undo'])('a run is not compensated if %s', (where) => {
+  test.each<[string, string, Rest]>([
+    [
+      'gets a webhook while an optional step fails',
+      '',
+      async (run) => {
+        await run.step('points', () => delay(2_000).then(() => fail('down')), { ...ONCE, undo: () => 0 }).catch(String);
+        await run.waitFor('paid');
+      },
+    ],
+    [
+      'leaves the sleep of a hand-made timeout',
+      ' ship',
+      (run, act) =>
+        new Promise((resolve, reject) => {
+          run.step('ship', act('ship')).then(resolve, reject);
+          void run.sleep('timeout', { ms: 9_000 }).then(reject);
+        }),
+    ],
+    [
+      'returns a shipment that cannot be stored',
+      ' ship',
+      (run, act) => run.step('ship', (context) => act('ship')(context).then(circular)),
+    ],
+    ['ignores a signal', ' ship', (run, act) => run.step('ship', act('ship', 2_000))],
+    [
+      'goes on after it has shipped, and a step with an undo has lost',
+      ' ship points',
+      async (run, act) => {
+        await run.step('reserve', () => 0, { undo: act('release') });
+        await run.step('ship', act('ship'));
+        await Promise.race([run.step('points', act('points', 900), { undo: () => 0 }), run.sleep('wait', { ms: 50 })]);
+        await run.step('mail', act('mail'));
+      },
+    ],
+  ])('%s', async (what, ledger, rest) => {
+    const { scheduler, act, endOf } = await startedShop();
+    let runId = '';
+    const body = (run: DurableContext) => ((runId = run.id), rest(run, act));
+    const child = scheduler.durable('rest', async (_input: null, run) => {
+      await run.step('label', () => 0, { undo: act('void') });
+      await body(run);
+    });
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      if (where === 'the function') await body(run);
+      else await run.call('rest', child, null, where === 'a child' ? {} : { undo: act('recall') });
+    });
+    const run = await order.submit(null);
+    if (/webhook|signal/.test(what)) await scheduler.advance(1_000).then(() => scheduler.run(runId).signal('paid', 1));
+    expect(await endOf(run)).toBe(`FAILED charge${ledger}`);
+    expect(await reasonOf(run)).toMatch(/not compensated, so any effect of step "charge"/);
+    if (what !== 'ignores a signal') return;
+    await expect(run.retry()).rejects.toThrow('has not read a signal');
+    expect(await endOf(await run.retry({ keepOthers: true }))).toBe('SUCCEEDED charge ship');
+  });
+});
+
+test('a retry finishes an order whose shipment could not be stored', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  let result: unknown = circular();
+  const ship = scheduler.handle('ship', (_input: null, context) => act('ship')(context).then(() => result));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    await run.call('ship', ship, null);
+  });
+  const run = await order.submit(null);
+  expect(await endOf(run)).toBe('FAILED charge ship');
+  result = 'label';
+  expect(await endOf(await run.retry())).toBe('SUCCEEDED charge ship');
+});
+
+describe('a rollback names a shipment', () => {
+  test('that a workflow made concurrently with its charge', async () => {
+    const { scheduler, act } = await startedShop();
+    const order = scheduler
+      .workflow('order')
+      .step('ship', [], act('ship'))
+      .step('charge', [], act('charge'), { undo: act('refund') })
+      .step('invoice', ['ship', 'charge'], decline);
+    expect(await reasonOf(await order.submit(null))).toContain('step ship has no undo');
+  });
+
+  test('that a function made before its charge', async () => {
+    const { scheduler, act } = await startedShop();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('ship', act('ship'));
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      await run.step('invoice', decline);
+    });
+    expect(await reasonOf(await order.submit(null))).toContain('step "ship" has no undo');
+  });
+});
+
+describe.each(['step', 'workflow step', 'child'])('the compensation of a %s waits for its late request', (kind) => {
+  test.each([
+    new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
+    Object.assign(new Error('timeout of 1000ms exceeded'), { code: 'ECONNABORTED' }),
+    new TypeError('fetch failed', { cause: new Error('other side closed') }),
+    new Error('the gateway answered 504'),
+  ])('after %s', async (error) => {
+    const { scheduler, act, endOf } = await startedShop();
+    const charge = (...given: unknown[]) => (void act('charge', 20_000)(...given), Promise.reject(error));
+    const undo = act('refund');
+    const pay = scheduler.handle('pay', charge, ONCE);
+    const order =
+      kind === 'workflow step'
+        ? scheduler.workflow('order').step('charge', [], charge, { ...ONCE, undo })
+        : scheduler.durable('order', (_input: null, run) =>
+            kind === 'step' ? run.step('charge', charge, { ...ONCE, undo }) : run.call('pay', pay, null, { undo }),
+          );
+    expect(await endOf(await order.submit(null))).toBe('FAILED charge refund');
+  });
+});
+
+test('keepOthers keeps the keys of the parcels that a workflow has shipped', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const down = new Set<unknown>([3]);
+  const order = scheduler
+    .workflow('order')
+    .step('charge', [], (...given) => act('charge')(...given).then(() => [1, 2, 3]), { undo: act('refund') })
+    .each('ship', 'charge', (parcel, ...given) => (down.has(parcel) ? decline() : act(`ship-${parcel}`)(...given)), {
+      concurrency: 1,
+    });
+  const first = await order.submit(null);
+  expect(await endOf(first)).toBe('FAILED charge ship-1 ship-2 refund');
+  await expect(first.retry()).rejects.toThrow('keepOthers');
+  down.add(1).delete(3);
+  const second = await first.retry({ keepOthers: true });
+  await reasonOf(second);
+  down.clear();
+  await expect(second.retry()).rejects.toThrow('keepOthers');
+  expect(await endOf(await second.retry({ keepOthers: true }))).toBe(
+    'SUCCEEDED charge ship-1 ship-2 refund charge refund charge ship-3',
+  );
+});
