@@ -77,8 +77,8 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const reason = last === undefined ? '' : reasonOf(last);
   const failure = state === 'FAILED' && last ? reason : `it was cancelled${looseEndsOf(reason)}`;
   const left = leftEffectsOf(after);
-  const success = [after.isKeptLonger === true ? 'COMPENSATED' : '', ...(left?.labels ?? [])].join('\n');
-  const error = state === 'SUCCEEDED' ? success : failure;
+  const mark = after.isKeptLonger === true ? 'COMPENSATED' : left?.labels.length === 0 ? 'NO_EFFECT' : '';
+  const error = state === 'SUCCEEDED' ? [mark, ...(left?.labels ?? [])].join('\n') : failure;
   const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : (left ?? null);
   const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));

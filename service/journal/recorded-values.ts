@@ -63,7 +63,7 @@ export function outcomeOf(body: Body): Partial<Ended> {
   const notes = {
     ...(body.mayHaveHappened === true && { hasInnerUndo: true as const }),
     ...(mark === 'COMPENSATED' && { hasCompensated: true as const }),
-    ...(innerEffects.length > 0 && { innerEffects }),
+    ...((innerEffects.length > 0 || mark === 'NO_EFFECT') && { innerEffects }),
   };
   const why = whyNotKept(body.value);
   if (why === undefined) return { ...result, ...notes };

@@ -154,7 +154,7 @@ describe('a loser that has gone on after a step with an undo', () => {
       return Promise.race([bill(shop), shop.sleep(500)]);
     });
     const parent = scheduler.durable('parent', (_input: null, run) => run.call('bill', child, null).catch(String));
-    await expect((await parent.submit(null)).result()).rejects.toThrow('retry the child');
+    await expect((await parent.submit(null)).result()).rejects.toThrow('"bill" failed without compensating');
   });
 });
 
@@ -229,7 +229,7 @@ describe('a loser that has started a step without an undo', () => {
     ['in that step', 'FAILED pay', (shop) => fulfil(shop, 900)],
     ['after that step', 'FAILED pay', (shop) => fulfil(shop, 0)],
     ['after a harmless step', 'SUCCEEDED pay', (shop) => fulfil(shop, 0, { undo: 'harmless' })],
-    ['in a step that is itself in the race', 'SUCCEEDED ', ({ step }) => step('look', 900)],
+    ['in a step that is itself in the race', 'FAILED pay', ({ step }) => step('pay', 900)],
   ])('and is stopped %s ends as %s', async (_where, ledger, lose) => {
     expect(await ledgerOf((shop) => Promise.race([lose(shop), shop.run.sleep('deadline', { ms: 500 })]))).toBe(ledger);
   });
@@ -357,7 +357,8 @@ describe('a step without an undo', () => {
 
   test('delays a signal for only 30 s', async () => {
     const order: Order = ({ step, cancel }) => Promise.race([step('render', 50_000), cancel()]);
-    expect(await ledgerOf(order, CANCEL)).toMatch(/^SUCCEEDED $/);
+    const { outcome } = await trialOf((run, effect) => order(shopOf(run, effect)), CANCEL);
+    expect(outcome.reason).toContain('step "render" has lost a race');
   });
 
   test('lets the run succeed if it is the last, and in flight at a cancellation', async () => {

@@ -110,7 +110,7 @@ test('a function that returns aborts the losers of a race', async () => {
     );
   }, {});
   expect(problem).toBeUndefined();
-  expect(outcome).toMatchObject({ result: 'too late', undo: undefined, effects: ['step aborted', 'child aborted'] });
+  expect(outcome).toMatchObject({ state: 'FAILED', undo: undefined, effects: ['step aborted', 'child aborted'] });
 });
 
 test('a resumed compensation repeats the one that failed, and those whose steps were still running', async () => {

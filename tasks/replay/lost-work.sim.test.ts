@@ -122,11 +122,11 @@ describe('a step that has lost a race', () => {
     const body = async (run: DurableContext) => {
       const ship = run.step('ship', () => (effect(), fail('busy')), { retry: { initialMs: 20_000 } });
       await Promise.race([ship, run.sleep('deadline', { ms: 5_000 })]);
-      await run.step('refund', () => 1);
+      await run.step('mail', () => 1, { undo: 'harmless' });
     };
     await journal.execute(body);
     expect([(await journal.execute(body, { nowMs: () => 60_000 })).type, effect.mock.calls.length]).toEqual([
-      'returned',
+      'failed',
       1,
     ]);
   });
@@ -340,16 +340,16 @@ describe('a function that ends before its work', () => {
       'a step beside an unrelated race',
       (run) => (void slow(run, 'a'), Promise.race([run.waitFor('b').then(String), run.sleep('c', { ms: 1 })])),
     ],
-  ])('fails and is compensated: %s', async (_name, body) => {
+  ])('fails, and keeps its effects: %s', async (_name, body) => {
     const { outcome } = await trialOf(async (run, effect) => {
       await run.step('first', () => 1, { undo: () => effect('undone') });
       return body(run, effect);
     });
-    expect(outcome).toMatchObject({ state: 'FAILED', effects: ['undone'], reason: expect.stringContaining('await') });
+    expect(outcome).toMatchObject({ state: 'FAILED', effects: [], reason: expect.stringContaining('await') });
   });
 
   test.each<[string, Body]>([
-    ['a step has lost a race', (run) => Promise.race([slow(run, 'a'), run.sleep('b', { ms: 1 })])],
+    ['a harmless step has lost a race', (run) => Promise.race([harmless(run, 'a'), run.sleep('b', { ms: 1 })])],
     ['a step has lost before it started', (run) => Promise.race([slow(run, 'a'), 'cached'])],
     [
       'a chain has lost',

@@ -159,12 +159,12 @@ export class Operation {
     return this.started !== undefined || this.earlier?.isOwed === true;
   }
 
-  /** Whether it is a child that has not succeeded, and has compensated all that it did. */
+  /** Whether it is a child that has had no effect, or has compensated all that it did. */
   get hasLeftNothing(): boolean {
-    const { error, innerEffects, keepsEffects } = this.ended ?? {};
+    const { innerEffects, hasInnerUndo, keepsEffects } = this.ended ?? {};
     // A child that continues an earlier one may have been stopped before it got as far.
     const mayHaveMore = this.earlier?.isOwed === true;
-    return error !== undefined && innerEffects?.length === 0 && keepsEffects !== true && !mayHaveMore;
+    return innerEffects?.length === 0 && !hasInnerUndo && !keepsEffects && !mayHaveMore;
   }
 
   /** Whether it is a step or child that waits for its first start, and is no loser. */

@@ -100,7 +100,9 @@ export function cancelledLoserReason(child: Operation): string {
 }
 
 export function keptChildReason(child: Operation): string {
-  return `${labelOf(child)} failed without compensating: ${child.outcome.error?.message}`;
+  const { message = '' } = child.outcome.error ?? {};
+  // `unsettledChildrenNote` adds the notes again, where no limit cuts them off.
+  return `${labelOf(child)} failed without compensating: ${message.replace(looseEndsOf(message), '')}`;
 }
 
 export function unansweredSignalReason(wait: Operation): string {

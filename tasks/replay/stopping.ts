@@ -153,14 +153,16 @@ export function lastReadOf(
   if (!hasFailed && outcome.type !== 'returned') return undefined;
   const bare = hasFailed || !status.waits.isInboxEmpty ? {} : undefined;
   if (!isChildRunId(runId)) return bare;
-  const { irreversible, keepsReversible } = durable.effects;
-  const labels = irreversible.slice(0, LABELS_MAX).map((label) => label.slice(0, LABEL_LENGTH).toWellFormed());
+  const { irreversible, keepsReversible, lastSignal } = durable.effects;
+  // A child that has only read a signal must not count as having done nothing, because the signal may be a payment.
+  const named = irreversible.length > 0 || (keepsReversible && !hasFailed) ? irreversible : lastSignal;
+  const labels = named.slice(0, LABELS_MAX).map((label) => label.slice(0, LABEL_LENGTH).toWellFormed());
   const areKept = hasFailed && keptEffectsOf(durable, stopped, status).length > 0;
   const leftEffects = { labels, ...(areKept && { areKept }) };
   if (hasFailed) return { leftEffects };
   if (keepsReversible) return { hasUndo: true, leftEffects };
-  // The effects of a success matter only to an `undo` of the call.
-  return isInSaga === true && labels.length > 1 ? { leftEffects } : bare;
+  // A parent assumes that a success has had one effect. Further ones matter only to an `undo` of the call.
+  return labels.length === 0 || (isInSaga === true && labels.length > 1) ? { leftEffects } : bare;
 }
 
 /** The labels of all effects of a run that fails without compensating. Empty for any other unsuccessful run. */

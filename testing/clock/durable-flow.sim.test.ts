@@ -172,7 +172,8 @@ describe('children that occupy every slot', () => {
     );
     const run = await campaign.submit(null);
     await scheduler.advance('31s');
-    expect(await run.state()).toBe('SUCCEEDED');
+    expect(await run.state()).toBe('FAILED');
+    await expect(run.result()).rejects.toThrow('has lost a race');
     await scheduler.advance('1h');
     expect(send.mock.calls.length).toBeLessThanOrEqual(12 + 8);
   });

@@ -66,6 +66,27 @@ describe('a child that loses to a deadline', () => {
     expect(await endOf(await order.submit(null))).toBe(end);
   });
 
+  test.each([
+    ['has only waited', 'SUCCEEDED ups'],
+    ['has read a signal', 'FAILED'],
+  ])('and %s', async (what, end) => {
+    const { scheduler, act, endOf } = await startedShop();
+    let childId = '';
+    const paid = scheduler.durable(
+      'paid',
+      (_input: null, run) => ((childId = run.id), run.waitFor('paid', { timeoutMs: 9_000 })),
+    );
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await Promise.race([run.call('paid', paid, null), deadline(run)]);
+      await run.sleep('think', { ms: 20_000 });
+      await run.step('ups', act('ups'));
+    });
+    const run = await order.submit(null);
+    if (what === 'has read a signal')
+      await scheduler.advance(6_000).then(() => scheduler.run(childId).signal('paid', 1));
+    expect(await endOf(run)).toBe(end);
+  });
+
   test('and has shipped before continueAsNew fails its parent', async () => {
     const { scheduler, act, endOf } = await startedShop();
     const dhl = scheduler.durable('dhl', (isShipped: boolean, run) =>

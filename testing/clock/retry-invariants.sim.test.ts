@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sized } from '../../test-support/long-run.fixture.js';
-import { defineTask, PermanentFailure, type DurableContext, type Run, type StepContext } from '../../tasks/index.js';
+import { defineTask, PermanentFailure, type DurableContext, type StepContext } from '../../tasks/index.js';
 import { delay } from '../durable/trial.fixture.js';
 import { TestScheduler } from './test-scheduler.js';
 
@@ -278,20 +278,6 @@ async function loop(
   return effects;
 }
 
-/** Resumes the compensation of a run, after that of each child that the refusal names. Returns the resuming run. */
-async function compensated<Result>(scheduler: TestScheduler, run: Run<Result>): Promise<Run<Result>> {
-  const next = await run.retry().catch((refusal: Error) => refusal);
-  if (!(next instanceof Error))
-    return next
-      .result()
-      .then(String, String)
-      .then(() => next);
-  const childId = /the compensation of its child (\S+) has failed/.exec(next.message)?.[1];
-  if (childId === undefined) throw next;
-  await compensated(scheduler, scheduler.run(childId));
-  return compensated(scheduler, run);
-}
-
 /** Returns `succeeded`, the refusal, or the error of the last round. */
 async function retried(program: Program, services: Services): Promise<string> {
   const scheduler = new TestScheduler({ log: () => undefined });
@@ -316,15 +302,13 @@ async function retried(program: Program, services: Services): Promise<string> {
       if (!(end instanceof Error)) return (services.relyOn(end), 'succeeded');
       expect(end).toMatchObject({ state: 'FAILED' });
       if (++services.round === ROUNDS) return end.message;
-      // A child that fails for a half-done loser keeps its steps, so its parent must first finish compensating.
-      if (end.message.includes('retry the child, and then this run')) run = await compensated(scheduler, run);
       // No generated work reverses a review, so the retry may keep the earlier ones.
       const keepOthers = end.message.includes('returned without reading a signal');
       const next = await run
         .retry({ fromFailedStep: true, repeat: ['same:signals'], keepOthers })
         .catch((refusal: Error) => refusal);
       if (next instanceof Error)
-        return (expect(next.message).toMatch(/came after the failure|run\.uuid\(\)/), next.message);
+        return (expect(next.message).toMatch(/came after the failure|run\.uuid\(\)|its child has steps/), next.message);
       run = next;
     }
   } finally {
@@ -345,12 +329,12 @@ test('a step in the background does not run again after a refund whose response 
   expect(await check({ type: 'for', count: 2, claim: false, body }, 16)).toContain('"work#4" came after');
 });
 
-test('a parent is retried after its child with a half-done loser was compensated', async () => {
+test('a parent whose child has a half-done loser is retried without repeating a step', async () => {
   const leaf = (type: Leaf['type']) => ({ type, hasItemInName: true });
   const sleeps = { type: 'for', count: 3, claim: false, body: leaf('sleep') } as const;
   const order = { type: 'sequence', first: leaf('undoable'), second: leaf('review') } as const;
   const body = { type: 'race', first: order, second: sleeps } as const;
-  expect(await check({ type: 'child', hasItemInName: true, body }, 1)).toContain('retry the child');
+  expect(await check({ type: 'child', hasItemInName: true, body }, 1)).toContain('without compensating');
 });
 
 const seeds = fc.noShrink(fc.nat());

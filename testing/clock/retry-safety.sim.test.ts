@@ -34,10 +34,8 @@ describe('a caught failure', () => {
     await expect(retry(await order.submit(null))).rejects.toThrow(': "refund" came after');
   });
 
-  test.each([
-    ['a deadline', (run: DurableContext) => run.sleep('deadline', { ms: 100 })],
-    ['a check of a result', (run: DurableContext) => run.step('screen', () => 'fraud')],
-  ])('refuses the retry also if %s has thrown it', async (_what, call) => {
+  test('refuses the retry also if a check of a result has thrown it', async () => {
+    const call = (run: DurableContext) => run.step('screen', () => 'fraud');
     const { scheduler, step, retry } = await open();
     const order = scheduler.durable('order', async (_input: null, run) => {
       await step(run, 'charge');
@@ -94,12 +92,12 @@ describe('the loser of a race', () => {
   const ship = (run: DurableContext) => run.step('ship', ({ signal }) => delay(60_000, signal), ONCE);
   const pack = (run: DurableContext) => run.step('pack', () => delay(150));
   const review = (run: DurableContext) => run.waitFor('review');
-  /** The deadline wins. The next step is slow, and loses its response once. */
+  /** A check wins. The next step is slow, and loses its response once. */
   const retryAfter = async (loser: (run: DurableContext) => Promise<unknown>) => {
     const { scheduler, down, step, retry } = await open();
     const order = scheduler.durable('order', async (_input: null, run) => {
       await step(run, 'charge');
-      await Promise.race([loser(run), run.sleep('deadline', { ms: 100 })]);
+      await Promise.race([loser(run), run.step('screen', () => delay(100))]);
       await run.step('refund', () => delay(500).then(() => down.has('refund') && fail('lost')), ONCE);
     });
     down.add('refund');
@@ -115,11 +113,14 @@ describe('the loser of a race', () => {
   });
 
   test.each([
-    ['has succeeded', pack],
     ['is a wait', review],
     ['is an async function that only waits', async (run: DurableContext) => void (await review(run))],
   ])('permits the retry if it %s', async (_what, loser) => {
     await (await retryAfter(loser)).result();
+  });
+
+  test('permits the retry if it has succeeded, which then fails because nothing has claimed that step', async () => {
+    await expect((await retryAfter(pack)).result()).rejects.toThrow('step "pack" has lost a race');
   });
 });
 
@@ -207,7 +208,10 @@ test('the retry of a run that did not read a repeated signal succeeds, and repea
     await run.waitFor('paid');
     await step(run, 'card').catch(() => step(run, 'invoice'));
     await run.waitFor('cancel', { timeoutMs: 1_000 });
-    await Promise.race([run.step('slow', ({ signal }) => delay(9_000, signal)), run.sleep('enough', { ms: 10 })]);
+    await Promise.race([
+      run.step('slow', ({ signal }) => delay(9_000, signal), { undo: 'harmless' }),
+      run.sleep('enough', { ms: 10 }),
+    ]);
     return undoable(run, 'ship');
   });
   down.add('card');
@@ -344,12 +348,12 @@ describe.each([
   });
 });
 
-test('a child whose result cannot be stored compensates its steps before its parent goes on', async () => {
+test('a child whose result cannot be stored keeps its steps, and stops its parent', async () => {
   const { scheduler, calls, step, undoable } = await open();
   const pay = scheduler.durable('pay', (_input: null, run) => undoable(run, 'charge').then(() => new Response()));
   const order = scheduler.durable('order', (_input: null, run) =>
     run.call('pay', pay, null).catch(() => step(run, 'backup')),
   );
-  await (await order.submit(null)).result();
-  expect(calls).toEqual(['charge 1', 'undo charge 1', 'backup 1']);
+  await expect((await order.submit(null)).result()).rejects.toThrow('step "charge" remains (in call "pay")');
+  expect(calls).toEqual(['charge 1']);
 });

@@ -28,7 +28,7 @@ describe.each(['fails', 'is cancelled'])('a run that %s names the effects that r
     const run = await order.step('mail', ['parcel'], lose).step('stats', ['mail'], act('stats')).submit(null);
     if (end !== 'fails') await scheduler.advance(500).then(() => run.cancel());
     expect(await reasonOf(run)).toMatch(
-      /; the steps with an undo were compensated; step parcel\+ship, step mail have no undo, so any effect of them remains$/,
+      /; the steps with an undo were compensated; step look, step parcel\+ship, step mail have no undo, so any effect of them remains$/,
     );
   });
 
@@ -43,7 +43,9 @@ describe.each(['fails', 'is cancelled'])('a run that %s names the effects that r
     });
     const run = await order.submit(null);
     if (end !== 'fails') await scheduler.advance(500).then(() => run.cancel());
-    expect(await reasonOf(run)).toMatch(/; step "ship", step "mail" have no undo, so any effect of them remains$/);
+    expect(await reasonOf(run)).toMatch(
+      /; step "look", step "ship", step "mail" have no undo, so any effect of them remains$/,
+    );
   });
 });
 

@@ -172,23 +172,15 @@ test.each(['returns', 'continues as new'])('a resumed compensation undoes the wh
   expect(calls).toEqual(['reserve 2', 'pay 2', 'refund 2']);
 });
 
-test.each([
-  [true, 'FAILED'],
-  [false, 'SUCCEEDED'],
-] as const)(
-  'a child that succeeds after losing a race (steps with an undo: %s) leaves its parent %s',
-  async (hasUndo, state) => {
-    const { scheduler, step, undoable } = await open();
-    const pay = scheduler.durable('pay', async (_input: null, run) => {
-      await (hasUndo ? undoable : step)(run, 'charge');
-      await run.sleep('confirm', { ms: 2_000 });
-    });
-    const order = scheduler.durable('order', async (_input: null, run) => {
-      await Promise.race([run.call('pay', pay, null), run.sleep('deadline', { ms: 1_000 })]);
-      await run.step('mail', () => delay(8_000));
-    });
-    const run = await order.submit(null);
-    expect(await run.result().catch(String)).toEqual(hasUndo ? expect.stringContaining('give the call an undo') : null);
-    expect(await run.state()).toBe(state);
-  },
-);
+test('a child that loses a race is compensated before the next step', async () => {
+  const { scheduler, calls, step, undoable } = await open();
+  const pay = scheduler.durable('pay', (_input: null, run) =>
+    undoable(run, 'charge').then(() => run.sleep('confirm', { ms: 2_000 })),
+  );
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await Promise.race([run.call('pay', pay, null), run.sleep('deadline', { ms: 1_000 })]);
+    await step(run, 'invoice');
+  });
+  await (await order.submit(null)).result();
+  expect(calls).toEqual(['charge 1', 'undo charge 1', 'invoice 1']);
+});

@@ -19,8 +19,8 @@ export type LeftEffects = Infer<typeof leftEffectsType>;
 const messageBodies = {
   signal: { name: t.string, value: t.plain, types: t.optional(t.plain) },
   /**
-   * `executionId` identifies the child. If it succeeded, the first line of `error` is '', or 'COMPENSATED' if it reversed
-   * a step. The other lines are the labels of its `LeftEffects`.
+   * `executionId` identifies the child. If it succeeded, the first line of `error` is 'COMPENSATED' if it reversed a
+   * step, 'NO_EFFECT' if it has no `LeftEffects`, or ''. The other lines are their labels.
    */
   'child-ended': {
     executionId: t.string,

@@ -53,7 +53,7 @@ export class AbandonedEffects {
     this.unclaimed.ended(operation);
     if (!operation.isHarmless && uncoveredEffectsOf(operation.outcome).length > 0) this.#uncovered.push(operation);
     if (!operation.hasUndo && !operation.hasLeftNothing) this.#irreversible.push(operation);
-    else if (operation.outcome.error === undefined) this.#reversible.push(operation);
+    if (operation.hasUndo && operation.outcome.error === undefined) this.#reversible.push(operation);
   }
 
   /** Called after the turn that has delivered an outcome. */
@@ -104,6 +104,11 @@ export class AbandonedEffects {
   get irreversible(): string[] {
     const own = new Set(this.#irreversible).difference(new Set(this.#uncovered));
     return [...own.values().map(labelOf), ...this.#uncovered.flatMap(innerLabelsOf)];
+  }
+
+  /** The label of the last signal that the function has read, if any. */
+  get lastSignal(): string[] {
+    return this.#signals.slice(-1).map(labelOf);
   }
 
   /** Whether a success leaves an effect that a failure would have compensated. */

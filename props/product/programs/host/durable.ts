@@ -37,6 +37,7 @@ const ONE_SHORT_ATTEMPT = {
   timeoutMs: 500,
   undoOptions: { retry: { maxAttempts: MANY_ATTEMPTS }, timeoutMs: 2_500 },
 };
+const HARMLESS = { undo: 'harmless' } as const;
 /** Each step must see the async context of the code that called it. */
 const tenant = new AsyncLocalStorage<string>();
 
@@ -88,14 +89,14 @@ export class Interpreter {
     return results;
   }
 
-  /** Returns the index of the winner. A losing step or child is itself in the race, so it does not fail the run. */
+  /** Returns the index of the winner. The steps and children are harmless, so a loser does not fail the run. */
   async #race(branches: readonly Statement[], path: string): Promise<unknown> {
     const slept = Symbol('slept');
     const entrants = branches.map((branch, index) => {
       const own = `${path}.${index}`;
-      if (branch.kind === 'step') return this.#step(own, own, branch.work);
+      if (branch.kind === 'step') return this.#step(own, own, branch.work, undefined, HARMLESS);
       if (branch.kind === 'call')
-        return this.run.call(own, this.taskNamed(branch.child.task), inputOf(branch.child, own));
+        return this.run.call(own, this.taskNamed(branch.child.task), inputOf(branch.child, own), HARMLESS);
       return this.#execute(branch, own).then(() => slept);
     });
     const hasSlept = (await Promise.race(entrants)) === slept;
@@ -196,13 +197,14 @@ export class Interpreter {
   }
 
   /** Runs `work` as the step `name`, with `undo` as its compensation. */
-  #step(name: string, path: string, work: Work, undo?: Work): Promise<unknown> {
+  #step(name: string, path: string, work: Work, undo?: Work, more?: typeof HARMLESS): Promise<unknown> {
     const body = (context: RunningStepContext): Promise<unknown> => {
       compare(`the async context of ${path}`, tenant.getStore(), path);
       return perform(this.#owner, path, work, context, undo !== undefined);
     };
     const options = {
       ...this.#undo(path, undo, work),
+      ...more,
       ...(work.behaviour === 'throws' && { retry: { maxAttempts: 2 } }),
       ...(work.behaviour === 'lingers' && ONE_SHORT_ATTEMPT),
     };

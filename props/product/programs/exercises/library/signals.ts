@@ -80,10 +80,14 @@ async function signalsDuringStep(scheduler: Scheduler): Promise<void> {
   const read = new Gate();
   const aborted = new Gate();
   const task = scheduler.durable('busy-reader', async (_input: null, run) => {
-    const work = run.step('work', ({ signal }) => {
-      started.open();
-      return untilAborted(signal).finally(aborted.open);
-    });
+    const work = run.step(
+      'work',
+      ({ signal }) => {
+        started.open();
+        return untilAborted(signal).finally(aborted.open);
+      },
+      { undo: 'harmless' },
+    );
     run.allowUnread('loser');
     const first = await Promise.race([work, run.waitFor('loser'), run.waitFor('winner')]);
     read.open();

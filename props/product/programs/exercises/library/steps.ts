@@ -185,7 +185,8 @@ async function endedParent(scheduler: Scheduler, ending: 'cancel' | 'force' | 't
   expect(
     `the parent after ${ending}`,
     await outcomeOf(run.result()),
-    { cancel: 'CANCELLED', force: 'CANCELLED', throw: 'FAILED', return: 'SUCCEEDED' }[ending],
+    // A parent that returns fails too, because its running child has lost the race and may have had its effect.
+    ending === 'cancel' || ending === 'force' ? 'CANCELLED' : 'FAILED',
   );
   expect(
     `the compensations after ${ending}`,
