@@ -37,6 +37,7 @@ export class Compensations {
   /** A step that a retry could not compensate, because its result is lost. */
   #skipped: Operation | undefined;
 
+  #keepsForgotten = false;
   /** A child whose own compensation has failed. Its effects remain, whatever the `undo` of its call does. */
   #uncompensatedChild: Operation | undefined;
 
@@ -136,6 +137,7 @@ export class Compensations {
     // the function may already have gone on.
     const isNewFailure = error !== undefined && ended.owesUndo === true && !operation.isKept;
     if ((isUnwanted || isNewFailure) && !ended.keepsEffects) this.#unwanted.add(operation);
+    if (this.#keepsForgotten) this.keepForgotten();
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);
   }
@@ -147,6 +149,7 @@ export class Compensations {
 
   /** Keeps the steps that have succeeded after the function's end, but have lost no race. It forgot to await them. */
   keepForgotten(): void {
+    this.#keepsForgotten = true;
     for (const step of this.#unwanted)
       if (step.outcome.error === undefined && !step.readers.isAbandoned) this.#unwanted.delete(step);
   }

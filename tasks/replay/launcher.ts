@@ -38,7 +38,7 @@ export class Launcher {
    * compensation.
    */
   recordsOrigins = false;
-  /** Set once the function has made a call with an `undo`. */
+  /** Set once the function has made a call with an `undo` that is not `'harmless'`. */
   hasUndo = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The steps that wait for their `started` record to be written. */
@@ -142,9 +142,9 @@ export class Launcher {
    */
   stopSteps(cause: Stopped['cause'], isOverdue: boolean): void {
     const message = STOP_MESSAGES[cause];
-    for (const [attempt, { kind, hasUndo }] of this.#attempts) {
+    for (const [attempt, { kind, hasUndo, isHarmless }] of this.#attempts) {
       if (kind === 'undo') continue;
-      if (cause === 'finished' && !hasUndo) {
+      if (cause === 'finished' && (!hasUndo || isHarmless)) {
         attempt.abandon(message);
         this.#attempts.delete(attempt);
       } else if (this.#isInSaga && !isOverdue) attempt.abortLater(message);

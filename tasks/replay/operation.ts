@@ -221,7 +221,7 @@ export class Operation {
 
   /** Updates the operation from one of its journal records. */
   apply(record: Started | Retrying | Ended): void {
-    if (record.type !== 'started' && record.mayHaveHappened) {
+    if (record.type !== 'started' && record.mayHaveHappened && !this.isHarmless) {
       const wasInterrupted =
         this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
       const { name, message } = record.error ?? {};

@@ -204,7 +204,7 @@ class Execution {
     }
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
-    this.#launcher.hasUndo ||= operation.request.undo !== undefined;
+    this.#launcher.hasUndo ||= operation.request.undo?.isHarmless === false;
     this.#deliveries.requested(operation);
     // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
     if (operation.ended !== undefined) return this.#ended(operation);
@@ -216,7 +216,6 @@ class Execution {
     const isUnwanted = isAfterEnd && !this.#function.effects.isReliedOn(operation);
     this.#compensations.stepEnded(operation, operation.outcome, isUnwanted);
     this.#function.effects.ended(operation);
-    if (this.#stopped?.keepsEffects) this.#compensations.keepForgotten();
   }
 
   /** Whether the function may get another outcome. */
@@ -506,15 +505,13 @@ class Execution {
 
   #compensateOrEnd(): void {
     if (this.#nextCompensation() !== undefined) return;
-    const status = this.#status;
-    const outcome = finalOutcome(this.#function, this.#stopped, status);
+    const [stopped, status] = [this.#stopped, this.#status];
+    const outcome = finalOutcome(this.#function, stopped, status);
     // The run's owner may compensate it next, and must not overtake a request that is still on its way.
     const quietMs = this.#compensations.cutOffMs + finishingMs(this.attachment.options.abortGraceMs);
     if (this.#port.isInSaga === true && 'reason' in outcome && quietMs > this.#port.nowMs())
       return this.#suspend(quietMs, 'waiting for the request of a step that was cut off');
-    const lastRead = this.#lastRead
-      ? undefined
-      : lastReadOf(this.#function, outcome, this.#stopped, status, this.#port);
+    const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, stopped, status, this.#port);
     if (lastRead === undefined) return this.#end(outcome);
     this.#lastRead = lastRead;
     this.#readInbox();

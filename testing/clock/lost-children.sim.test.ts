@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { PermanentFailure, type DurableContext } from '../../tasks/index.js';
-import { fail } from '../durable/trial.fixture.js';
+import { PermanentFailure, type DurableContext, type StepContext } from '../../tasks/index.js';
+import { delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
 const deadline = (run: DurableContext) => run.sleep('deadline', { ms: 5_000 });
@@ -153,6 +153,25 @@ describe('a step without an undo that loses', () => {
     });
     expect(await endOf(await order.submit(null))).toBe(end);
   });
+});
+
+test.each(['step', 'child'])('a harmless %s that has lost does not delay the result', async (kind) => {
+  const { scheduler } = await startedShop();
+  const look = ({ signal }: StepContext) => delay(60_000, signal);
+  const [child, options] = [
+    scheduler.handle('look', (_input: null, context) => look(context)),
+    { undo: 'harmless' } as const,
+  ];
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('ask', () => fail('timed out'), { ...ONCE, ...options }).catch(String);
+    await Promise.race([
+      kind === 'step' ? run.step('look', look, options) : run.call('look', child, null, options),
+      deadline(run),
+    ]);
+  });
+  const run = await order.submit(null);
+  await scheduler.advance('7s');
+  expect(await run.state()).toBe('SUCCEEDED');
 });
 
 describe.each([true, false])('the undo of a call may miss the shipment of its child (inner undo: %s)', (hasUndo) => {

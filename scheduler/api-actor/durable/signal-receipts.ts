@@ -28,8 +28,8 @@ export type Addressed = Pick<
 
 /**
  * The keys that can show that a signal was stored. A request id is remembered under the id that the client used, so
- * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key belongs to
- * one run. A retry gets a copy of the keys whose signals it has.
+ * that a resent request is recognised even if another run holds the dedupe key by then. A signal's own key is stored under
+ * its run. A retry gets a copy of the keys whose signals it has.
  */
 export function receiptsOf({ signal, executionId, addressedTo }: Addressed): readonly string[] {
   return [

@@ -136,8 +136,9 @@ async function unreadSignals(scheduler: Scheduler): Promise<void> {
   expect('the end of a cancelled run with an unread signal', await endOf(second), 'CANCELLED');
   await sleep(REACTION_MS);
   const third = await add(4n);
-  // A signal's key belongs to one run.
+  // The first run has had this key, so the signal is dropped. Otherwise the next one would be unread.
   await task.signal(KEY.key, 'end', null, { key: 'event' });
+  await task.signal(KEY.key, 'end', null, { key: 'next event' });
   await third.result();
   await expectRead(1n, 2n, 4n);
 }
