@@ -28,7 +28,7 @@ import {
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
-import { readFailedRun, wasMade, type Call, type FailedRun } from '../journal/failed-run.js';
+import { readFailedRun, wasMade, withHarmlessMarks, type Call, type FailedRun } from '../journal/failed-run.js';
 import { inputChanges, inputRecord } from '../journal/input-hash.js';
 import { uncoveredEffectsOf } from '../journal/recorded-values.js';
 import {
@@ -86,12 +86,14 @@ export class RetryJournals {
     const { old, unread } = await this.#read(run);
     const isNamed = (id: string): boolean => repeat.includes(nameOf({ path: [...parents, id] }));
     const { doubts, onlyReplays, mayLackSteps, ...read } = failedRunOf(run, old, namedSteps(this.request).length > 0);
-    const calls = read.calls.map((call): Call => (isNamed(call.id) ? { isUndone: 'named', ...call } : call));
+    const named = read.calls.map((call): Call => (isNamed(call.id) ? { isUndone: 'named', ...call } : call));
     const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
     const childOf = (call: Call): Promise<Child> =>
       this.#child(call, before.get(call.id), nextId, [...parents, call.id]);
-    const unfinished = calls.filter(({ id, child, outcome }) => child && !isNamed(id) && (!outcome || outcome.error));
+    const unfinished = named.filter(({ id, child, outcome }) => child && !isNamed(id) && (!outcome || outcome.error));
     const children = new Map(await mapInBatches(unfinished, async (call) => [call.id, await childOf(call)] as const));
+    const isUndoneElsewhere = named.some(({ id }) => isNamed(id)) || children.values().some((child) => child.hasUndone);
+    const calls = onlyReplays || isUndoneElsewhere ? named : withHarmlessMarks(named);
     const cut = cutOf({ ...read, calls }, this.request, onlyReplays ? undefined : children);
     const undone = calls.filter((call) => isWork(call) && call.isUndone);
     const uncovered = undone.filter((call) => !isNamed(call.id) && mayOutlastUndo(call)).map(({ id }) => id);
@@ -108,7 +110,11 @@ export class RetryJournals {
       const step = { path: [...parents, call.id], kind: call.kind, obstacle };
       const own: PlannedStep = child?.steps
         ? { ...step, action: 'continue' }
-        : { ...step, action: actionOf(call, next), isReliedOn: isWork(call) && next.hadNoEffect !== true };
+        : {
+            ...step,
+            action: actionOf(call, next),
+            isReliedOn: isWork(call) && !call.isHarmless && next.hadNoEffect !== true,
+          };
       const steps = wasMade(call) || mayHaveEffect(call) ? [own, ...(child?.steps ?? [])] : [];
       return { ...child, next: child?.link ? { ...next, child: child.link } : next, steps };
     });

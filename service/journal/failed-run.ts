@@ -16,6 +16,8 @@ export type Call = Omit<Earlier, 'type' | 'hadNoEffect'> & {
   readonly hadNoEffect: boolean;
   /** `named` if the operator says so, and not the journal. */
   readonly isUndone?: true | 'named';
+  /** It neither moves the cut nor refuses the retry. It keeps its outcome if it can, and otherwise gets a new key. */
+  readonly isHarmless?: true;
   /** The time of its first record. Absent if only an earlier run has made the call. */
   readonly startedMs?: number;
   /** The turn in which the function made the call, if the journal says. */
@@ -73,6 +75,17 @@ export function readFailedRun(records: readonly JournalRecord[], hasThrown: bool
     failureTurn: firstSeen(failed),
     caughtTurn: firstOf([firstSeen(caught), renumbered.get(stop?.rejectedIn ?? Infinity)]),
   };
+}
+
+/**
+ * The compensation of a harmless step has changed nothing, so a retry need not go back to it. That is true only if no
+ * other work was undone, because the step's result may have been that work's key.
+ */
+export function withHarmlessMarks(calls: readonly Call[]): readonly Call[] {
+  if (calls.some(({ isUndone, outcome }) => isUndone && outcome?.isHarmless !== true)) return calls;
+  return calls.map(({ isUndone: _isUndone, ...call }) =>
+    call.outcome?.isHarmless ? { ...call, isHarmless: true } : call,
+  );
 }
 
 /** False if an earlier retry has cut the call off, and the function has not made it since. */

@@ -69,6 +69,8 @@ export type Ended = OfStep &
     readonly sentMs?: number;
     /** The step must be compensated if the run does not succeed. */
     readonly owesUndo?: true;
+    /** Its `undo` is `'harmless'`. */
+    readonly isHarmless?: true;
     /** The child has succeeded, and has steps with an `undo`, which it no longer compensates. */
     readonly hasInnerUndo?: true;
     /** The labels of the child's `LeftEffects`. Absent if they are not known. */

@@ -40,12 +40,12 @@ export function cutOf(
 ): Cut {
   const { calls, failed, failureTurn, caughtTurn } = run;
   const { repeat = [], keepOthers = false } = request;
-  const stands = (call: Call): boolean => !call.isUndone && mayHaveEffect(call);
+  const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
   const changedTurn = Math.min(failureTurn, firstOf(calls.map((call) => call.isUndone && call.turn)));
   const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
   const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
   const concurrent = calls.filter((call) => precedesChange(call) && !precedesJoin(call));
-  const mayHaveReversed = concurrent.some((call) => call.isUndone !== true && mayHaveEffect(call));
+  const mayHaveReversed = concurrent.some((call) => call.isUndone !== true && !call.isHarmless && mayHaveEffect(call));
   const [turn, precedesOutcome] = mayHaveReversed ? [concurrentTurn, precedesJoin] : [changedTurn, precedesChange];
   const undoneUntil = lastOf(
     calls.filter((call) => isWork(call) && (call.isUndone ?? children.get(call.id)?.hasUndone)),
@@ -89,7 +89,7 @@ export function cutOf(
     if (!isBefore(call)) return keepOthers && effects.has(id) && isWork(call) ? { ...same, late: true } : unused;
     const after = call.after ?? ((call.turn ?? Infinity) < turn || !wasMade(call) ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
-    if (call.isUndone) return { ...unused, ...origin };
+    if (call.isUndone || (call.isHarmless && !isKept(call))) return { ...unused, ...origin };
     const step = { ...same, ...origin, ...(hadNoEffect && { hadNoEffect }) };
     const keptTurn = isKept(call) ? keptTurns.get(call.turn) : undefined;
     if (outcome && keptTurn) return { ...step, turn: keptTurn, outcome, ...(isLong && { isLong }) };

@@ -164,13 +164,13 @@ export class Launcher {
 
   /** Builds an `ended` record. A failure says whether any attempt of the step may have had its effect. */
   #ended(operation: Operation, fields: Partial<Ended>): Ended {
-    const { step, kind, origin, hasUndo } = operation;
+    const { step, kind, origin, hasUndo, isHarmless } = operation;
     let ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
     if (ended.error !== undefined) {
       const isInDoubt = ended.mayHaveHappened === true || operation.mayHaveHappened || !operation.hadNoEffect;
       ended = isInDoubt ? { ...ended, mayHaveHappened: true } : { ...ended, hadNoEffect: true };
     }
-    if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true };
+    if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true, ...(isHarmless && { isHarmless }) };
     this.recordsOrigins ||= this.isStopping || canBeCut(ended);
     return this.recordsOrigins && origin !== undefined ? { ...ended, after: origin } : ended;
   }

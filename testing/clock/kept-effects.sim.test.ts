@@ -149,3 +149,22 @@ test('keepOthers keeps the keys of the parcels that a workflow has shipped', asy
     'SUCCEEDED charge ship-1 ship-2 refund charge refund charge ship-3',
   );
 });
+
+test.each([
+  [false, 'SUCCEEDED look charge mail ship mail'],
+  [true, 'SUCCEEDED look charge mail refund look charge ship mail'],
+])('a retry repeats an earlier harmless step only if a charge was refunded: %s', async (hasUndo, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  let isDown = true;
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('look', act('look'), { undo: 'harmless' });
+    await run.step('charge', act('charge'), hasUndo ? { undo: act('refund') } : {});
+    await run
+      .step('ship', (context) => (isDown ? decline() : act('ship')(context)))
+      .finally(() => run.step('mail', act('mail'), { undo: 'harmless' }));
+  });
+  const run = await order.submit(null);
+  await reasonOf(run);
+  isDown = false;
+  expect(await endOf(await run.retry())).toBe(end);
+});
