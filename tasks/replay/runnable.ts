@@ -107,7 +107,7 @@ export class Runnable {
     if (this.operations.size === 0) return;
     const losers = this.parts.launcher.isStopping ? [] : this.parts.childrenToStop();
     this.#awaitsLosers = losers.length > 0;
-    for (const child of losers) this.#cancel(child);
+    for (const child of losers.toReversed()) this.#cancel(child);
     const holdsSteps = awaitsDecisions || this.mustYield();
     const isOutrun = this.parts.interruptions.outrun(nowMs);
     for (const operation of this.operations) {

@@ -107,6 +107,7 @@ export class Calls {
    * then names them as `unread:…`. No generated wait needs those signals, so a second try lists them in `repeat`.
    * It does the same with `same:values`, because no generated step takes a random value as its key, and with
    * `same:signals`, because a generated `undo` reverses only its own step. A generated `onFailure` task only alerts.
+   * The `undo` of a generated call counts as reversing its whole child, so the second try names such calls too.
    */
   async retry(runId: string, fromFailedStep: boolean, repeat: string[] = [], keepOthers = false): Promise<string> {
     const options = { fromFailedStep, repeat, keepOthers };
@@ -115,8 +116,10 @@ export class Calls {
     } catch (error) {
       // An override can move the cut, and so lead to another refusal.
       const named = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g) ?? [];
-      const all = [...new Set([...repeat, ...named])];
-      const confirms = !keepOthers && /its onFailure task|has not read a signal|reversed a payment/.test(String(error));
+      const calls = String(error).match(/(?<=")[^",]+(?="(, "[^"]+")* was compensated, but its child)/g) ?? [];
+      const all = [...new Set([...repeat, ...named, ...calls])];
+      const doubts = /its onFailure task|has not read a signal|reversed a payment|but a repeated step/;
+      const confirms = !keepOthers && doubts.test(String(error));
       if (all.length === repeat.length && !confirms) throw error;
       return this.retry(runId, fromFailedStep, all, keepOthers || confirms);
     }

@@ -45,7 +45,7 @@ async function urgentParent(scheduler: Scheduler): Promise<void> {
     'urgent-parent',
     async (_input: null, run) => {
       await Promise.race([
-        Promise.all(upTo(5).map((index) => run.call('a', task, index))),
+        Promise.all(upTo(5).map((index) => run.call('a', task, index, { undo: 'harmless' }))),
         run.sleep('b', { ms: 400 }),
       ]);
       // The parent was urgent if it got here before the fourth of its five children started.
