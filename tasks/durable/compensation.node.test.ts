@@ -27,7 +27,7 @@ describe.each(BACKENDS)('%s', (_name, settingsOf) => {
 
     const second = await first.retry();
     await expect(second.result()).rejects.toThrow('bank down');
-    await expect((await second.retry()).result()).rejects.toThrow(/failed: out of stock$/);
+    await expect((await second.retry()).result()).rejects.toThrow(/failed: out of stock; step "load"/);
     expect((await first.retry()).id).toBe(second.id);
     expect(log).toEqual(['reserve', 'charge', 'apologise', `release ${first.id}`]);
     expect(refundKeys).toEqual(Array(3).fill(refundKeys[0]));

@@ -25,7 +25,7 @@ import {
 import { foundIn, isAbsent, isUnchanged, put } from '../../store/operations.js';
 import type { CopyContinuation, CopyKeysContinuation, RetryKeyContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
-import { longKeyMs } from './signal-receipts.js';
+import { longKeyMs } from './signal-lines.js';
 import { STORE_IS_FULL, createManualRun } from '../submit/capacity.js';
 import { hasRoom, wouldOverfill } from '../../capacity/gate.js';
 

@@ -36,8 +36,19 @@ import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, KEYS, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
-import { confirm, countInbox, countsIn, settleGroup, storeSignal } from './signal-lines.js';
-import { addsLongKey, familyIdOf, receiptsOf, rejectAsLate, rejectionsOf, respondAsLate } from './signal-receipts.js';
+import {
+  confirm,
+  countInbox,
+  countsIn,
+  settleGroup,
+  storeSignal,
+  addsLongKey,
+  familyIdOf,
+  receiptsOf,
+  rejectAsLate,
+  rejectionsOf,
+  respondAsLate,
+} from './signal-lines.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { needsDispatcher } from '../needs-dispatcher.js';
 

@@ -20,8 +20,7 @@ import { endsBefore, holdingOrderKey, orderQueueOf, readLastFrom, takingOrderKey
 import { placeNew } from '../../store/places.js';
 import { decodeCursor, type Cursor, type RunRecord } from '../../model/run/records.js';
 import { isEnded } from '../../store/schedule.js';
-import { signalWrites } from '../durable/signal-lines.js';
-import { addsLongKey } from '../durable/signal-receipts.js';
+import { addsLongKey, signalWrites } from '../durable/signal-lines.js';
 import { queueForAdmission } from './admission.js';
 import { withoutExpiredTicks } from '../../store/tick-timing.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';

@@ -12,7 +12,7 @@ import { hasReusableKey } from '../../model/task.js';
 import { latestCreatedMs } from '../../retention/remembered-key.js';
 import { runIn } from '../../store/stored-run.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { familyIdOf, rejectionsOf, sharedReceiptsOf } from '../durable/signal-receipts.js';
+import { familyIdOf, rejectionsOf, sharedReceiptsOf } from '../durable/signal-lines.js';
 import { accept, createQueued, conflictReads, scheduleAllowing } from './create.js';
 import type { ApiContext, ApiState } from '../state.js';
 import type { CreateContinuation, KeyContinuation } from '../continuations.js';
