@@ -11,9 +11,9 @@ import {
   withoutLastStep,
   withStableKeys,
 } from '../model/durable/durable-run.js';
-import type { DurableEnd } from '../model/durable/protocol.js';
+import type { DurableEnd, Past } from '../model/durable/protocol.js';
 import { withEffect } from '../model/run/attempt-effect.js';
-import { attemptFailed, cancelled, isTerminal } from '../model/run/run.js';
+import { attemptFailed, cancelled, isTerminal, PAST_EFFECTS_NOTE } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { snoozed } from '../model/run/snooze.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
@@ -75,16 +75,31 @@ export function afterDurableEnd(
       const task = { ...run.task, executor: functionCall(executor.name, storedValue(end.input, end.inputTypes)) };
       const error = validateInput(task);
       if (error !== undefined) return failed(`cannot continue as new: ${error}`);
-      return { ...snoozed(run, atMs, 0), task, continued: (run.continued ?? 0) + 1, journalBytes: 0 };
+      const past = mergedPast(run, end.past);
+      return {
+        ...snoozed(run, atMs, 0),
+        task,
+        continued: (run.continued ?? 0) + 1,
+        journalBytes: 0,
+        ...(past && { past }),
+      };
     }
     default: {
-      const after = end.kind === 'failed' ? failed(reason) : cancelled(run, atMs, reason);
+      const detail = run.past?.hasUndo === true ? reason.replace(/$/m, PAST_EFFECTS_NOTE) : reason;
+      const after = end.kind === 'failed' ? failed(detail) : cancelled(run, atMs, detail);
       if (end.undo === undefined) return after;
       // Even a cancelled run fails if its compensation does, because somebody must reverse its effects.
       const state = end.undo === 'UNDO_FAILED' ? 'FAILED' : after.state;
       return { ...after, state, undo: { state: end.undo, outcome: end.kind, detail: shortened(reason) } };
     }
   }
+}
+
+/** A journal that no worker has described may have had signals. */
+function mergedPast({ past, continued }: RunRecord, last: Past | undefined): Past | undefined {
+  if (last === undefined) return past && { ...past, hasSignals: true };
+  const { hasSignals = continued !== undefined, hasUndo = false } = past ?? {};
+  return { hasSignals: hasSignals || last.hasSignals, hasUndo: hasUndo || last.hasUndo };
 }
 
 /** Adds the hints for the next attempt, the circuit breaker and the retry budget to the result of `afterDurableEnd`. */

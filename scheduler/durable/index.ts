@@ -10,6 +10,7 @@ export type {
   JournalCursor,
   JournalReply,
   LeftEffects,
+  Past,
   Shortage,
 } from '../model/durable/protocol.js';
 export { untilRetryMs } from '../model/retry/backoff.js';

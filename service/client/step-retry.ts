@@ -123,7 +123,8 @@ export class RetryJournals {
     if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
     const { messages, stale } = unreadSignals(run, unread, undone);
     const isContinued = hasContinued(run, old);
-    const signal = isContinued ? 'a signal from before continueAsNew' : messages.length > 0 && 'an unread signal';
+    const mayHaveRead = isContinued && run.past?.hasSignals !== false;
+    const signal = mayHaveRead ? 'a signal from before continueAsNew' : messages.length > 0 && 'an unread signal';
     const mayBeRefunded = `the undone work may have reversed a payment that ${signal} has reported. If it has not, ${KEEP_OTHERS}. Or ${OR_FRESH}`;
     const waits = [...new Map(stale.map((one) => [unreadName(one), one]))].map(([id, { isOmitted }]): PlannedStep => {
       const obstacle = isOmitted ? 'omittedSignal' : 'signal';

@@ -9,6 +9,7 @@ import {
   type DurableEnd,
   type DurableWork,
   type InboxMessage,
+  type Past,
   stableScope,
 } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue, type TaskDefinition } from '../../scheduler/model/index.js';
@@ -64,7 +65,7 @@ export interface TestedAttempt extends DurableAttempt, Pick<ExecutionOptions, 'r
  * The fields of `DurableEnd` that the attempt collects while it runs. `lastStep` tells a circuit breaker or retry
  * budget how the latest step attempt ended. With `isUrgent`, a suspended run resumes before other runs.
  */
-type Hints = { lastStep?: 'succeeded' | 'failed'; isUrgent?: true };
+type Hints = { lastStep?: 'succeeded' | 'failed'; isUrgent?: true; past?: Past };
 
 /** The longest time that an assignment is assumed to take to reach this process. */
 const ASSIGNMENT_LAG_MS = 15_000;
@@ -98,6 +99,8 @@ export async function executeDurable(
   if (outcome.type === 'returned') return outcome.value;
   if (outcome.type === 'paused') attempt.host.warn('run-paused', attempt.work, outcome.reason);
   if (outcome.type === 'suspended' && outcome.isUrgent) hints.isUrgent = true;
+  // Only a member that sends `options` knows the field `past`.
+  if (outcome.type === 'continued' && outcome.past && attempt.work.options !== undefined) hints.past = outcome.past;
   throw failureOf(outcome, hints);
 }
 

@@ -172,3 +172,13 @@ test('a worker of 0.5.0 pauses before a compensation in a run that goes on, and 
   expect(await recordsOf(true)).toEqual(['step', NEWER_FORMAT.name, 'undo', 'step']);
   expect(await recordsOf(false)).toEqual(['step', 'undo']);
 });
+
+test('a run that is cancelled between a signal and its first step names that signal', async () => {
+  const journal = new TestJournal();
+  const wait = { kind: 'signal', step: 'paid', atMs: 0 } as const;
+  journal.records.push({ type: 'started', ...wait }, { type: 'ended', ...wait, value: 1, messageId: 'm' });
+  const cancel = { id: 'cancel', sequence: 2, atMs: 0, body: { kind: 'cancel', reason: 'no' } } as const;
+  const order = (run: DurableContext) => run.waitFor('paid').then(() => run.step('accept', () => 1, { undo: () => 1 }));
+  const outcome = await journal.execute(order, { subscribe: (listener) => listener(cancel), isResumed: false });
+  expect(outcome).toMatchObject({ type: 'cancelled', note: '; it has not read signal "paid"' });
+});

@@ -1,4 +1,4 @@
-import type { InboxMessage, LeftEffects, Shortage } from '../../scheduler/durable/index.js';
+import type { InboxMessage, LeftEffects, Past, Shortage } from '../../scheduler/durable/index.js';
 import type { StoredValue } from '../../scheduler/model/index.js';
 import type { StallTotal } from '../../service/executors/attempt-timer.js';
 import type { RunLogger } from '../../service/executors/run-logger.js';
@@ -138,7 +138,7 @@ export type Compensation = { readonly state: 'UNDONE' } | { readonly state: 'UND
 export type Outcome =
   /** `value` has not passed through the codec yet. */
   | { readonly type: 'returned'; readonly value: unknown }
-  | { readonly type: 'continued'; readonly input: StoredValue }
+  | { readonly type: 'continued'; readonly input: StoredValue; readonly past?: Past }
   /** The first line of `reason` is the message, and a stack trace may follow. `note` ends that line. The run must not be retried. */
   | {
       readonly type: 'failed' | 'cancelled';

@@ -59,7 +59,9 @@ export class ReplayedFunction implements ContextHost {
   readonly #lostWork = new LostWork(this.#races);
   readonly #staleSignals = new StaleSignals();
   readonly effects: AbandonedEffects = new AbandonedEffects(this.#races);
-  #hasCalledInTurn = false;
+  /** Whether the function has got a signal, or the outcome of a child, which may have read one. */
+  mayHaveReadSignal = false;
+  #callsInTurn: Operation[] = [];
   /** The number of calls whose outcome the function has not got yet. */
   #openCount = 0;
   /** The current turn. The start of the function is turn 1. */
@@ -199,6 +201,14 @@ export class ReplayedFunction implements ContextHost {
     return this.#lostWork.lostSignals();
   }
 
+  /** The name of the last signal, if the run has stopped before the steps that were to act on it. */
+  get interruptedSignal(): string[] {
+    const { signalName, outcome } = this.#origin ?? {};
+    const isInterrupted =
+      this.end === undefined && this.#callsInTurn.some(isWork) && !this.#callsInTurn.some(({ started }) => started);
+    return isInterrupted && signalName !== undefined && outcome?.messageId !== undefined ? [signalName] : [];
+  }
+
   allowUnread(name: string): void {
     this.#lostWork.optionalSignals.add(name);
   }
@@ -271,6 +281,7 @@ export class ReplayedFunction implements ContextHost {
       : isLongJournal(this.#recordCount, this.#journalLength);
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     this.#origin = operation;
+    this.mayHaveReadSignal ||= ended.kind === 'call' || (ended.kind === 'signal' && ended.value !== undefined);
     if (isWork(operation)) this.#races.openWorkCount--;
     if (isFailure(ended)) this.#failures.push(operation);
     this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
@@ -281,7 +292,7 @@ export class ReplayedFunction implements ContextHost {
     const delivered = (): void => {
       this.#loser = undefined;
       const isIgnored = deadEnd?.();
-      const hasReacted = this.#hasCalledInTurn || this.end?.type === 'continued';
+      const hasReacted = this.#callsInTurn.length > 0 || this.end?.type === 'continued';
       this.#lostWork.delivered(operation, hasReacted, this.end === undefined ? isIgnored : undefined);
       this.#staleSignals.delivered(operation);
       this.effects.delivered(operation);
@@ -302,7 +313,7 @@ export class ReplayedFunction implements ContextHost {
     operation.calledInTurn = this.#turnNumber;
     operation.loser = this.#loser;
     operation.readers.listener = this.#races.asyncEntrants;
-    this.#hasCalledInTurn = true;
+    this.#callsInTurn.push(operation);
     this.#openCount++;
     if (isWork(operation)) this.#races.openWorkCount++;
     this.#failuresBeforeLastCall = this.#failures.length;
@@ -369,7 +380,7 @@ export class ReplayedFunction implements ContextHost {
   /** Runs one turn: `resume` lets the function go on, and `ended` is called once it waits again. */
   #runTurn(number: number, resume: () => void, ended?: () => void, delivered?: Operation): Promise<void> {
     this.#turnNumber = number;
-    this.#hasCalledInTurn = false;
+    this.#callsInTurn = [];
     this.#races.turnNumber = number;
     this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
     this.#races.settledLoser = undefined;

@@ -180,12 +180,14 @@ function keptEffectsOf(durable: ReplayedFunction, stopped: Stopped | undefined, 
  */
 export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undefined, status: RunStatus): Outcome {
   const outcome = bareOutcome(durable, stopped, status);
+  if (outcome.type === 'continued')
+    return { ...outcome, past: { hasSignals: durable.mayHaveReadSignal, hasUndo: durable.effects.keepsReversible } };
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
-  const { effects, lostSignals } = durable;
+  const { effects, lostSignals, interruptedSignal } = durable;
   const { standing, hasReversed } = status.compensations;
   const kept = standing.length > 0 ? keptEffectsOf(durable, stopped, status) : [];
   const remaining = kept.length > 0 ? keptEffectsNote(kept) : remainingEffectsNote(effects.remaining(hasReversed));
-  const unread = new Set([...status.waits.dropped, ...lostSignals.map(({ name }) => name)]);
+  const unread = new Set([...status.waits.dropped, ...lostSignals.map(({ name }) => name), ...interruptedSignal]);
   const own = remaining + uncoveredEffectsNote(effects.uncovered) + unreadSignalsNote([...unread]);
   // After a failed compensation, only the start of the reason is kept.
   const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');

@@ -145,3 +145,21 @@ test.each(['before', 'after'])(
     expect(calls).toEqual(['charge 1', 'refund 1']);
   },
 );
+
+test('a run without signals is retried after continueAsNew, and names the steps that it could not compensate', async () => {
+  const { scheduler, calls, down, undoable } = await open();
+  const order = scheduler.durable('order', async (month: number, run): Promise<unknown> => {
+    await undoable(run, 'charge');
+    await undoable(run, `ship ${month}`);
+    return month === 3 ? null : run.continueAsNew(month + 1);
+  });
+  down.add('ship 2').add('ship 3');
+  let run = await order.submit(1);
+  for (const month of [2, 3]) {
+    await expect(run.result()).rejects.toThrow('any effect of its steps before continueAsNew remains');
+    down.delete(`ship ${month}`);
+    run = await run.retry();
+  }
+  await run.result();
+  expect(calls.slice(-2)).toEqual(['charge 5', 'ship 3 2']);
+});

@@ -70,7 +70,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const nextId = isFresh ? submittedRunId(task.id, submissionId) : (resumedCompensationId(run) ?? stepRetryId(run));
   if (run.task.durable === true && !isFresh && query.hasJournal !== true)
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
-  const { nominalMs, generation, trace, failure, defaults } = run;
+  const { nominalMs, generation, trace, failure, defaults, past } = run;
   const createdMs = clusterMs(context, state);
   const notBeforeMs = retryDueMs(run, createdMs);
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
@@ -81,6 +81,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
     ...(trace && { trace }),
     ...(failure && { failure }),
     ...(defaults && !isFresh && { defaults }),
+    ...(past && !isFresh && { past }),
   };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
   if (state.options.assigns && !resumesCompensation(run)) createSuccessor(context, state, caller, run, execution);

@@ -16,6 +16,15 @@ export const leftEffectsType = t.object({
 });
 export type LeftEffects = Infer<typeof leftEffectsType>;
 
+/** What the journals that `continueAsNew` has deleted contained. */
+export const pastType = t.object({
+  /** A signal, or a child, which may have read one. */
+  hasSignals: t.bool,
+  /** A step with an `undo` that was not compensated. */
+  hasUndo: t.bool,
+});
+export type Past = Infer<typeof pastType>;
+
 const messageBodies = {
   signal: { name: t.string, value: t.plain, types: t.optional(t.plain) },
   /**
@@ -167,8 +176,8 @@ export const durableEndType = t.variants({
   suspended: { seen: t.int, untilMs: t.optional(t.number), isUrgent: t.optional(t.bool), lastStep },
   /** The code does not match the journal. */
   paused: { seen: t.int },
-  /** Restarts the run with an empty journal. The run keeps its id and its inbox. */
-  continued: { input: t.plain, inputTypes: t.optional(t.plain), lastStep },
+  /** Restarts the run with an empty journal. The run keeps its id and its inbox. `past` describes the old journal. */
+  continued: { input: t.plain, inputTypes: t.optional(t.plain), past: t.optional(pastType), lastStep },
   /** Ends the run without a retry. `undo` is set if compensations have run. */
   failed: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')), lastStep },
   cancelled: { undo: t.optional(t.oneOf('UNDONE', 'UNDO_FAILED')) },

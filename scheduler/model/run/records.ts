@@ -1,4 +1,4 @@
-import { leftEffectsType } from '../durable/protocol.js';
+import { leftEffectsType, pastType } from '../durable/protocol.js';
 import { t, type Infer, type Type } from '../../../runtime/schema/schema.js';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { taskDefinitionType, tickRulesType } from '../task.js';
@@ -167,6 +167,8 @@ export const runRecordType = t.object({
   parent: t.optional(t.object({ executionId: t.string, step: t.string })),
   /** For a durable run: how many times it has continued as new. */
   continued: t.optional(t.int),
+  /** For a run that has continued as new, and for its retry. Absent if a worker has not said. */
+  past: t.optional(pastType),
   /**
    * For a durable run that resumes a failed compensation: the run whose journal it copies, and that journal's scope.
    */

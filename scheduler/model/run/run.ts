@@ -285,6 +285,8 @@ const NAMED_MAX = 10;
 const REMAINS = ', so any effect of ';
 const NOT_READ = '; it has not read ';
 
+export const PAST_EFFECTS_NOTE: string = `; a run compensates only its current journal${REMAINS}its steps before continueAsNew remains`;
+
 /** @param labels The steps without an `undo` of a run that has compensated others, such as `step ship`. */
 export function remainingEffectsNote(labels: readonly string[]): string {
   if (labels.length === 0) return '';
