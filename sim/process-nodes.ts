@@ -12,7 +12,7 @@ export function shownAddress(node: NodeId, address: AnyAddress): AnyAddress {
   return nodeOf(address) === localEdgeOf(node) ? addressOf(node, PROCESS_ACTOR) : address;
 }
 
-export type DatabaseKind = 'postgres' | 'redis';
+export type DatabaseKind = 'postgres' | 'mysql' | 'redis';
 
 /** The built-in actor that stands for a Node.js process or a database server. */
 export interface ProcessDefinition extends AnyActorDefinition {

@@ -6,7 +6,14 @@
  */
 // oxlint-disable-next-line orrery/no-restricted-syntax -- index.ts lists public names only.
 export * from './index.js';
-export { postgres, redis, type PostgresOptions, type RedisOptions } from './database/databases.js';
+export {
+  mysql,
+  postgres,
+  redis,
+  type MysqlOptions,
+  type PostgresOptions,
+  type RedisOptions,
+} from './database/databases.js';
 export type { InitCommand } from './database/init-steps.js';
 export type { DatabaseQuery } from './properties/property.js';
 export type { DatabaseRecording } from './run.js';

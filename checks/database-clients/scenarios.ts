@@ -1,10 +1,12 @@
 // To hunt one library: LIBRARY=knex npx orrery hunt dist/checks/database-clients/scenarios.js#underFaults
 import { resolve } from 'node:path';
 import type { ScenarioDefinition } from '../../sim/define-scenario.js';
-import { nodeProcess, postgres, redis, scenario, type Scenario } from '../../sim/user-index.js';
+import { mysql, nodeProcess, postgres, redis, scenario, type Scenario } from '../../sim/user-index.js';
 
 export const FOLDER = resolve('checks/database-clients');
 const init = 'create table deposits (id int primary key); create table totals as select 0 as n';
+
+const sqlFor = (library: string) => (library.startsWith('mysql') ? mysql : postgres)({ init });
 
 /** @param library The name of a file in `programs/`. */
 export function clientScenario(
@@ -15,7 +17,7 @@ export function clientScenario(
   return scenario({
     name: library,
     programs: {
-      db: () => [/redis|bullmq/.test(library) ? redis({ settings: { appendfsync: 'always' } }) : postgres({ init })],
+      db: () => [/redis|bullmq/.test(library) ? redis({ settings: { appendfsync: 'always' } }) : sqlFor(library)],
       client: () => [nodeProcess(`${FOLDER}/programs/main.mjs`, { env: { LIBRARY: library, TLS: hasTls } })],
     },
     setup: () => ({ nodes: [{ id: 'db' }, { id: 'client', role: 'client' }] }),
@@ -29,7 +31,7 @@ export function taggedScenario(library: string): Scenario {
   return scenario({
     name: library,
     programs: {
-      db: () => [/redis|bullmq/.test(library) ? redis() : postgres({ init })],
+      db: () => [/redis|bullmq/.test(library) ? redis() : sqlFor(library)],
       api: () => [nodeProcess(`${FOLDER}/programs/tagged-server.mjs`, { env: { LIBRARY: library } })],
       client: () => [nodeProcess(`${FOLDER}/programs/tagged-client.mjs`)],
     },

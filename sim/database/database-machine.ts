@@ -11,8 +11,10 @@ import { Network, type Endpoint } from '../process/net/network.js';
 import type { DatabaseRecording } from '../run.js';
 import type { Database, DatabaseFacts, LocalhostAttempt, MachineHost, PendingWork } from '../world/host/machine.js';
 import { InvalidRun } from '../world/inputs/invalid-run.js';
+import type { AccessRecord, TableUse } from '../races/access/records.js';
+import { WrittenTables } from '../races/changes/mysql/written-tables.js';
 import { ChangeTracker } from '../races/changes/change-tracker.js';
-import { SessionProbes, type ProbeRequest } from '../races/changes/postgres/session-probes.js';
+import { SessionProbes, type ProbeRequest } from '../races/changes/session-probes.js';
 import type { Engine } from './engines/engine.js';
 import { ENGINES } from './engines/installation.js';
 import type * as Footprints from '../races/footprints/access-logs.js';
@@ -37,8 +39,6 @@ const SYNC_US = { min: 200, max: 3_000 };
 const KEEP_ALIVE_SECONDS = 10;
 /** A server's timers keep firing for this long after its last input, so that it can finish syncing in the background. */
 const SETTLE_US = 2_500_000;
-/** The CommandComplete message of a statement that may have changed the schema. */
-const SCHEMA_CHANGE = /C\0{3}[^](CREATE|ALTER|DROP|DO\0)/;
 
 /** The machine of a database node. It passes bytes between simulated sockets and the server. */
 export class DatabaseMachine extends SimulatedMachine implements Database {
@@ -50,6 +50,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
   /** The sessions that may have something to read or write. */
   private readonly changed = new Set<Session>();
   private readonly delays = new StatementDelays();
+  private readonly writtenTables = new WrittenTables();
   private inputs: Input[] = [];
   private lastSessionId = 0;
   private isRunning = false;
@@ -160,10 +161,12 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
 
   override receiveMessage(value: unknown): void {
     if ('probe' in Object(value)) {
-      this.sessionProbes ??= new SessionProbes((report) => this.observe(report));
+      this.sessionProbes ??= new SessionProbes(this.params.kind, (report) => this.observe(report));
       return void this.inputs.push(...this.sessionProbes.start(value as ProbeRequest, this.sessions.values()));
     }
-    this.tracker ??= new ChangeTracker(this, this.params, (onOutput) => this.openOwnSession(onOutput));
+    this.tracker ??= new ChangeTracker(this, this.params, this.writtenTables, (onOutput) =>
+      this.openOwnSession(onOutput),
+    );
     this.tracker.receive(value);
   }
 
@@ -196,9 +199,13 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
 
   facts(): DatabaseFacts {
     const { unrecorded, params } = this;
-    if (params.kind === 'postgres' && !(unrecorded instanceof RecordedServer)) {
-      const query = { kind: 'statement', statement: loadFootprints().AccessLogs.catalogQuery, values: [] } as const;
-      this.catalog ??= (unrecorded.query(query).value as unknown[] | undefined)?.[0];
+    if (params.kind !== 'redis' && !(unrecorded instanceof RecordedServer)) {
+      const query = {
+        kind: 'statement',
+        statement: loadFootprints().AccessLogs.catalogQueries[params.kind],
+        values: [],
+      } as const;
+      this.catalog ??= unrecorded.query(query).value;
     }
     return { catalog: this.catalog, wallAheadUs: this.wallUs - this.nowUs - this.runAheadUs };
   }
@@ -302,6 +309,7 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     const session = this.sessions.get(event.id);
     if (session === undefined) return;
     this.changed.add(session);
+    if (event.kind === 'tables') return this.noteTables(session, event.tables);
     if (event.kind === 'closed') return session.serverClosed();
     if (event.kind === 'output')
       return this.passOn(session, this.sessionProbes?.forClient(session, event.bytes) ?? event.bytes);
@@ -312,9 +320,18 @@ export class DatabaseMachine extends SimulatedMachine implements Database {
     this.narrate({ type, connection: session.label, ...(holder !== undefined && { holder }) } satisfies LockRecord);
   }
 
+  private noteTables(session: Session, tables: readonly TableUse[]): void {
+    this.writtenTables.open(session.id, tables);
+    if (tables.some(({ mode }) => mode === 'define')) this.catalog = undefined;
+    if (this.isNarrated || this.host.narratesAccesses())
+      this.narrate({ type: 'database-tables', connection: session.label, tables } satisfies AccessRecord);
+  }
+
   private passOn(session: Session, bytes: string): void {
     if (bytes === '') return;
-    if (this.catalog !== undefined && SCHEMA_CHANGE.test(bytes)) this.catalog = undefined;
+    if (this.catalog !== undefined && this.engine.sql?.mayChangeSchema(bytes, session.statement))
+      this.catalog = undefined;
+    this.writtenTables.reply(session, bytes, Math.floor(this.wallUs / 1000));
     this.hasRefusedLogin ||= this.engine.refusesLogin(bytes, session.statement);
     if (session.unsentBytes <= OUTPUT_BYTES_MAX) session.send(bytes);
     else this.fail('the client does not read the replies, and too many have piled up', session);

@@ -4,13 +4,14 @@ import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { scenario, type NodeDefinition, type ScenarioDefinition } from '../define-scenario.js';
 import { nodeProcess } from '../process/node-process.js';
 import { simulate, writeProject } from '../process/simulate.fixture.js';
+import type { DatabaseKind } from '../process-nodes.js';
 import type { DatabaseQuery } from '../properties/property.js';
 import type { Scenario } from '../scenario.js';
-import { postgres, redis } from './databases.js';
+import { mysql, postgres, redis } from './databases.js';
 import { installationOf } from './engines/installation.js';
 import { ServerUnavailable } from './server/server.js';
 
-export const hasDatabases = (['postgres', 'redis'] as const).every((kind) => {
+function isInstalled(kind: DatabaseKind): boolean {
   try {
     return Boolean(installationOf({ kind, binary: '', settings: {} }));
   } catch (error) {
@@ -18,7 +19,10 @@ export const hasDatabases = (['postgres', 'redis'] as const).every((kind) => {
     console.warn(`skipped: ${error.message}`);
     return false;
   }
-});
+}
+
+export const hasDatabases = isInstalled('postgres') && isInstalled('redis');
+export const hasMysql = (): boolean => isInstalled('mysql');
 
 /** What each test program can use. */
 export const PRELUDE = `
@@ -33,6 +37,22 @@ export const PRELUDE = `
     client.value = async (sql, values) => Object.values([await client.query(sql, values)].flat().at(-1).rows[0])[0];
     client.outcome = (sql) => client.query(sql).then(() => 'ok', (error) => error.code ?? 'lost');
     return client;
+  }
+  const MYSQL = { host: 'db', user: 'root', database: 'test' };
+  async function connectMysql(options) {
+    const client = (await load('mysql2/promise').createConnection({ ...MYSQL, ...options })).on('error', () => {});
+    client.value = async (sql, values) => Object.values((await client[values ? 'execute' : 'query'](sql, values))[0][0])[0];
+    client.outcome = (sql) => client.query(sql).then(() => 'ok', (error) => error.code ?? 'lost');
+    return client;
+  }
+  /** A pool of mysql2 with the interface of pg's. A statement with values is prepared. */
+  function mysqlPool(options) {
+    const pool = load('mysql2/promise').createPool({ ...MYSQL, ...options });
+    const queryOn = (on) => async (sql, values = []) => ({
+      rows: (await (values.length > 0 ? on.execute(sql.replace(/[$]\\d/g, '?'), values) : on.query(sql)))[0],
+    });
+    const wrap = (session) => ({ query: queryOn(session), release: () => session.release() });
+    return { query: queryOn(pool), connect: async () => wrap(await pool.getConnection()) };
   }
   const connectRedis = (options) => new (load('ioredis'))({ host: 'db', ...options }).on('error', () => {});
   async function seconds(work) {
@@ -64,6 +84,7 @@ export function databaseScenario(
 
 export interface Service {
   readonly init?: string;
+  readonly isMysql?: boolean;
   /** The members of an object of functions. They can use `query`, `transaction` and, with `hasRedis`, `redis`. */
   readonly routes: string;
   /** Runs in the server once it listens. */
@@ -79,10 +100,11 @@ export interface Service {
 /** An HTTP server called `api` with its databases, and one client. It has the default faults. */
 export function serviceScenario(service: Service, options: Partial<ScenarioDefinition> = {}): Scenario {
   const { init, routes, background = '', client, poolSize = 5, hasRedis = false, redisSettings = {} } = service;
+  const { isMysql = false } = service;
   const folder = writeProject({
     'api.mjs': `${PRELUDE}
-      const pool = new (load('pg').Pool)({ host: 'db', user: 'postgres', max: ${poolSize} });
-      pool.on('error', () => {}).on('connect', (session) => session.on('error', () => {}));
+      const pool = ${isMysql} ? mysqlPool({ connectionLimit: ${poolSize} }) : new (load('pg').Pool)({ host: 'db', user: 'postgres', max: ${poolSize} });
+      pool.on?.('error', () => {}).on('connect', (session) => session.on('error', () => {}));
       const redis = ${hasRedis} && connectRedis({ host: 'cache' });
       const queryOn = (session) => async (sql, ...values) => (await session.query(sql, values)).rows;
       const query = queryOn(pool);
@@ -116,7 +138,7 @@ export function serviceScenario(service: Service, options: Partial<ScenarioDefin
       process.exit(0);`,
   });
   const programs = {
-    db: () => [postgres({ init })],
+    db: () => [(isMysql ? mysql : postgres)({ init })],
     ...(hasRedis && { cache: () => [redis({ settings: redisSettings })] }),
     api: () => [nodeProcess(join(folder, 'api.mjs'))],
     client: () => [nodeProcess(join(folder, 'client.mjs'))],

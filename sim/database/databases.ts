@@ -11,9 +11,9 @@ import type { DatabaseParams } from './params.js';
 export interface RedisOptions {
   /** The server's settings, by the names in its configuration file. Default: none. */
   readonly settings?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /** The port on the simulated network. Default: 5432 for PostgreSQL and 6379 for Redis. */
+  /** The port on the simulated network. Default: 5432 for PostgreSQL, 3306 for MySQL and 6379 for Redis. */
   readonly port?: number | undefined;
-  /** The path of the server program. Default: `$ORRERY_POSTGRES` or `$ORRERY_REDIS`, or else the installed one. */
+  /** The path of the server program. Default: `$ORRERY_POSTGRES`, `$ORRERY_MYSQL` or `$ORRERY_REDIS`, or else the installed one. */
   readonly binary?: string | undefined;
   /** The run fails if a statement computes for longer than this, in real milliseconds of CPU time. Default 5,000. */
   readonly cpuLimitMs?: number | undefined;
@@ -38,7 +38,16 @@ export interface PostgresOptions extends RedisOptions {
     | undefined;
 }
 
+/** The options of `mysql`. */
+export interface MysqlOptions extends RedisOptions, Pick<PostgresOptions, 'init'> {
+  /** The user in the `DATABASE_URL` of an init command. The server accepts any user and any password. Default `root`. */
+  readonly user?: string | undefined;
+  /** A database to create. Default `test`. */
+  readonly database?: string | undefined;
+}
+
 const COMMON_OPTIONS = ['settings', 'port', 'binary', 'cpuLimitMs'];
+const SQL_OPTIONS = ['user', 'database', 'init', ...COMMON_OPTIONS];
 
 /**
  * Runs a real PostgreSQL server as a simulated node. Return it from one of a scenario's `programs`. The node's id is its
@@ -47,7 +56,16 @@ const COMMON_OPTIONS = ['settings', 'port', 'binary', 'cpuLimitMs'];
  * @throws TypeError if an option is invalid.
  */
 export function postgres(options: PostgresOptions = {}): ActorSpec {
-  return databaseSpec('postgres', options, ['user', 'database', 'init', ...COMMON_OPTIONS], 5432);
+  return databaseSpec('postgres', options, SQL_OPTIONS, 5432);
+}
+
+/**
+ * Runs a real MariaDB server as a simulated node, like `postgres`. It stands in for Oracle's MySQL, which cannot be simulated.
+ *
+ * @throws TypeError if an option is invalid.
+ */
+export function mysql(options: MysqlOptions = {}): ActorSpec {
+  return databaseSpec('mysql', options, SQL_OPTIONS, 3306);
 }
 
 /**
@@ -67,7 +85,8 @@ function databaseSpec(kind: DatabaseKind, options: PostgresOptions, names: strin
   expect(isRecord(options), 'its options', 'an object', typeof options);
   const problem = validateOptionNames(options, names);
   if (problem !== undefined) throw new TypeError(`${kind}(): ${problem}`);
-  const { user = 'postgres', database = 'postgres', init = [], settings = {} } = options;
+  const usual = kind === 'mysql' ? { user: 'root', database: 'test' } : { user: 'postgres', database: 'postgres' };
+  const { user = usual.user, database = usual.database, init = [], settings = {} } = options;
   const { port = usualPort, binary = '', cpuLimitMs = 5_000 } = options;
   for (const [option, name] of Object.entries({ user, database }))
     expect(typeof name === 'string' && /^\P{Cc}{1,63}$/u.test(name), option, 'a name of 1 to 63 characters', name);
@@ -80,13 +99,14 @@ function databaseSpec(kind: DatabaseKind, options: PostgresOptions, names: strin
     expect(/^[a-z][\w.-]*$/i.test(name), 'settings', "the server's own names", name);
     // Redis would take a value that starts with two dashes for another setting.
     expect(isScalar && /^(?!--)\P{Cc}*$/u.test(String(value)), `settings.${name}`, 'a single value', value);
-    const canonical = kind === 'postgres' ? name.replaceAll('-', '_') : name;
-    return [canonical.toLowerCase(), typeof value === 'boolean' ? (value ? 'yes' : 'no') : String(value)] as const;
+    const canonical = kind === 'redis' ? name : name.replaceAll('-', '_');
+    const [yes, no] = kind === 'mysql' ? ['ON', 'OFF'] : ['yes', 'no'];
+    return [canonical.toLowerCase(), typeof value === 'boolean' ? (value ? yes : no) : String(value)] as const;
   });
   const params: DatabaseParams = {
     ...{ kind, user, database, port, binary, cpuLimitMs },
     settings: Object.fromEntries(entries),
-    init: [init].flat().map(initStep),
+    init: [init].flat().map((step) => initStep(kind, step)),
   };
   return { name: PROCESS_ACTOR, definition: definitionOf(params), params: null };
 }

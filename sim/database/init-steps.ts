@@ -1,4 +1,4 @@
-// Validates the option `init` of `postgres`.
+// Validates the option `init` of `postgres` and `mysql`.
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
 import type { ProcessParams } from '../process/messages.js';
@@ -6,7 +6,7 @@ import { COMMAND_EXAMPLE, type CommandStep, type InitStep } from './params.js';
 
 /** The project's own migration command. It runs once, outside the simulator, against a private server. */
 export interface InitCommand {
-  /** A shell command, such as `npm run migrate`. It finds the server in `DATABASE_URL` and the `PG…` variables. */
+  /** A shell command, such as `npm run migrate`. It finds the server in `DATABASE_URL` and the `PG…` or `MYSQL_…` variables. */
   readonly command: string;
   /** Files and folders, relative to `cwd`. The command runs again when their contents change. */
   readonly inputs: readonly (string | URL)[];
@@ -26,15 +26,15 @@ export function isRecord(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-export function initStep(given: string | URL | ActorSpec | InitCommand): InitStep {
+export function initStep(kind: string, given: string | URL | ActorSpec | InitCommand): InitStep {
   const text = stringOf(given);
   if (text !== undefined && /^(file:|\/(?!\*))/.test(text)) return { path: text };
   if (typeof given === 'string' && !/^(\.|\S*(\/\S*|\.sql)$)/.test(given)) return { sql: given };
   const program = (given as Partial<ActorSpec> | null)?.params as ProcessParams | null | undefined;
   if (program?.module !== undefined) return { program };
-  if (isRecord(given) && text === undefined && program === undefined) return commandStep(given as InitCommand);
+  if (isRecord(given) && text === undefined && program === undefined) return commandStep(kind, given as InitCommand);
   throw new TypeError(
-    `postgres() needs SQL, a file URL, a command or a nodeProcess for init, got ${JSON.stringify(text) ?? typeof given}; for a file or folder, use new URL('./schema.sql', import.meta.url)`,
+    `${kind}() needs SQL, a file URL, a command or a nodeProcess for init, got ${JSON.stringify(text) ?? typeof given}; for a file or folder, use new URL('./schema.sql', import.meta.url)`,
   );
 }
 
@@ -42,12 +42,11 @@ function stringOf(given: unknown): string | undefined {
   return typeof given === 'string' ? given : (given as Partial<URL> | null | undefined)?.href;
 }
 
-function commandStep(given: InitCommand): CommandStep {
+function commandStep(kind: string, given: InitCommand): CommandStep {
   const problem = validateOptionNames(given, COMMAND_OPTIONS);
-  if (problem !== undefined) throw new TypeError(`postgres(): init: ${problem}`);
+  if (problem !== undefined) throw new TypeError(`${kind}(): init: ${problem}`);
   const expect = (isValid: boolean, option: string, expected: string): void => {
-    if (!isValid)
-      throw new TypeError(`postgres() needs ${expected} for init.${option}; the form is ${COMMAND_EXAMPLE}`);
+    if (!isValid) throw new TypeError(`${kind}() needs ${expected} for init.${option}; the form is ${COMMAND_EXAMPLE}`);
   };
   const isFilled = (value: unknown): boolean => Boolean(stringOf(value)?.trim()) && !String(value).includes('\0');
   const { command, inputs, cwd = '.', env = {}, timeoutMs = 300_000, isolate = true } = given;

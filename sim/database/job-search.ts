@@ -4,6 +4,7 @@
 import type { Buffer } from 'node:buffer';
 import { LUA_QUEUE_KEYS } from '../races/bull-queues.js';
 import { OVERTIME_MAX_US } from '../world/phases.js';
+import { mysqlSession, SYSTEM_DATABASES } from './engines/mysql-client.js';
 import { postgresSession } from './engines/postgres-client.js';
 import { redisCommand } from './engines/redis-client.js';
 import type { DatabaseParams } from './params.js';
@@ -134,9 +135,38 @@ function postgresSearch(afterMs: number): string {
     select '${NO_JOBS}'`;
 }
 
+/** Like `postgresSearch`, but it compares only the first five digits of a time since 1970, and counts any JWT. */
+function mysqlSearch(afterMs: number): string {
+  const { firstSecond, lastSecond, days } = dueTimes(afterMs);
+  const starts = [firstSecond, lastSecond].map((second) => Math.floor(second / 1e5));
+  const mayBeDue = `(?-i)(${[...starts.map((start) => `${start}[0-9]{5}`), ...days].join('|')})|eyJ|H4sI|20[0-9]{2},? [0-9]+:[0-9]{2}|[Dd]elay[A-Za-z_]*[^[:alnum:]]+[1-9]`;
+  // A DATETIME has no time zone. Unless it is in the past as UTC, it may be due.
+  const times = `between from_unixtime(${afterMs / 1000}) and from_unixtime(${lastSecond})`;
+  return `set lock_wait_timeout = 0, group_concat_max_len = 1e8 div 1, sql_mode = '', time_zone = '+00:00', autocommit = 1;
+    begin not atomic
+      for one in (select concat('select exists (select 1 from ', ${quoted('table_schema')}, '.', ${quoted('table_name')}, ' where ',
+          group_concat(replace(case
+            when data_type regexp 'blob|binary|^time$' then '@ is not null'
+            when data_type regexp '^date|^timestamp' then '@ ${times}'
+            else concat('concat(', quote(replace(column_name, '@', '')), ', " ", @) regexp "${mayBeDue}"')
+          end, '@', ${quoted('column_name')}) separator ' or '), ') into @found') as search
+        from information_schema.columns where table_schema not in (${SYSTEM_DATABASES}) group by table_schema, table_name)
+      do
+        execute immediate one.search;
+        if @found then signal sqlstate '45000'; end if;
+      end for;
+    end;
+    select '${NO_JOBS}'`;
+}
+
+function quoted(column: string): string {
+  return `concat('\`', replace(${column}, '\`', '\`\`'), '\`')`;
+}
+
 /** All that a client sends in a session that searches for jobs that are waiting, or due after this wall-clock time. */
 export function jobSearch({ kind, user, database, settings }: DatabaseParams, afterMs: number): readonly Buffer[] {
   if (kind === 'postgres') return postgresSession(user, database, postgresSearch(afterMs));
+  if (kind === 'mysql') return mysqlSession(mysqlSearch(afterMs));
   const login = settings['requirepass'] ? [['AUTH', settings['requirepass']]] : [];
   return [...login, ['EVAL', redisSearch(afterMs), '0'], ['QUIT']].map(redisCommand);
 }

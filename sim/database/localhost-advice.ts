@@ -13,8 +13,8 @@ export function localhostAdvice(
   if (attempt === undefined) return undefined;
   const problem = `${attempt.node} tried localhost:${attempt.port} for ${ENGINES[kind].name}, which is at ${node}:${port} and not on localhost`;
   const url =
-    kind === 'postgres'
-      ? `postgres://${encodeURIComponent(user)}@${node}:${port}/${encodeURIComponent(database)}`
+    kind !== 'redis'
+      ? `${kind}://${encodeURIComponent(user)}@${node}:${port}/${encodeURIComponent(database)}`
       : `redis://${'requirepass' in settings ? ':PASSWORD@' : ''}${node}:${port}`;
   const values = { url, host: node, port };
   const entries = Object.entries(attempt.variables).map(([name, form]) => `${name}: '${values[form]}'`);

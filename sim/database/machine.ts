@@ -1,4 +1,4 @@
-// The entry point, which `postgres` and `redis` load when a run first starts a database.
+// The entry point, which `postgres`, `mysql` and `redis` load when a run first starts a database.
 import type { AnyActorDefinition } from '../../runtime/actor/actor.js';
 import { bindTo } from '../process/machine.js';
 import type { MachineHost } from '../world/host/machine.js';

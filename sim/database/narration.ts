@@ -1,4 +1,4 @@
-/** A PostgreSQL session started or stopped waiting for a lock. A narrated run has these besides the socket records. */
+/** An SQL session started or stopped waiting for a lock. A narrated run has these besides the socket records. */
 export type LockRecord = {
   readonly type: 'database-wait' | 'database-wait-end';
   /** As in `SocketRecord`. */

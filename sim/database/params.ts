@@ -22,7 +22,7 @@ export type InitStep =
 
 export type Settings = Readonly<Record<string, string>>;
 
-/** The validated options of `postgres` or `redis`. */
+/** The validated options of `postgres`, `mysql` or `redis`. */
 export interface DatabaseParams {
   readonly kind: DatabaseKind;
   readonly user: string;

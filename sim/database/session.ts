@@ -6,12 +6,10 @@ import type { SocketRecord } from '../process/net/narration.js';
 import { labelOf, Network, type Endpoint } from '../process/net/network.js';
 import type { OperatingSystem } from '../process/process.js';
 import type { DatabaseKind } from '../process-nodes.js';
+import type { Wire } from './engines/engine.js';
+import { ENGINES } from './engines/installation.js';
 import type { Input } from './server/server.js';
 import { statementNames, type StatementNames } from '../faults/aiming/statement-names.js';
-
-const SSL_REQUEST = '\0\0\0\x08\x04\xd2\x16\x2f';
-/** The start of PostgreSQL's ReadyForQuery message. An `I` follows if no transaction is open. */
-const READY = 'Z\0\0\0\x05';
 
 /** The database node's end of one simulated connection. */
 export class Session {
@@ -21,13 +19,11 @@ export class Session {
   /** Whether the server may send something when one of its timers fires. */
   needsTimers = false;
   waitsForLock = false;
-  /** Whether PostgreSQL waits for the client's next statement, outside of a transaction. */
-  isIdle = false;
   /** Whether the simulated socket is closed. The server may still be working for the session. */
   private isClosed = false;
   private hasServerClosed = false;
   private hasInputEnded = false;
-  private mayRequestTls: boolean;
+  private readonly wire: Wire | undefined;
   private sentBytes = 0;
   private input = '';
   private readonly output = new ByteQueue();
@@ -41,12 +37,16 @@ export class Session {
   ) {
     this.label = labelOf(system.host.node, endpoint);
     this.names = statementNames(kind);
-    this.mayRequestTls = kind === 'postgres';
+    this.wire = ENGINES[kind].sql?.wire();
     this.narrate('open');
   }
 
   get client(): string {
     return this.endpoint.peer;
+  }
+
+  get isIdle(): boolean {
+    return this.wire?.isIdle === true && !this.hasInputEnded;
   }
 
   get isOver(): boolean {
@@ -76,25 +76,21 @@ export class Session {
     const inputs: Input[] = [];
     if (input !== '') {
       this.input = '';
-      this.isIdle = false;
       this.narrate('read', input);
       this.report('socket:read');
-      // Simulated TLS is not encrypted, so the server must not learn of it.
-      if (this.mayRequestTls && input === SSL_REQUEST) this.send('S');
-      else inputs.push({ kind: 'input', id, bytes: input });
-      this.mayRequestTls = false;
+      const { input: bytes, reply } = this.wire?.fromClient(input) ?? { input };
+      if (reply !== undefined) this.send(reply);
+      if (bytes !== '') inputs.push({ kind: 'input', id, bytes });
     }
     if (this.hasInputEnded || this.isClosed || readableBytes > 0 || !(hasPeerEnded || error)) return inputs;
     this.hasInputEnded = true;
-    this.isIdle = false;
     this.narrate(hasPeerEnded ? 'peer-end' : 'error');
     return [...inputs, { kind: 'end', id }];
   }
 
-  send(bytes: string): void {
+  send(output: string): void {
     if (this.endpoint.connection.error !== undefined) return;
-    const ready = bytes.lastIndexOf(READY);
-    if (ready >= 0) this.isIdle = bytes[ready + READY.length] === 'I';
+    const bytes = this.wire?.toClient(output) ?? output;
     const buffer = Buffer.from(bytes, 'latin1');
     this.system.host.recordOutput(this.label, buffer);
     this.narrate('write', bytes);

@@ -76,7 +76,7 @@ export interface Gauge {
 }
 
 /**
- * Runs a statement synchronously on a `postgres` or `redis` node after the run. It returns PostgreSQL's rows as objects, or
+ * Runs a statement synchronously on a `postgres`, `mysql` or `redis` node after the run. It returns SQL rows as objects, or
  * Redis's reply, and throws if the statement fails.
  */
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- the statement decides the type

@@ -9,13 +9,25 @@ import type { UsedNames } from './report.js';
 
 export type DatabaseAt = (nodeIndex: number) => FinalDatabase | undefined;
 
+const MONGODB = Object.freeze({
+  port: 27_017,
+  failure: /\bMongo(ose)?(ServerSelection|Network\w*)Error\b|\b_mongodb\._tcp\b/,
+  advice:
+    'MongoDB cannot be simulated, only PostgreSQL, MySQL and Redis; use replaceModules to fake the module that uses it',
+});
+
+const SQLITE = Object.freeze({
+  failure: /node:sqlite cannot be simulated|native addon \S+ of the package \S*(sqlite|libsql)/,
+  advice: 'native SQLite is not supported, so configure your service for postgres() or mysql() if you can',
+});
+
 export function queryOf({ nodes }: Setup, databaseAt: DatabaseAt): DatabaseQuery {
   const run: DatabaseQuery = (node, statement, parameters = []) => {
     const database = databaseAt(nodes.findIndex(({ id }) => id === node));
     if (database !== undefined) return database.query(statement, parameters);
     const known = nodes.filter((_, index) => databaseAt(index) !== undefined).map(({ id }) => id);
     throw new TypeError(
-      `query() needs the id of a postgres() or redis() node first, got ${JSON.stringify(node)}; this run has ${known.join(', ') || 'none'}`,
+      `query() needs the id of a postgres(), mysql() or redis() node first, got ${JSON.stringify(node)}; this run has ${known.join(', ') || 'none'}`,
     );
   };
   return function query(...args) {
@@ -38,7 +50,8 @@ export function withAdvice(
   if (first === undefined || first.propertyError !== undefined) return violations;
   const reported = final.usedNames().flatMap(({ connectionProblems }) => connectionProblems);
   const advice = adviceOf(setup, (index) => final.database(index), reported);
-  return [{ ...first, message: [first.message, ...advice].join('; ') }, ...others];
+  const limits = [MONGODB, SQLITE].filter(({ failure }) => failure.test(first.message)).map((limit) => limit.advice);
+  return [{ ...first, message: [first.message, ...new Set([...advice, ...limits])].join('; ') }, ...others];
 }
 
 /** Says how to correct the addresses and logins that have failed. */
@@ -51,6 +64,7 @@ export function adviceOf(
   const attempts = problems.flatMap(({ localhostAttempts }) => localhostAttempts);
   return [
     ...nodes.flatMap((_, index) => databaseAt(index)?.advice(attempts) ?? []),
+    ...(attempts.some(({ port }) => port === MONGODB.port) ? [MONGODB.advice] : []),
     // Replicas would repeat each other.
     ...problems.flatMap(({ unserved }) => unserved ?? []).slice(0, 1),
   ];

@@ -34,7 +34,7 @@ export interface HandlerSimulation {
   readonly name?: string;
   /** Runs to submit, at random times. At most 1,000. Default: none. */
   readonly submit?: readonly Submission[];
-  /** Programs that never crash, such as fake servers, and `postgres()` or `redis()`, by host name. At most 20. Default: none. */
+  /** Programs that never crash, such as fake servers, and `postgres()`, `mysql()` or `redis()`, by host name. At most 20. Default: none. */
   readonly services?: Readonly<Record<string, URL | string | ActorSpec>>;
   /**
    * Programs that start when the workers are ready, and must exit when they are done. A `Scheduler` in a client submits
@@ -124,7 +124,7 @@ export function requireSimulation(options: HandlerSimulation): void {
   requireOptions(schema, options);
   const ofDatabase = DATABASE_FAULTS.find((kind) => options.faults?.includes(kind));
   if (ofDatabase !== undefined && !Object.values(options.services ?? {}).some(isDatabase))
-    throw new UsageError(`faults: ${ofDatabase} needs postgres() or redis() in services`);
+    throw new UsageError(`faults: ${ofDatabase} needs postgres(), mysql() or redis() in services`);
   const { durationMs = 0, faultMs = durationMs } = options;
   if (faultMs < durationMs)
     throw new UsageError(`faultMs: must be at least durationMs (${durationMs}), got ${faultMs}`);

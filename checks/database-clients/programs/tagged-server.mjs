@@ -8,6 +8,7 @@ const load = createRequire(import.meta.url);
 const login = { host: 'db', user: 'postgres' };
 const SQL = 'select $1::text';
 const pool = (options) => new (load('pg').Pool)({ ...login, max: 2, ...options });
+const mysql = { host: 'db', user: 'root', database: 'test', connectionLimit: 2 };
 const ioredis = (options) => new (load('ioredis'))({ host: 'db', ...options });
 
 const senders = {
@@ -41,6 +42,39 @@ const senders = {
   },
   knex(db = load('knex')({ client: 'pg', connection: login, pool: { min: 0, max: 2 } })) {
     return (tag) => db.transaction((tx) => tx('pg_am').where({ amname: tag }));
+  },
+  mysql2(db = load('mysql2/promise').createPool(mysql)) {
+    return async (tag) => {
+      await db.execute('select ?', [tag]);
+      const session = await db.getConnection();
+      await Promise.all([session.query('select ?', [tag]), session.query('select absent, ?', [tag]).catch(() => {})]);
+      session.release();
+    };
+  },
+  'mysql2-callbacks'(db = load('mysql2').createPool(mysql)) {
+    const last = (tag, done) => db.execute('select absent, ?', [tag], ({ stack }) => done(stack + new Error().stack));
+    return (tag) =>
+      new Promise((done) => db.query('select ?', [tag], () => db.execute('select ?', [tag], () => last(tag, done))));
+  },
+  'mysql-knex'(db = load('knex')({ client: 'mysql2', connection: mysql, pool: { min: 0, max: 2 } })) {
+    return (tag) => db.transaction((tx) => tx('deposits').where({ id: tag }));
+  },
+  'mysql-sequelize'(
+    db = new (load('sequelize').Sequelize)('mysql://root@db/test', { logging: false, pool: { max: 2 } }),
+  ) {
+    return (tag) => db.transaction((transaction) => db.query('select $1', { bind: [tag], transaction }));
+  },
+  async 'mysql-typeorm'() {
+    const db = await new (load('typeorm').DataSource)({
+      type: 'mysql',
+      url: 'mysql://root@db/test',
+      poolSize: 2,
+    }).initialize();
+    return (tag) => db.query('select ?', [tag]).then(() => db.transaction((tx) => tx.query('select ?', [tag])));
+  },
+  // Prisma's adapter uses this driver.
+  'mysql-mariadb'(db = load('mariadb').createPool(mysql)) {
+    return (tag) => Promise.all([db.execute('select ?', [tag]), db.query('select ?', [tag])]);
   },
   ioredis(db = ioredis()) {
     return (tag) => db.pipeline().get(tag).multi().incr(tag).exec().exec();

@@ -12,15 +12,46 @@ export interface Client {
   query(statement: string, values: readonly (string | null)[]): unknown;
 }
 
-/** What differs between PostgreSQL and Redis. */
+/** Follows the bytes of one connection. Simulated TLS is not encrypted, so the server must not learn of it. */
+export interface Wire {
+  /** Whether the server waits for the client's next statement. In PostgreSQL, no transaction may be open. */
+  readonly isIdle: boolean;
+  /** Returns the bytes for the server, and any that answer the client in its place. */
+  fromClient(bytes: string): { readonly input: string; readonly reply?: string };
+  toClient(bytes: string): string;
+}
+
+/** What only the SQL servers have. */
+export interface SqlEngine {
+  /** Creates the user and the database of `params` in an empty server. */
+  createDatabase(channel: Channel, params: DatabaseParams): void;
+  /** The variables from which the server's own tools take their connection. */
+  commandVariables(params: DatabaseParams, host: string, port: number): Record<string, string>;
+  /** The server's id of a session, if these bytes are its first output. */
+  sessionIdIn(bytes: string): number | undefined;
+  /** Lists each waiting session as `pid`, with a `holder` that blocks it. */
+  readonly lockHoldersQuery: string;
+  /** Whether this output completes a login or a request. */
+  endsReply(bytes: string): boolean;
+  /** @param statement The name of the statement that this output answers. */
+  mayChangeSchema(bytes: string, statement: string | undefined): boolean;
+  wire(): Wire;
+}
+
+/** What differs between the servers. */
 export interface Engine {
   readonly name: string;
   /** The environment variable that can name the server program. */
   readonly variable: string;
-  /** The name of the package in Debian and conda-forge. */
+  /** The name of the package in Debian. */
   readonly packageName: string;
+  /** Whether conda-forge has the package too. */
+  readonly isInConda: boolean;
   readonly programNames: readonly string[];
   readonly oldestMajor: number;
+  /** The file of `native/` that is preloaded into the server. */
+  readonly library: string;
+  readonly sql?: SqlEngine;
   /** Where to look for the program besides `PATH`. */
   usualFolders(): readonly string[];
   /** Matches the settings that would let the server out of its folder, or out of lockstep. */
@@ -33,7 +64,10 @@ export interface Engine {
   /** Writes to disk what a replica would have in memory, and exits. */
   readonly saveCommand?: string;
   readonly exampleQuery: string;
-  createData(binary: string, folder: string): void;
+  /** Fills the empty data folder before the server's first start. */
+  createData?(binary: string, folder: string): void;
+  /** Creates the server's own tables after its first start. */
+  bootstrap?(channel: Channel, binary: string): void;
   commandLine(settings: Settings, major: number): readonly string[];
   connect(channel: Channel, params: DatabaseParams): Client;
   /** @param statement The name of the session's latest statement. */
@@ -44,6 +78,8 @@ export interface Engine {
   encodeParameter(value: unknown): string | null;
   /** For the self-test: waits 10 s, then returns the server's clock and a value from each source of randomness. */
   probe(client: Client): { readonly wallSeconds: number; readonly randoms: readonly unknown[] };
+  /** A table that `probe` writes, if the server must report that. */
+  readonly probedTable?: string;
   /** Removes the real machine's figures from the server's output. */
   filterOutput(bytes: string): string;
   /** Whether the timers of an idle server may be skipped, provided that no session waits for them. */

@@ -7,10 +7,15 @@ import { serverUser } from '../server/folders.js';
 import { nativeFolder, requireSupportedSystem } from '../server/native-build.js';
 import { ServerError, ServerUnavailable } from '../server/server.js';
 import type { Engine, Installation } from './engine.js';
+import { mysqlEngine } from './mysql.js';
 import { postgresEngine } from './postgres.js';
 import { redisEngine } from './redis.js';
 
-export const ENGINES: Readonly<Record<DatabaseKind, Engine>> = { postgres: postgresEngine, redis: redisEngine };
+export const ENGINES: Readonly<Record<DatabaseKind, Engine>> = {
+  postgres: postgresEngine,
+  mysql: mysqlEngine,
+  redis: redisEngine,
+};
 
 const known = new Map<string, Installation>();
 
@@ -34,8 +39,9 @@ export function installationOf({
   return known.get(key)!;
 }
 
-function remedy({ packageName, variable, programNames }: Engine): string {
-  return `run \`sudo apt-get install ${packageName}\` or \`conda install -c conda-forge ${packageName}\`, or set ${variable} or the option binary to the path of ${programNames[0]}`;
+function remedy({ packageName, isInConda, variable, programNames }: Engine): string {
+  const conda = isInConda ? ` or \`conda install -c conda-forge ${packageName}\`` : '';
+  return `run \`sudo apt-get install ${packageName}\`${conda}, or set ${variable} or the option binary to the path of ${programNames[0]}`;
 }
 
 /** @param given A program, or its folder. */
@@ -63,6 +69,10 @@ function inspect(engine: Engine, binary: string): Installation {
   const major = parseInt(number ?? '0', 10);
   if (name?.replace('Valkey', 'Redis') === engine.name && major >= engine.oldestMajor)
     return { engine, binary, version: `${name} ${number}`, major };
+  if (name === 'MySQL')
+    throw new ServerUnavailable(
+      `${binary} is Oracle's MySQL ${number}, which cannot be simulated; MariaDB stands in for it, so ${remedy(engine)}`,
+    );
   const output = (error?.message ?? stdout + stderr).trim().split('\n', 1)[0]!.slice(0, 200);
   throw new ServerUnavailable(
     `${binary} is not ${engine.name} ${engine.oldestMajor} or newer (${JSON.stringify(output)}); ${remedy(engine)}`,
@@ -71,6 +81,8 @@ function inspect(engine: Engine, binary: string): Installation {
 
 /** Reads the output of `--version`. Valkey 7 calls itself only "Server". */
 export function versionIn(output: string): { readonly name: string; readonly number: string } | undefined {
+  const [, mysqlNumber, fork] = /\bVer (\d[\d.]*)(-MariaDB)?/.exec(output) ?? [];
+  if (mysqlNumber !== undefined) return { name: fork === undefined ? 'MySQL' : 'MariaDB', number: mysqlNumber };
   const [, name = 'Valkey', number] =
     /(?:(PostgreSQL|Redis|Valkey)(?:\) | server v=)|^Server v=)(\d[\w.]*)/.exec(output) ?? [];
   return number === undefined ? undefined : { name, number };

@@ -4,9 +4,10 @@ import { closeSync, existsSync, openSync, readdirSync, realpathSync, rmSync, wri
 import { dirname, join } from 'node:path';
 import { types } from 'node:util';
 import { serverUser } from '../server/folders.js';
+import { LIBRARY } from '../server/native-build.js';
 import { ServerUnavailable } from '../server/server.js';
-import { DATA_PATH, type Engine } from './engine.js';
-import { PostgresClient } from './postgres-client.js';
+import { DATA_PATH, type Engine, type SqlEngine, type Wire } from './engine.js';
+import { backendPidIn, PostgresClient } from './postgres-client.js';
 
 /** These make a server quick to start and quiet when idle. None changes what a transaction sees. */
 const DEFAULTS = {
@@ -37,12 +38,57 @@ const FIXED = {
 
 const RESERVED = 'port|fsync|ssl|data_directory|\\w+_file|\\w+_command|logging_collector|shared_memory_type|io_method';
 
+const SUPERUSER = 'postgres';
+const SSL_REQUEST = '\0\0\0\x08\x04\xd2\x16\x2f';
+/** The start of the message ReadyForQuery. An `I` follows if no transaction is open. */
+const READY = 'Z\0\0\0\x05';
+/** The CommandComplete message of a statement that may have changed the schema. */
+const SCHEMA_CHANGE = /C\0{3}[^](CREATE|ALTER|DROP|DO\0)/;
+
+class PostgresWire implements Wire {
+  isIdle = false;
+  private isFirst = true;
+
+  fromClient(input: string): ReturnType<Wire['fromClient']> {
+    const requestsTls = this.isFirst && input === SSL_REQUEST;
+    this.isFirst = this.isIdle = false;
+    return requestsTls ? { input: '', reply: 'S' } : { input };
+  }
+
+  toClient(bytes: string): string {
+    const ready = bytes.lastIndexOf(READY);
+    if (ready >= 0) this.isIdle = bytes[ready + READY.length] === 'I';
+    return bytes;
+  }
+}
+
+const sql: SqlEngine = {
+  createDatabase(channel, { user, database }) {
+    const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+    const admin = new PostgresClient(channel, SUPERUSER, SUPERUSER);
+    if (user !== SUPERUSER) admin.query(`create role ${quoted(user)} superuser login`, []);
+    if (database !== SUPERUSER) admin.query(`create database ${quoted(database)} owner ${quoted(user)}`, []);
+  },
+  commandVariables: ({ user, database }, host, port) => ({
+    ...{ PGHOST: host, PGPORT: String(port), PGUSER: user, PGDATABASE: database },
+    ...{ PGPASSWORD: 'unused', PGSSLMODE: 'disable' },
+  }),
+  sessionIdIn: backendPidIn,
+  lockHoldersQuery: 'select pid, unnest(pg_blocking_pids(pid)) as holder from pg_locks where not granted order by 1, 2',
+  endsReply: (bytes) => bytes.endsWith(READY, bytes.length - 1),
+  mayChangeSchema: (bytes) => SCHEMA_CHANGE.test(bytes),
+  wire: () => new PostgresWire(),
+};
+
 export const postgresEngine: Engine = {
   name: 'PostgreSQL',
   variable: 'ORRERY_POSTGRES',
   packageName: 'postgresql',
   programNames: ['postgres'],
   oldestMajor: 14,
+  isInConda: true,
+  library: LIBRARY,
+  sql,
   usualFolders: () => [
     ...versionFolders('/usr/lib/postgresql', ''),
     ...versionFolders('/usr', 'pgsql-'),
@@ -66,8 +112,8 @@ export const postgresEngine: Engine = {
   encodeParameter,
   probe(client) {
     client.query('select pg_sleep(10)', []);
-    const sql = 'select extract(epoch from clock_timestamp())::float8 as now, random(), gen_random_uuid()';
-    const [{ now, ...randoms }] = client.query(sql, []) as [{ now: number }];
+    const query = 'select extract(epoch from clock_timestamp())::float8 as now, random(), gen_random_uuid()';
+    const [{ now, ...randoms }] = client.query(query, []) as [{ now: number }];
     return { wallSeconds: now, randoms: Object.values(randoms) };
   },
   filterOutput: (bytes) => bytes,

@@ -1,4 +1,5 @@
 import type { Settings } from '../params.js';
+import { LIBRARY } from '../server/native-build.js';
 import { DATA_PATH, type Engine } from './engine.js';
 import { RedisClient } from './redis-client.js';
 
@@ -23,6 +24,8 @@ export const redisEngine: Engine = {
   packageName: 'redis-server',
   programNames: ['redis-server', 'valkey-server'],
   oldestMajor: 6,
+  isInConda: true,
+  library: LIBRARY,
   usualFolders: () => [],
   reservedSettings: new RegExp(`^(${Object.keys(FIXED).join('|')}|${RESERVED})$`),
   keepAliveSetting: 'tcp-keepalive',
@@ -31,7 +34,6 @@ export const redisEngine: Engine = {
   // A plain SAVE fails during a background save.
   saveCommand: 'SHUTDOWN SAVE',
   exampleQuery: "query('cache', 'GET', ['key'])",
-  createData: () => undefined,
   commandLine: (settings) =>
     Object.entries({ ...DEFAULTS, appendonly: appendOnlyOf(settings), ...settings, ...FIXED }).flatMap(
       ([name, value]) => [`--${name}`, String(value)],

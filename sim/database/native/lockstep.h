@@ -18,12 +18,13 @@ struct task {
   int parent;
   // The id that the server sees, and the kernel's.
   pid_t pid, real_pid;
+  pthread_t thread;
   // A child that is exiting. The task waits for it, so that SIGCHLD always arrives in the same turn.
   pid_t dying_child;
   int64_t due_us;
-  // The semaphore or condition variable that the task waits for.
+  // The semaphore, condition variable or lock that the task waits for.
   const void *waits_on;
-  // The connection for which the process was forked, counted from 1 in the order of acceptance, or 0.
+  // The connection for which the task was created, counted from 1 in the order of acceptance, or 0.
   int accept_number;
   bool waits_for_lock;
   // The index of the task that signalled this one since its last turn, or 0.
@@ -36,6 +37,11 @@ struct shared {
   int64_t sync_us;
   bool is_disk_stalled;
   bool has_started_sync;
+  bool has_thread_per_connection, is_listening;
+  // Whether the task has sent output in this turn, and what it has noted about the tables that it uses.
+  bool has_sent;
+  size_t notes_length;
+  char notes[8192];
   uint64_t random;
   pid_t last_pid;
   int accept_count;

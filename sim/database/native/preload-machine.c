@@ -11,10 +11,15 @@
 #include <sys/time.h>
 #include <time.h>
 
+enum { CLOCK_READS_MAX = 100 };
+int64_t clock_reads;
+
 int clock_gettime(clockid_t clock, struct timespec *result) {
   if (!self) return syscall(SYS_clock_gettime, clock, result);
   bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
   int64_t us = shared->now_us + (is_wall ? shared->wall_ahead_us : 0);
+  // MariaDB starts by reading each clock until it ticks, up to ten million times.
+  if (IS_MARIADB && !shared->is_listening && ++clock_reads > CLOCK_READS_MAX) us += clock_reads * 1000;
   *result = (struct timespec){us / 1000000, us % 1000000 * 1000};
   return 0;
 }

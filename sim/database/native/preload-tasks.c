@@ -13,7 +13,7 @@ THREAD_LOCAL struct task *self;
 static THREAD_LOCAL int control = CONTROL_FD;
 static THREAD_LOCAL int64_t alarm_us = NEVER;
 // The number of a connection that was accepted in this turn.
-static int accepted;
+static THREAD_LOCAL int accepted;
 static const char *title;
 
 static void await_turn(void) {
@@ -43,8 +43,11 @@ bool park(int64_t until_us) {
   // Signal handlers must run only during a turn.
   sigset_t mask = block_signals(), pending;
   self->due_us = until_us < alarm_us ? until_us : alarm_us;
-  self->waits_for_lock = waits_for_lock();
-  accepted = 0;
+  // MariaDB reports its lock waits itself, and may wait for a mutex before it starts a connection's thread.
+  if (!IS_MARIADB) {
+    self->waits_for_lock = waits_for_lock();
+    accepted = 0;
+  }
   send(control, &(int){PARKED}, sizeof(int), MSG_NOSIGNAL);
   await_turn();
   if (shared->now_us >= alarm_us) {
@@ -64,6 +67,7 @@ bool park(int64_t until_us) {
   if (shared == MAP_FAILED) _exit(1);
   title = argv[0];
   self = shared->tasks;
+  shared->has_thread_per_connection = IS_MARIADB;
   await_turn();
 }
 
@@ -139,27 +143,41 @@ pid_t fork(void) {
   return real_pid > 0 ? birth.task->pid : fail_with(EAGAIN);
 }
 
+static pthread_key_t birth_key;
+
+// The destructor of `birth_key`. It asks for a second round, so that the thread's other destructors still run in a turn.
+static void end_thread(void *birth) {
+  static THREAD_LOCAL bool is_second_round;
+  if ((is_second_round = !is_second_round)) return (void)pthread_setspecific(birth_key, birth);
+  free(birth);
+  self = nullptr;
+  // A child process of Redis has a copy of the socket.
+  if (!IS_MARIADB) shutdown(control, SHUT_RDWR);
+  close(control);
+}
+
 static void *run_thread(void *argument) {
   struct birth *birth = argument;
   await_first_turn(birth);
-  void *result = birth->run(birth->argument);
-  free(birth);
-  self = nullptr;
-  shutdown(control, SHUT_RDWR);
-  return result;
+  pthread_setspecific(birth_key, birth);
+  return birth->run(birth->argument);
 }
 
 int pthread_create(pthread_t *thread, const pthread_attr_t *attributes, void *(*run)(void *), void *argument) {
   if (!self) return REAL(pthread_create)(thread, attributes, run, argument);
+  static bool has_key;
+  has_key = has_key || pthread_key_create(&birth_key, end_thread) == 0;
   struct birth *birth = malloc(sizeof *birth);
   if (!birth || !start_birth(birth)) {
     free(birth);
     return EAGAIN;
   }
   birth->task->is_thread = true;
+  birth->task->accept_number = IS_MARIADB ? accepted : 0;
   birth->run = run;
   birth->argument = argument;
   int error = REAL(pthread_create)(thread, attributes, run_thread, birth);
+  birth->task->thread = *thread;
   finish_birth(birth, error == 0);
   return error;
 }

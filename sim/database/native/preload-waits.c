@@ -35,7 +35,7 @@ int poll(struct pollfd *fds, nfds_t count, int timeout_ms) {
   if (!self) return REAL(poll)(fds, count, timeout_ms);
   for (int64_t until_us = deadline_us(timeout_ms);;) {
     int result = REAL(poll)(fds, count, 0);
-    int64_t again_us = deadline_us(PIPE_POLL_MS);
+    int64_t again_us = IS_MARIADB ? NEVER : deadline_us(PIPE_POLL_MS);
     if (!keeps_waiting(&result, again_us < until_us ? again_us : until_us)) return result;
   }
 }
@@ -53,17 +53,15 @@ int select(int count, fd_set *reads, fd_set *writes, fd_set *errors, struct time
   }
 }
 
-static bool is_listening;
-
 int listen(int fd, int backlog) {
-  is_listening = true;
+  shared->is_listening = true;
   return REAL(listen)(fd, backlog);
 }
 
 void sleep_us(int64_t duration_us) {
   int64_t until_us = shared->now_us + duration_us;
   // A server must listen by the end of its first step, but Valkey first sleeps to time the processor.
-  if (!is_listening) shared->now_us = until_us;
+  if (!shared->is_listening && !IS_MARIADB) shared->now_us = until_us;
   while (shared->now_us < until_us) park(until_us);
 }
 
@@ -77,20 +75,24 @@ int usleep(useconds_t us) { return nanosleep(&(struct timespec){us / 1000000, us
 
 unsigned sleep(unsigned seconds) { return nanosleep(&(struct timespec){seconds, 0}, nullptr); }
 
-static void wait_on(const void *object) {
+void wait_on(const void *object, int64_t until_us) {
   self->waits_on = object;
-  park(NEVER);
+  park(until_us);
   self->waits_on = nullptr;
 }
 
-static void wake_waiters(const void *object) {
-  for (int i = 0; self && i < shared->task_count; i++)
-    if (shared->tasks[i].waits_on == object) shared->tasks[i].due_us = 0;
+void wake_waiters(const void *object) {
+  for (int i = 0; self && i < shared->task_count; i++) {
+    struct task *task = &shared->tasks[i];
+    if (task->waits_on != object) continue;
+    task->due_us = 0;
+    if (IS_MARIADB) task->woken_by = self - shared->tasks;
+  }
 }
 
 int sem_wait(sem_t *semaphore) {
   if (!self) return REAL(sem_wait)(semaphore);
-  while (sem_trywait(semaphore)) wait_on(semaphore);
+  while (sem_trywait(semaphore)) wait_on(semaphore, NEVER);
   return 0;
 }
 
@@ -102,7 +104,7 @@ int sem_post(sem_t *semaphore) {
 int pthread_cond_wait(pthread_cond_t *condition, pthread_mutex_t *mutex) {
   if (!self) return REAL(pthread_cond_wait)(condition, mutex);
   pthread_mutex_unlock(mutex);
-  wait_on(condition);
+  wait_on(condition, NEVER);
   return pthread_mutex_lock(mutex);
 }
 

@@ -15,6 +15,11 @@
     real;                                      \
   })
 
+// The library is built twice. MariaDB's build also has the files `mariadb-*.c`.
+#ifndef IS_MARIADB
+#define IS_MARIADB false
+#endif
+
 // Other models may allocate, and the allocator calls this library.
 #define THREAD_LOCAL thread_local __attribute__((tls_model("initial-exec")))
 
@@ -22,10 +27,15 @@
 extern struct shared *shared;
 // The calling task. It is null until the library has started, and in a thread that was created before that.
 extern THREAD_LOCAL struct task *self;
+// How often MariaDB has read the clock since it last released a mutex.
+extern int64_t clock_reads;
 
 // Ends the turn, and returns in the next one, which may come before `until_us`. Returns whether a signal handler ran.
 bool park(int64_t until_us);
 void sleep_us(int64_t duration_us);
+// It may return before the object is woken.
+void wait_on(const void *object, int64_t until_us);
+void wake_waiters(const void *object);
 #pragma GCC visibility pop
 
 static inline int fail_with(int code) {

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 enum request { START, OPEN, INPUT, END, RUN, INTERRUPT, KILL };
-enum reply { DONE, OUTPUT, CLOSED, LOCK_WAIT, LOCK_WAIT_END, SYNC, BUSY, EXITED, OPENED, REFUSED, UNSUPPORTED };
+enum reply { DONE, OUTPUT, CLOSED, LOCK_WAIT, LOCK_WAIT_END, SYNC, BUSY, EXITED, OPENED, REFUSED, UNSUPPORTED, TABLES };
 
 struct header {
   int32_t kind, id, length;

@@ -42,6 +42,7 @@ static struct shared *shared;
 static int controls[TASKS_MAX];
 static struct connection connections[CONNECTIONS_MAX];
 static int connection_count, open_count;
+static bool is_stopping;
 static struct sockaddr_un address = {.sun_family = AF_UNIX};
 
 void kill_children(void) {
@@ -57,6 +58,7 @@ void kill_children(void) {
     free(connections[i].input);
   }
   connection_count = open_count = 0;
+  is_stopping = false;
   if (shared) memset(shared, 0, sizeof *shared);
 }
 
@@ -85,6 +87,8 @@ static void start_server(int seed, char *strings, size_t length) {
     parts[count++] = next;
   }
   snprintf(address.sun_path, sizeof address.sun_path, "data/%s", parts[0]);
+  // After a crash, MariaDB would want to connect to its old socket.
+  unlink(address.sun_path);
   snprintf(shared->log_pattern, sizeof shared->log_pattern, "%s", parts[1]);
   shared->random = seed;
   shared->last_pid = FIRST_PID;
@@ -164,7 +168,7 @@ static void exchange_bytes(int owner) {
   connection_count = kept;
 }
 
-// The id of the connection for which a task was forked, or 0.
+// The id of the connection for which a task was created, or 0.
 static int connection_of(int index) {
   for (int i = 0; index > 0 && i < connection_count; i++)
     if (connections[i].owner == index) return connections[i].id;
@@ -202,19 +206,21 @@ static void give_turn(int index) {
   int id = connection_of(index), waker = connection_of(task->woken_by);
   bool was_waiting = task->waits_for_lock;
   task->woken_by = 0;
-  task->waits_for_lock = shared->has_started_sync = false;
+  task->waits_for_lock = shared->has_started_sync = shared->has_sent = false;
+  shared->notes_length = 0;
   send(controls[index], "", 1, MSG_NOSIGNAL);
   if (!await_park(index)) {
     close(controls[index]);
     controls[index] = 0;
     task->state = task->is_thread ? FREE : ZOMBIE;
   }
+  if (shared->notes_length) reply(TABLES, id, shared->notes, shared->notes_length);
   if (task->waits_for_lock != was_waiting) reply_number(was_waiting ? LOCK_WAIT_END : LOCK_WAIT, id, waker);
   if (shared->has_started_sync) reply(SYNC, id, nullptr, 0);
   exchange_bytes(index);
   struct task *parent = &shared->tasks[task->parent];
-  // A thread reports its work through a pipe.
-  if (task->is_thread) parent->due_us = 0;
+  // A thread of Redis reports its work through a pipe, and so does any thread of MariaDB while the server stops.
+  if (task->is_thread && (!shared->has_thread_per_connection || is_stopping)) parent->due_us = 0;
   if (task->state != ZOMBIE || parent->state != ALIVE) return;
   parent->dying_child = task->real_pid;
   give_turn(task->parent);
@@ -235,6 +241,11 @@ static int64_t run_server(const struct run *run) {
       if (task->due_us <= shared->now_us) runnable[count++] = i;
       if (task->due_us < due_us) due_us = task->due_us;
     }
+    // With a perfect disk, a server listens by the end of its first step.
+    if (count == 0 && due_us < NEVER && !shared->is_listening && shared->has_thread_per_connection && run->sync_max_us == 0) {
+      shared->now_us = due_us;
+      continue;
+    }
     if (count == 0) return due_us;
     int index = runnable[next_random(&random) % count];
     shared->sync_us = run->sync_min_us + next_random(&random) % (uint64_t)(run->sync_max_us - run->sync_min_us + 1);
@@ -244,6 +255,14 @@ static int64_t run_server(const struct run *run) {
   kill_children();
   reply(EXITED, 0, nullptr, 0);
   return NEVER;
+}
+
+// MariaDB takes its signals in a thread of its own.
+static void interrupt_server(void) {
+  bool has_threads = shared->has_thread_per_connection;
+  is_stopping = true;
+  if (shared->tasks[0].state == ALIVE) kill(shared->tasks[0].real_pid, has_threads ? SIGTERM : SIGINT);
+  for (int i = 0; i < (has_threads ? shared->task_count : 1); i++) shared->tasks[i].due_us = 0;
 }
 
 void handle(struct header request, void *body) {
@@ -262,8 +281,7 @@ void handle(struct header request, void *body) {
     reply_number(DONE, 0, run_server(body));
     break;
   case INTERRUPT:
-    if (shared->tasks[0].state == ALIVE) kill(shared->tasks[0].real_pid, SIGINT);
-    shared->tasks[0].due_us = 0;
+    interrupt_server();
     break;
   case KILL:
     kill_children();

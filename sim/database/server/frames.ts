@@ -15,6 +15,7 @@ const REPLIES = [
   'opened',
   'refused',
   'unsupported',
+  'tables',
 ] as const;
 const HEADER_BYTES = 12;
 

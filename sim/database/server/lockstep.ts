@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { reportCompile } from '../../process/host/thread-control.js';
+import type { TableUse } from '../../races/access/records.js';
 import type { Channel, Installation } from '../engines/engine.js';
 import type { DatabaseParams } from '../params.js';
 import type { DataFolder } from './data-folder.js';
@@ -28,6 +29,8 @@ const INIT_CPU_LIMIT_MS = 60_000;
 export class Lockstep {
   isRunning = false;
   wallUs = INIT_WALL_US;
+  /** The last table that the server has reported, for the self-test. */
+  lastTable: TableUse | undefined;
   private nowUs = 0;
   private dueUs = Infinity;
   /** The simulator's own connections have negative ids. */
@@ -40,7 +43,7 @@ export class Lockstep {
     readonly params: DatabaseParams,
     private readonly isInit = false,
   ) {
-    this.supervisor = Supervisor.acquire(installation.binary);
+    this.supervisor = Supervisor.acquire(installation.binary, installation.engine.library);
   }
 
   get data(): DataFolder {
@@ -135,19 +138,29 @@ export class Lockstep {
     const outputs = new Map<number, string>();
     const watch = this.watchdog(lastId);
     let outputBytes = 0;
+    const flush = (id: number): void => {
+      const bytes = outputs.get(id);
+      if (bytes !== undefined) events.push({ kind: 'output', id, bytes: this.installation.engine.filterOutput(bytes) });
+      outputs.delete(id);
+    };
     for (;;) {
       const reply = this.supervisor.receive();
       const { kind, id, body } = reply;
       if (kind === 'done') {
         this.dueUs = body.readDoubleLE() >= NEVER_US ? Infinity : body.readDoubleLE() - UPTIME_US;
-        for (const [to, bytes] of outputs)
-          events.push({ kind: 'output', id: to, bytes: this.installation.engine.filterOutput(bytes) });
+        for (const to of outputs.keys()) flush(to);
         return [...events, ...closings];
       }
       if (kind === 'output') {
         outputs.set(id, (outputs.get(id) ?? '') + body.toString('latin1'));
         outputBytes += body.length;
         if (outputBytes > OUTPUT_BYTES_MAX) this.abort('the reply is larger than 128 MiB; ask for less data', id);
+      } else if (kind === 'tables') {
+        // The earlier output shows which statement of a pipeline has opened them.
+        flush(id);
+        const tables = tablesIn(body, this.params.database);
+        this.lastTable = tables.at(-1);
+        events.push({ kind, id, tables });
       } else if (kind === 'busy') watch(reply);
       else if (kind === 'exited') this.isRunning = false;
       else if (kind === 'lock-wait-end') events.push({ kind, id, holder: body.readDoubleLE() });
@@ -179,4 +192,16 @@ export class Lockstep {
     this.supervisor.close();
     throw new ServerError(message, connection);
   }
+}
+
+/** Reads the notes of `native/mariadb-plugin.c`. */
+function tablesIn(notes: Buffer, mainDatabase: string): readonly TableUse[] {
+  return Array.from(
+    notes.toString().matchAll(/(.)(\d)([^\0]*)\0([^\0]*)\0/g),
+    ([, mode, level, database, table = '']) => ({
+      name: database === mainDatabase ? table : `${database}.${table}`,
+      mode: mode === 'r' ? 'read' : mode === 'w' ? 'write' : 'define',
+      isolation: Number(level),
+    }),
+  );
 }

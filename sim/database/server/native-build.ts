@@ -19,9 +19,10 @@ import { ServerUnavailable } from './server.js';
 
 export const SUPERVISOR = 'supervisor';
 export const LIBRARY = 'preload.so';
+export const MARIADB_LIBRARY = 'preload-mariadb.so';
 export const COMMAND_RUNNER = 'command-runner';
 /** The supervisor comes last, because it shows that a build is complete. */
-const FILES = [LIBRARY, COMMAND_RUNNER, SUPERVISOR];
+const FILES = [LIBRARY, MARIADB_LIBRARY, COMMAND_RUNNER, SUPERVISOR];
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url)).replace(/dist[\\/]$/, '');
 const SOURCES = join(ROOT, 'sim/database/native');
@@ -85,9 +86,13 @@ function isUsable(folder: string): boolean {
 /** @throws ServerUnavailable if there is no compiler, or it fails. In the second case, `cause` is its output. */
 export function compileNative(folder: string, moreFlags: readonly string[]): void {
   const compiler = process.env['CC'] || 'cc';
-  const parts = readdirSync(SOURCES).filter((name) => name.startsWith('preload-'));
+  const library = (parts: RegExp): string[] => {
+    const files = readdirSync(SOURCES).filter((name) => parts.test(name));
+    return ['-shared', '-fPIC', ...files.sort(), '-ldl', '-pthread'];
+  };
   const inputs = {
-    [LIBRARY]: ['-shared', '-fPIC', ...parts.sort(), '-ldl', '-pthread'],
+    [LIBRARY]: library(/^preload-/),
+    [MARIADB_LIBRARY]: ['-DIS_MARIADB', ...library(/^(preload|mariadb)-/)],
     [COMMAND_RUNNER]: ['command-runner.c', 'command-isolation.c', 'request-loop.c', '-pthread'],
     [SUPERVISOR]: ['supervisor.c', 'request-loop.c'],
   };

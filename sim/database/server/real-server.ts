@@ -1,13 +1,11 @@
+import { required } from '../../../runtime/assert.js';
 import type { Client } from '../engines/engine.js';
-import { backendPidIn } from '../engines/postgres-client.js';
 import type { Image } from './data-folder.js';
 import type { Lockstep } from './lockstep.js';
 import { ServerError, type Query, type QueryResult, type Request, type Response, type Server } from './server.js';
 
 const HISTORY_BYTES_MAX = 256 * 1024 * 1024;
 const REQUEST_OVERHEAD_BYTES = 300;
-const LOCK_HOLDERS =
-  'select pid, unnest(pg_blocking_pids(pid)) as holder from pg_locks where not granted order by 1, 2';
 const NO_EVENTS: Response = { events: [] };
 
 /** Serves one run with a real server, starting from a template. */
@@ -16,7 +14,7 @@ export class RealServer implements Server {
   /** The requests that led to the current data. The server is deterministic, so they can rebuild any earlier state. */
   private history: Request[] = [];
   private historyBytes = 0;
-  /** The open connections, each with the id of its PostgreSQL backend once the server has replied. */
+  /** The open connections, each with the server's id for it once the server has replied. */
   private readonly backends = new Map<number, number | undefined>();
   private client: Client | undefined;
   private isReleased = false;
@@ -46,7 +44,10 @@ export class RealServer implements Server {
       const client = (this.client ??= this.connect());
       if (query.kind === 'statement') return { value: client.query(query.statement, query.values) };
       const ids = new Map([...this.backends].map(([id, pid]) => [pid, id]));
-      const rows = client.query(LOCK_HOLDERS, []) as { pid: number; holder: number }[];
+      const rows = client.query(
+        required(this.lockstep.installation.engine.sql, 'an SQL server').lockHoldersQuery,
+        [],
+      ) as { pid: number; holder: number }[];
       return { value: rows.map(({ pid, holder }) => [ids.get(pid) ?? 0, ids.get(holder) ?? 0]) };
     } catch (error) {
       if (!(error instanceof ServerError)) throw error;
@@ -98,7 +99,7 @@ export class RealServer implements Server {
     for (const event of response.events) {
       if (event.kind === 'closed') this.backends.delete(event.id);
       if (event.kind === 'output' && !this.backends.has(event.id))
-        this.backends.set(event.id, backendPidIn(event.bytes));
+        this.backends.set(event.id, this.lockstep.installation.engine.sql?.sessionIdIn(event.bytes));
     }
     return response;
   }

@@ -1,4 +1,5 @@
 // What a database node asks of its server. Everything is JSON, so that it can be recorded. Bytes are Latin-1 strings.
+import type { TableUse } from '../../races/access/records.js';
 
 /** The most that a server may send without waiting. */
 export const OUTPUT_BYTES_MAX = 128 * 1024 * 1024;
@@ -35,6 +36,7 @@ export type Request =
 /** `id` is 0 if the event belongs to no connection. */
 export type ServerEvent =
   | { readonly kind: 'output'; readonly id: number; readonly bytes: string }
+  | { readonly kind: 'tables'; readonly id: number; readonly tables: readonly TableUse[] }
   | { readonly kind: 'lock-wait-end'; readonly id: number; readonly holder: number }
   | { readonly kind: 'closed' | 'lock-wait' | 'sync'; readonly id: number };
 

@@ -4,7 +4,7 @@ import { DataFolder } from './data-folder.js';
 import { serverUser } from './folders.js';
 import { frame } from './frames.js';
 import { NativeProgram } from './native-program.js';
-import { LIBRARY, nativeFolder, SUPERVISOR } from './native-build.js';
+import { nativeFolder, SUPERVISOR } from './native-build.js';
 
 const IDLE_MAX = 8;
 
@@ -16,14 +16,17 @@ onAbandon(() => void idle.splice(0));
 export class Supervisor extends NativeProgram {
   readonly data = new DataFolder(this.folder);
 
-  private constructor(private readonly kind: string) {
-    super(SUPERVISOR, [join(nativeFolder(), LIBRARY), ...Object.values(serverUser ?? {}).map(String)]);
+  private constructor(
+    private readonly kind: string,
+    library: string,
+  ) {
+    super(SUPERVISOR, [join(nativeFolder(), library), ...Object.values(serverUser ?? {}).map(String)]);
   }
 
   /** @param kind Supervisors of one kind have similar files, which are quick to restore. */
-  static acquire(kind: string): Supervisor {
+  static acquire(kind: string, library: string): Supervisor {
     const index = idle.findIndex((supervisor) => supervisor.kind === kind);
-    return index < 0 ? new Supervisor(kind) : idle.splice(index, 1)[0]!;
+    return index < 0 ? new Supervisor(kind, library) : idle.splice(index, 1)[0]!;
   }
 
   /** Returns when all of the server's processes are gone. */

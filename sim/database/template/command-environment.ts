@@ -1,6 +1,7 @@
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import type { NodePlan } from '../../setup.js';
+import { ENGINES } from '../engines/installation.js';
 import type { CommandStep, DatabaseParams } from '../params.js';
 
 const HOST = '127.0.0.1';
@@ -25,9 +26,8 @@ export function commandEnvironment(step: CommandStep, place: Place): Record<stri
     ...{ HOME: home, TMPDIR: home, TZ: 'UTC', LANG: 'C.UTF-8' },
     COREPACK_HOME: COREPACK_HOME ?? join(XDG_CACHE_HOME, 'node/corepack'),
     ...{ npm_config_offline: String(step.isolate), npm_config_update_notifier: 'false' },
-    DATABASE_URL: `postgres://${user}:unused@${HOST}:${port}/${database}`,
-    ...{ PGHOST: HOST, PGPORT: String(port), PGUSER: params.user, PGDATABASE: params.database },
-    ...{ PGPASSWORD: 'unused', PGSSLMODE: 'disable' },
+    DATABASE_URL: `${params.kind}://${user}:unused@${HOST}:${port}/${database}`,
+    ...ENGINES[params.kind].sql?.commandVariables(params, HOST, port),
     ...withRealAddress(step, place),
   };
 }

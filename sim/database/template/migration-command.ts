@@ -20,7 +20,6 @@ const TICK_MS = 100;
 const NOTICE_AFTER_MS = 5_000;
 /** The id under which the runner reports what the command prints. */
 const CONSOLE = 0;
-const READY_FOR_QUERY = 'Z\0\0\0\x05';
 /** glibc tries these local services when it looks up a user or a host. */
 const NAME_SERVICE = /^(\/var)?\/(run\/(nscd|systemd)|lib\/sss)\//;
 
@@ -114,7 +113,7 @@ class Relay {
         waitingSinceMs.delete(event.id);
         runner.send([frame('end', event.id)]);
       } else if (event.kind === 'output') {
-        const isReady = event.bytes.endsWith(READY_FOR_QUERY, event.bytes.length - 1);
+        const isReady = server.installation.engine.sql?.endsReply(event.bytes) === true;
         if (isReady) waitingSinceMs.delete(event.id);
         this.hasLoggedIn ||= isReady;
         this.hasRefusedLogin ||= server.installation.engine.refusesLogin(event.bytes, undefined);
@@ -125,7 +124,7 @@ class Relay {
 
   private fail(problem: string): never {
     const { installation, params } = this.server;
-    const url = `postgres://${params.user}@${this.node.id}/${params.database}`;
+    const url = `${params.kind}://${params.user}@${this.node.id}/${params.database}`;
     const parts = [
       `the init command ${JSON.stringify(this.step.command)} ${problem}`,
       this.refusals.size > 0 && `its connections to ${[...this.refusals].join(', ')} were blocked`,

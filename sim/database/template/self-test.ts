@@ -33,10 +33,13 @@ export function requireDeterminism(server: Lockstep, empty: Image): void {
   if (first.wallSeconds !== second.wallSeconds || Math.round(first.wallSeconds - wallUs / 1e6) !== PROBE_SECONDS)
     refuse(installation, 'it reads the real clock');
   if (!isDeepStrictEqual(first.randoms, second.randoms)) refuse(installation, 'it uses real randomness');
+  const { lastTable } = server;
+  if (lastTable?.name !== installation.engine.probedTable || lastTable?.mode === 'read')
+    refuse(installation, 'it does not report the tables of a statement as expected');
 }
 
 function refuse({ binary, engine }: Installation, reason: string): never {
   throw new ServerUnavailable(
-    `${binary} cannot be simulated, because ${reason}; install ${engine.packageName} from Debian or conda-forge, and set ${engine.variable} to the path of its ${engine.programNames[0]}`,
+    `${binary} cannot be simulated, because ${reason}; install ${engine.packageName} from Debian${engine.isInConda ? ' or conda-forge' : ''}, and set ${engine.variable} to the path of its ${engine.programNames[0]}`,
   );
 }

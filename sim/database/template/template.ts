@@ -1,7 +1,6 @@
 // A template is the data folder from which every seed starts: a server that ran `init` and was shut down cleanly.
 import type { NodePlan } from '../../setup.js';
 import type { Installation } from '../engines/engine.js';
-import { PostgresClient } from '../engines/postgres-client.js';
 import type { DatabaseParams } from '../params.js';
 import type { Image } from '../server/data-folder.js';
 import { Lockstep } from '../server/lockstep.js';
@@ -11,6 +10,7 @@ import { cachedImage, stampOf } from './cache.js';
 import { digestOfInputs } from './command-inputs.js';
 import { runMigrationCommand } from './migration-command.js';
 import { runMigrationProgram } from './migration-program.js';
+import { runMysqlScript } from './mysql-scripts.js';
 import { requireDeterminism, requireDynamicLinking } from './self-test.js';
 import { runScript, scriptsAt } from './sql-scripts.js';
 
@@ -19,7 +19,6 @@ const TEMPLATE_VERSION = 4;
 /** Migration programs get seeds that no hunt reaches. A run with the same seed would draw their UUIDs again. */
 const FIRST_INIT_SEED = 2 ** 52;
 const LOADED_MAX = 4;
-const SUPERUSER = 'postgres';
 
 /** The templates that this thread used last, oldest first. */
 const loaded = new Map<string, Image>();
@@ -75,10 +74,16 @@ function withServer(installation: Installation, params: DatabaseParams, use: (se
 
 /** The result is cached, so each build of a server is tested once. */
 function createEmpty(installation: Installation, params: DatabaseParams): Image {
+  const { engine } = installation;
   requireDynamicLinking(installation);
-  return withServer(installation, { ...params, user: SUPERUSER, database: SUPERUSER, settings: {} }, (server) => {
+  // An empty SQL server has a database that is named after it, and PostgreSQL has such a user too.
+  return withServer(installation, { ...params, user: params.kind, database: params.kind, settings: {} }, (server) => {
     server.data.restore(new Map());
-    installation.engine.createData(installation.binary, server.data.path);
+    engine.createData?.(installation.binary, server.data.path);
+    if (engine.bootstrap !== undefined) {
+      engine.bootstrap(server.connect(), installation.binary);
+      server.shutDown();
+    }
     const empty = server.data.capture();
     requireDeterminism(server, empty);
     return empty;
@@ -86,21 +91,16 @@ function createEmpty(installation: Installation, params: DatabaseParams): Image 
 }
 
 function initialise(server: Lockstep, empty: Image, node: NodePlan, inputs: Set<string>): Image {
-  const { kind, user, database, init } = server.params;
-  const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+  const { init } = server.params;
   server.data.restore(empty);
   const channel = server.connect();
-  if (kind === 'postgres') {
-    const admin = new PostgresClient(channel, SUPERUSER, SUPERUSER);
-    if (user !== SUPERUSER) admin.query(`create role ${quoted(user)} superuser login`, []);
-    if (database !== SUPERUSER) admin.query(`create database ${quoted(database)} owner ${quoted(user)}`, []);
-  }
+  server.installation.engine.sql?.createDatabase(channel, server.params);
   for (const [index, step] of init.entries()) {
     if ('program' in step) runMigrationProgram(server, step.program, node, FIRST_INIT_SEED + index, inputs);
     else if ('command' in step) runMigrationCommand(server, step, node);
     else {
       const scripts = 'sql' in step ? [{ name: 'its SQL', sql: step.sql }] : scriptsAt(step.path, inputs);
-      for (const script of scripts) runScript(server, script);
+      for (const script of scripts) (server.params.kind === 'mysql' ? runMysqlScript : runScript)(server, script);
     }
   }
   server.shutDown();

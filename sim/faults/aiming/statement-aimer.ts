@@ -12,7 +12,7 @@ const DELAYS_MAX = 8;
 /** After this many occurrences, a statement is taken for a poll. */
 const OCCURRENCES_MAX = 20;
 /** Delaying these only makes a session start later. */
-const PREAMBLE = /^(BEGIN|START|SET$|SHOW|INFO|CLIENT|HELLO|AUTH|PING|QUIT)/;
+const PREAMBLE = /^(BEGIN|START|SET$|SHOW|INFO|CLIENT|HELLO|AUTH|PING|QUIT|PREPARE$)/;
 /** Most races need another session to get between a read and the write that depends on it. */
 const READ = /^(SELECT|[HM]?GET)/;
 const READ_FACTOR = 0.3;

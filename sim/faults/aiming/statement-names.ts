@@ -53,6 +53,39 @@ class PostgresNames extends StatementNames {
   }
 }
 
+const PREPARE = 'PREPARE';
+const MYSQL_COMMANDS = Object.freeze({ query: 3, prepare: 22, execute: 23, bulk: 250 });
+/** The id with which a client executes the statement that it has just prepared, without waiting for the reply. */
+const LAST_PREPARED = 0xff_ff_ff_ff;
+
+/** MariaDB numbers the prepared statements of a new session from 1, so the client's bytes are enough to follow them. */
+class MysqlNames extends StatementNames {
+  private readonly prepared = new Map<number, string>();
+  private lastId = 0;
+
+  protected readMessage(head: string, names: string[]): number | undefined {
+    if (head.length < 4) return undefined;
+    const integer = (start: number, size: number): number =>
+      [...head.slice(start, start + size)].reduceRight((sum, byte) => sum * 256 + byte.charCodeAt(0), 0);
+    const length = 4 + integer(0, 3);
+    if (head.length < Math.min(length, HEAD_BYTES)) return undefined;
+    // Only the first packet of a command has the sequence number 0.
+    const command = head[3] === '\0' ? integer(4, 1) : undefined;
+    const name = (): string => sqlName(head.slice(5, length).replace(/\\[^]|`/g, ''));
+    if (command === MYSQL_COMMANDS.query) names.push(name());
+    if (command === MYSQL_COMMANDS.prepare) {
+      if (this.prepared.size === PREPARED_MAX) this.prepared.clear();
+      this.prepared.set(++this.lastId, name());
+      names.push(PREPARE);
+    }
+    if (command === MYSQL_COMMANDS.execute || command === MYSQL_COMMANDS.bulk) {
+      if (names.at(-1) === PREPARE) names.pop();
+      names.push(this.prepared.get(integer(5, 4) === LAST_PREPARED ? this.lastId : integer(5, 4)) ?? 'EXECUTE');
+    }
+    return length;
+  }
+}
+
 function sqlName(sql: string): string {
   const code = sql.replace(/--.*|\/\*[^]*?(?:\*\/|$)|'[^']*'?/g, ' ').replaceAll('"', '');
   const verb = /[a-z]+/i.exec(code)?.[0].toUpperCase() ?? 'EMPTY';
@@ -92,5 +125,5 @@ function commandName([first = '', key]: readonly string[]): string {
 }
 
 export function statementNames(kind: DatabaseKind): StatementNames {
-  return kind === 'postgres' ? new PostgresNames() : new RedisNames();
+  return new { postgres: PostgresNames, mysql: MysqlNames, redis: RedisNames }[kind]();
 }

@@ -118,6 +118,7 @@ function describe(process: Process): object {
       return previous;
     },
     ...Object.fromEntries(['getuid', 'geteuid', 'getgid', 'getegid'].map((name) => [name, () => USER_ID])),
+    constrainedMemory: () => 0,
     memoryUsage: Object.assign(() => ({ ...MEMORY_USAGE }), { rss: () => MEMORY_USAGE.rss }),
     cpuUsage: () => ({ user: 0, system: 0 }),
     resourceUsage: () => ({ userCPUTime: 0, systemCPUTime: 0, maxRSS: MEMORY_USAGE.rss / 1024 }),

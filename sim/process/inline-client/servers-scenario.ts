@@ -34,7 +34,7 @@ export interface ServersDefinition<Request extends TimedRequest = TimedRequest> 
   ScenarioDefinition,
   'faults' | 'faultMs' | 'healMs' | 'latencyMs' | 'properties' | 'accept'
 > {
-  /** The servers by host name. A path or URL stands for `{ module }`. A database is `postgres()` or `redis()`. */
+  /** The servers by host name. A path or URL stands for `{ module }`. A database is `postgres()`, `mysql()` or `redis()`. */
   readonly servers: Readonly<Record<string, string | URL | ServerOptions | ActorSpec>>;
   /** A fast-check arbitrary of the client's requests. Minimising a failure removes and shrinks them. Default: none. */
   readonly workload?: Arbitrary<readonly Request[]>;

@@ -3,6 +3,7 @@ import type { LocalhostAttempt } from '../../world/host/machine.js';
 const LOOPBACK = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[?::1\]?)$/i;
 const DATABASES = [
   { kind: 'postgres', usualPort: 5432, scheme: /^postgres(ql)?:$/, name: /PG|POSTGRES|DB|DATABASE|TYPEORM/ },
+  { kind: 'mysql', usualPort: 3306, scheme: /^(mysql2?|mariadb):$/, name: /MYSQL|MARIA/ },
   { kind: 'redis', usualPort: 6379, scheme: /^(redis|valkey)s?:$/, name: /REDIS|VALKEY/ },
 ] as const;
 

@@ -21,7 +21,7 @@ const PERIODIC_CALLBACKS_MAX = { checking: 5_000, other: 200 };
 /** The limits for other work while no check is pending. It may be a poller that was not recognised, as in a package. */
 const OTHER_CALLBACKS_MAX = { checking: 5_000, other: 1_000 };
 /** The timers of these packages only manage connections. Any other package's timer may lead to an assertion. */
-const POOL_PACKAGE = /node_modules\/(pg-pool|postgres|tarn|sequelize-pool|generic-pool)\//;
+const POOL_PACKAGE = /node_modules\/(pg-pool|postgres|mysql2|mariadb|tarn|sequelize-pool|generic-pool)\//;
 const CONNECTION_ERROR = /^(ECONN|EPIPE|ETIMEDOUT|E(HOST|NET)UNREACH|UND_ERR_(SOCKET|\w+_TIMEOUT))/;
 
 /**

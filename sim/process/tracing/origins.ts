@@ -20,7 +20,11 @@ const QUEUES = [
   { file: /[\\/]pg[\\/]lib[\\/]client\.js$/, fields: ['_queryQueue', 'queryQueue'], method: 'submit' },
 ] as const;
 
-type Entry = Record<(typeof QUEUES)[number]['method'], (...args: unknown[]) => unknown>;
+/** The pool and the connection of mysql2, which have such queues too. */
+const MYSQL_QUEUE = /[\\/]mysql2[\\/]lib[\\/](base[\\/])?(pool|connection)\.js$/;
+
+type Method = (...args: unknown[]) => unknown;
+type Entry = Record<(typeof QUEUES)[number]['method'], Method>;
 
 // A process sees a wrapper of this function, which would take these changes for the program's.
 const { defineProperty } = Object;
@@ -144,6 +148,7 @@ export class Origins implements OriginTracker {
 
   /** Called for each CommonJS module. */
   loaded(file: string, module: { readonly exports: unknown }): void {
+    if (MYSQL_QUEUE.test(file)) return this.watchMysql(module.exports);
     const queue = QUEUES.find((each) => each.file.test(file));
     const exports = queue && module.exports;
     if (queue === undefined || typeof exports !== 'function') return;
@@ -159,46 +164,90 @@ export class Origins implements OriginTracker {
 
   private watchQueue(entries: Entry[], method: keyof Entry): Entry[] {
     const waits = new WeakMap<Entry, number>();
-    const report = (id: number | undefined, origin?: Origin): void => {
-      if (method === 'callback' && id !== undefined)
-        this.process.system.narrate({ type: 'process-pool', id, ...(origin && { origin }) } satisfies PoolRecord);
-    };
+    const isPool = method === 'callback';
     const push = (entry: Entry): number => {
-      const creator = this.current();
-      const [id, origin] = [++this.ids.last, this.withStack(creator.origin)];
-      const context = { id, origin, creator, isExact: method === 'submit', isReported: method === 'callback' };
-      this.queues.created(context);
+      const context = this.enqueue(isPool);
       this.bind(entry, method, context);
-      waits.set(entry, id);
-      report(id, origin);
+      waits.set(entry, context.id);
       return Array.prototype.push.call(entries, entry);
     };
     const shift = (): Entry => {
-      report(waits.get(entries[0]!));
+      const id = waits.get(entries[0]!);
+      if (isPool && id !== undefined) this.reportPoolWait(id);
       return Array.prototype.shift.call(entries) as Entry;
     };
     for (const [name, value] of Object.entries({ push, shift })) defineProperty(entries, name, { value });
     return entries;
   }
 
-  private bind(entry: Entry, method: keyof Entry, context: Context): void {
-    const original = entry[method];
+  private watchMysql(exports: unknown): void {
+    const { prototype = {} } = exports as { prototype?: Record<string, Method> };
     const traces = this.process.local(StackTraces);
+    const wrap = <T>(name: string, follow: (argument: T) => T): void => {
+      const original = Object.getOwnPropertyDescriptor(prototype, name)?.value as Method | undefined;
+      if (original === undefined) return;
+      defineProperty(prototype, name, {
+        value(this: unknown, argument: T): unknown {
+          traces.addHiddenFrames(1);
+          try {
+            return original.call(this, follow(argument));
+          } finally {
+            traces.addHiddenFrames(-1);
+          }
+        },
+      });
+    };
+    wrap<Record<'start', Method>>(
+      'addCommand',
+      (command) => (this.bind(command, 'start', this.enqueue(false)), command),
+    );
+    wrap<Method>('getConnection', (callback) => {
+      const context = this.enqueue(true);
+      return (...args) => {
+        this.reportPoolWait(context.id);
+        return this.callFor(context, callback, undefined, args);
+      };
+    });
+  }
+
+  private bind<Name extends string>(entry: Record<Name, Method>, method: Name, context: Context): void {
+    const original = entry[method];
     const value = (...args: unknown[]): unknown => {
-      const [outer, ownCode] = [this.scope, this.ownCode];
-      // The application's lines on the stack are those of the other caller.
-      [this.scope, this.ownCode] = [context, { ...ownCode, asyncId: -1 }];
       // A stack trace names a function after the property that holds it.
       entry[method] = original;
-      traces.addHiddenFrames(1);
-      try {
-        return Reflect.apply(original, entry, args);
-      } finally {
-        traces.addHiddenFrames(-1);
-        [this.scope, this.ownCode] = [outer, ownCode];
-      }
+      return this.callFor(context, original, entry, args);
     };
     defineProperty(entry, method, { value, writable: true, configurable: true });
+  }
+
+  /** Returns the context of a caller that starts to wait in a driver's queue. */
+  private enqueue(isPool: boolean): Context {
+    const creator = this.current();
+    const [id, origin] = [++this.ids.last, this.withStack(creator.origin)];
+    const context = { id, origin, creator, isExact: !isPool, isReported: isPool };
+    this.queues.created(context);
+    if (isPool) this.reportPoolWait(id, origin);
+    return context;
+  }
+
+  /** Without an origin, the wait has ended. */
+  private reportPoolWait(id: number, origin?: Origin): void {
+    this.process.system.narrate({ type: 'process-pool', id, ...(origin && { origin }) } satisfies PoolRecord);
+  }
+
+  /** Call this from a wrapper. Stack traces hide its frame and this one. */
+  private callFor(context: Context, original: Method, receiver: unknown, args: unknown[]): unknown {
+    const traces = this.process.local(StackTraces);
+    const [outer, ownCode] = [this.scope, this.ownCode];
+    // The application's lines on the stack are those of the other caller.
+    [this.scope, this.ownCode] = [context, { ...ownCode, asyncId: -1 }];
+    traces.addHiddenFrames(2);
+    try {
+      return Reflect.apply(original, receiver, args);
+    } finally {
+      traces.addHiddenFrames(-2);
+      [this.scope, this.ownCode] = [outer, ownCode];
+    }
   }
 
   private newRequest(connection: string | undefined, label?: string): Origin {

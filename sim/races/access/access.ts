@@ -9,7 +9,7 @@ export interface AccessLog {
   /** In the order in which they started. Includes HTTP requests without any access. */
   readonly works: readonly Work[];
   readonly sessions: readonly DatabaseSession[];
-  /** The PostgreSQL nodes whose schema could not be read. All their statements conflict. */
+  /** The SQL nodes whose schema could not be read. All their statements conflict. */
   readonly unreadSchemas?: readonly NodeId[];
 }
 
@@ -43,7 +43,7 @@ export interface Work {
   readonly started: Moment;
   /** For a request: the last write of its response. Accesses that it did not await can come later. */
   readonly ended?: Moment;
-  /** Set if it waited for a connection of a `pg` pool until the end of the run, or until the pool's timeout. */
+  /** Set if it waited for a connection of a pool of `pg` or mysql2 until the end of the run, or until the pool's timeout. */
   readonly waitsForPool?: { readonly since: Moment; readonly caller?: Caller };
 }
 
@@ -96,8 +96,12 @@ export interface Access {
    * `EXEC` has the touches of the commands that it ran.
    */
   readonly touches: readonly Touch[];
-  /** Set if it may call PostgreSQL's `random()`, also through a function, a trigger or a default. */
+  /** Set if it may call `random()` or `RAND()`, also through a function, a trigger or a default. */
   readonly isRandom?: true;
+  /** Only for MySQL. Set if it reads from a snapshot, which the first such access of its transaction takes. */
+  readonly readsSnapshot?: true;
+  /** Only for MySQL. Set if others see what it commits as soon as it starts, while its reply still waits for the disk. */
+  readonly commitsAtStart?: true;
   /** Set if it gave a Redis key a lifetime, which counts from `started`. */
   readonly expiry?: { readonly key: string; readonly afterMs: number };
   /** What it may have changed in its session, also through a function or trigger. */
@@ -125,7 +129,7 @@ export function startOf({ started, sent }: Access): Moment {
 
 export interface Reply {
   readonly text: string;
-  /** The SQLSTATE, or the first word of a Redis error. */
+  /** PostgreSQL's SQLSTATE, MySQL's error number, or the first word of a Redis error. */
   readonly errorCode?: string;
   /** Whether it found or changed no row, or is nil or an empty list. */
   readonly isEmpty: boolean;
@@ -136,6 +140,18 @@ export interface Reply {
   readonly sent: Moment;
   /** Absent if the client never read it. */
   readonly received?: Moment;
+}
+
+/** The codes of the errors that concurrent transactions cause, in PostgreSQL and then in MySQL. */
+export const ERROR_CODES: Readonly<Record<'deadlock' | 'timeout' | 'serialization', readonly (string | undefined)[]>> =
+  Object.freeze({
+    deadlock: ['40P01', '1213'],
+    timeout: ['55P03', '57014', '1205', '1969'],
+    serialization: ['40001', '1020'],
+  });
+
+export function isDeadlock(reply: { readonly errorCode?: string | undefined } | undefined): boolean {
+  return ERROR_CODES.deadlock.includes(reply?.errorCode);
 }
 
 export interface Transaction {

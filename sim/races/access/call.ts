@@ -1,5 +1,5 @@
 import type { Moment } from './access.js';
-import type { Attribution, Origin, SettledRecord } from './records.js';
+import type { Attribution, Origin, SettledRecord, TableUse } from './records.js';
 import type { Exchange } from './wire/exchange.js';
 
 /** A request to a database and its reply, with when they happened and who asked. It is the raw form of an access. */
@@ -21,6 +21,8 @@ export interface Call {
   readonly reply: { readonly offset: number; readonly sent: Moment; readonly received?: Moment } | undefined;
   /** Set if it waited for a lock. */
   readonly wait: { readonly holder?: string | undefined } | undefined;
+  /** The tables that MariaDB has opened for it. */
+  readonly tables: readonly TableUse[];
   origin: Origin;
   /**
    * The ids of the read and of the promise that delivered its reply. Code whose `Origin.after` is one of them has awaited this

@@ -3,17 +3,26 @@
 // A `Transfer` is one socket write or read, with its moment and the offset after its last byte. The decoder gives the
 // offsets of each request and reply, and `callOf` looks up the transfers that carried them to get the times.
 import { required } from '../../../runtime/assert.js';
-import { isBefore, type Moment } from './access.js';
+import { isBefore, isDeadlock, type Moment } from './access.js';
 import type { Call, Transfer } from './call.js';
-import type { SettledRecord, SocketEvent } from './records.js';
+import type { SettledRecord, SocketEvent, TableUse } from './records.js';
 import { assignReplies } from './reply-owners.js';
 import { hostsOf, latin1, transferAt, type Decoder, type Exchange } from './wire/exchange.js';
+import { MysqlDecoder } from './wire/mysql-decoder.js';
 import { PostgresDecoder } from './wire/postgres-decoder.js';
 import { RedisDecoder } from './wire/redis-decoder.js';
 
-interface LockWait {
-  /** How many bytes the server had written when the wait started. It belongs to the first reply that ends later. */
+/** Something that the server has reported about a session. */
+interface Note {
+  /** How many bytes the server had written by then. The note belongs to the first reply that ends later. */
   readonly written: number;
+}
+
+interface TablesNote extends Note {
+  readonly tables: readonly TableUse[];
+}
+
+interface LockWait extends Note {
   /** The session that held the lock. */
   holder?: string | undefined;
 }
@@ -48,6 +57,7 @@ export class Connection {
   private readonly client = new Stream();
   private readonly server = new Stream();
   private waits: LockWait[] = [];
+  private tables: TablesNote[] = [];
   private decoder: Decoder | undefined;
 
   constructor(
@@ -84,6 +94,10 @@ export class Connection {
     this.waits.push({ written: this.server.droppedBytes + this.server.bytes.length });
   }
 
+  useTables(tables: readonly TableUse[]): void {
+    this.tables.push({ written: this.server.droppedBytes + this.server.bytes.length, tables });
+  }
+
   endWait(holder: string | undefined): void {
     const wait = this.waits.at(-1);
     if (wait !== undefined) wait.holder = holder;
@@ -95,8 +109,12 @@ export class Connection {
     this.decoder ??= decoderFor(client.bytes);
     const exchanges = this.decoder?.decode(client.bytes, server.bytes) ?? [];
     const requests = exchanges.filter(hasRequest);
-    const waits = this.waitsOf(requests);
-    const calls = requests.map((exchange) => this.callOf(exchange, waits.get(exchange)));
+    const [waits, tables] = [this.byExchange(this.waits, requests), this.byExchange(this.tables, requests)];
+    const calls = requests.map((exchange) => ({
+      // Of several waits, the last one counts. MariaDB aborts the statement that closes a deadlock before it waits.
+      ...this.callOf(exchange, waits.get(exchange)?.at(-1) ?? (isDeadlock(exchange.reply) ? {} : undefined)),
+      tables: tables.get(exchange)?.flatMap((note) => note.tables) ?? [],
+    }));
     assignReplies(calls, server.reads, this.decoder instanceof RedisDecoder);
     // Forget the bytes up to the last point at which the session was idle and the client had read everything.
     const receivedBytes = server.reads.at(-1)?.end ?? 0;
@@ -104,24 +122,25 @@ export class Connection {
     client.drop(lastFinished?.request?.end ?? 0);
     server.drop(lastFinished?.idleAt ?? 0);
     this.waits = this.waits.filter(({ written }) => written >= server.droppedBytes);
+    this.tables = this.tables.filter(({ written }) => written >= server.droppedBytes);
     return calls;
   }
 
-  /** A wait belongs to the first exchange whose reply was not complete when it started. Of several, the last one counts. */
-  private waitsOf(exchanges: readonly Exchange[]): ReadonlyMap<Exchange, LockWait> {
-    const waits = new Map<Exchange, LockWait>();
+  /** A note belongs to the first exchange whose reply was not complete at the time. */
+  private byExchange<T extends Note>(
+    notes: readonly T[],
+    exchanges: readonly Exchange[],
+  ): ReadonlyMap<Exchange | undefined, T[]> {
     let index = 0;
-    for (const wait of this.waits) {
+    return Map.groupBy(notes, ({ written }) => {
       const isAnswered = (reply: Exchange['reply']): boolean =>
-        reply !== undefined && this.server.droppedBytes + reply.end <= wait.written;
+        reply !== undefined && this.server.droppedBytes + reply.end <= written;
       while (isAnswered(exchanges[index]?.reply)) index++;
-      const exchange = exchanges[index];
-      if (exchange !== undefined) waits.set(exchange, wait);
-    }
-    return waits;
+      return exchanges[index];
+    });
   }
 
-  private callOf(exchange: Call['exchange'], wait: LockWait | undefined): Call {
+  private callOf(exchange: Call['exchange'], wait: Call['wait']): Omit<Call, 'tables'> {
     const { client, server } = this;
     const { request, reply: span } = exchange;
     const write = required(transferAt(client.writes, request.start), 'the write of a request');
@@ -146,8 +165,9 @@ function hasRequest(exchange: Exchange): exchange is Call['exchange'] {
   return exchange.request !== undefined;
 }
 
-/** Returns undefined if the client speaks neither protocol. */
+/** Returns undefined if the client speaks none of the protocols. */
 export function decoderFor(client: string): Decoder | undefined {
   if (PostgresDecoder.isStart(client)) return new PostgresDecoder();
+  if (MysqlDecoder.isStart(client)) return new MysqlDecoder();
   return RedisDecoder.isStart(client) ? new RedisDecoder() : undefined;
 }

@@ -3,7 +3,7 @@
 // The rule: replay the other sessions' conflicting locks up to the end of the wait. If exactly one session still has such a
 // lock, it is the holder. After A's `BEGIN; UPDATE a` and B's `BEGIN; UPDATE a; COMMIT`, only A can be what C waits for.
 import { firstOf } from '../../../runtime/collections/lists.js';
-import { isBefore, type Access } from './access.js';
+import { isBefore, isDeadlock, type Access } from './access.js';
 import { endsTransaction, locksOf, touchesConflict } from './conflicts.js';
 import type { Entry } from './transactions.js';
 
@@ -14,7 +14,17 @@ const SEARCHES_MAX = 50;
 export function addLockHolders(entries: readonly Entry[]): void {
   const unexplained = entries.filter(({ access: { wait } }) => wait && !wait.holder);
   for (const { access } of unexplained.slice(-SEARCHES_MAX)) {
-    const holders = possibleHolders(access, entries);
+    // The holder in a deadlock is waiting too.
+    const isWaiting = (session: string): boolean =>
+      entries.some(
+        ({ access: other }) =>
+          other.session === session &&
+          other.wait !== undefined &&
+          isBefore(other.started, access.reply?.sent) &&
+          !isBefore(other.reply?.sent, access.started),
+      );
+    const possible = possibleHolders(access, entries);
+    const holders = possible.length > 1 && isDeadlock(access.reply) ? possible.filter(isWaiting) : possible;
     if (holders.length === 1) access.wait = { holder: firstOf(holders) };
   }
 }

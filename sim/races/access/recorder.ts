@@ -156,6 +156,8 @@ export class AccessRecorder {
       case 'process-pool':
         if (record.origin === undefined) return void this.poolWaits.delete(recordKey(node, record.id));
         return void this.poolWaits.set(recordKey(node, record.id), { node, origin: record.origin, since: now() });
+      case 'database-tables':
+        return server.get(record.connection)?.useTables(record.tables);
       case 'database-wait':
         return server.get(record.connection)?.startWait();
       case 'database-wait-end':
@@ -265,7 +267,7 @@ function withCorrectedOrigins(records: readonly ObservedRecord[]): readonly Obse
 }
 
 function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: Wrappers): Mutable<Omit<Access, 'id'>> {
-  const { touches, expiry, isRandom, sessionChanges = [], writingFunction } = footprint;
+  const { touches, expiry, isRandom, sessionChanges = [], writingFunction, readsSnapshot, commitsAtStart } = footprint;
   const { connection, exchange, offset, sent, started, wait, reply } = call;
   const { node, database, session, name } = connection;
   const { text } = exchange.request;
@@ -288,6 +290,8 @@ function accessOf({ call, shape, work }: Owned, footprint: Footprint, wrappers: 
     }),
     ...(expiry && { expiry }),
     ...(isRandom && { isRandom }),
+    ...(readsSnapshot && { readsSnapshot }),
+    ...(commitsAtStart && { commitsAtStart }),
     ...(sessionChanges.length > 0 && { sessionChanges }),
     ...(writingFunction !== undefined && { writingFunction }),
   };

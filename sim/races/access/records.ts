@@ -76,6 +76,15 @@ export type QueueRecord =
   /** A queue served several requests together. The owners of its replies from id `since` to `after` are unknown. */
   | { readonly type: 'process-batch'; readonly after: number; readonly since: number };
 
+/** MariaDB has opened a table for a statement. It opens a table for writing even if the statement only locks rows. */
+export type TableUse = {
+  /** It starts with the table's database, unless that is the node's own. */
+  readonly name: string;
+  readonly mode: 'read' | 'write' | 'define';
+  /** The transaction's level, from 0 for READ UNCOMMITTED to 3 for SERIALIZABLE. */
+  readonly isolation: number;
+};
+
 export type AccessRecord =
   | QueueRecord
   | RequestRecord
@@ -83,6 +92,7 @@ export type AccessRecord =
   | SettledRecord
   | PoolRecord
   | { readonly type: 'database-wait' | 'database-wait-end'; readonly connection: string; readonly holder?: string }
+  | { readonly type: 'database-tables'; readonly connection: string; readonly tables: readonly TableUse[] }
   | SocketEvent;
 
 export type SocketEvent = Attribution & {

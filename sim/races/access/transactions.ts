@@ -10,7 +10,7 @@ import type { Call } from './call.js';
 /** What one statement does by itself. */
 export interface Footprint extends Pick<
   Access,
-  'touches' | 'expiry' | 'isRandom' | 'sessionChanges' | 'writingFunction'
+  'touches' | 'expiry' | 'isRandom' | 'sessionChanges' | 'writingFunction' | 'readsSnapshot' | 'commitsAtStart'
 > {
   /** The queue from which it tries to take a job. */
   readonly queue?: string;
@@ -102,6 +102,9 @@ function repeatTouchesAtEnd(members: readonly Entry[], last: Entry | undefined):
   const reader = members.find(({ access }) => access.touches.length > 0)?.access;
   if (reader && members.some(({ footprint }) => footprint.hasSnapshot))
     reader.touches = distinct([...reader.touches, ...all.filter(({ mode }) => mode === 'read')]);
+  // In MySQL, only plain reads use the snapshot.
+  const plain = members.map(({ access }) => access).filter(({ readsSnapshot }) => readsSnapshot);
+  if (plain[0] !== undefined) plain[0].touches = distinct(plain.flatMap(({ touches }) => touches));
   if (last === undefined) return;
   // Writes, locks and subscriptions (which read a channel) take effect or end now. Plain reads are over.
   const lasting = all.filter(({ mode, kind }) => mode !== 'read' || kind === 'channel');

@@ -41,8 +41,8 @@ export class Order {
 
   constructor(readonly log: AccessLog) {
     this.byId = new Map(log.accesses.map((access) => [access.id, access]));
-    /** For each transaction that keeps a snapshot: the statement that took it, once there is one. */
-    const snapshots = new Map<string, { taker?: Access }>();
+    /** For each transaction that keeps a snapshot: the statement that took it, once there is one. In MySQL, only some statements use it. */
+    const snapshots = new Map<string, { taker?: Access; isPartial?: true }>();
     for (const access of log.accesses) {
       const { work, transaction, touches, connection, sent, text } = access;
       const previous = this.accessesOf(work).at(-1);
@@ -52,8 +52,12 @@ export class Order {
       if (isPipelined) this.leaders.set(access, this.leaderOf(previous));
       if (transaction === undefined || endsTransaction(access)) continue;
       const snapshot = snapshots.get(transaction.first);
-      if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, {});
-      else if (snapshot !== undefined) {
+      if (access.readsSnapshot) {
+        const taker = snapshot?.taker ?? access;
+        snapshots.set(transaction.first, { taker, isPartial: true });
+        this.leaders.set(access, taker);
+      } else if (KEEPS_SNAPSHOT.test(text)) snapshots.set(transaction.first, {});
+      else if (snapshot !== undefined && !snapshot.isPartial) {
         snapshot.taker ??= access;
         this.leaders.set(access, snapshot.taker);
       }
@@ -116,8 +120,8 @@ export class Order {
     // A work that was cut off before its commit would have committed later.
     if (commit === undefined) return this.isUnfinished(pair.commit.work) ? false : undefined;
     if (access.session === commit.session) return commit.offset < access.offset;
-    // Redis applies a command immediately, even if the reply waits for the disk.
-    const finished = this.isRedis(commit.database) ? commit.started : commit.reply?.sent;
+    // Redis and MySQL apply a commit immediately, even if the reply waits for the disk.
+    const finished = this.isRedis(commit.database) || commit.commitsAtStart ? commit.started : commit.reply?.sent;
     return finished !== undefined && finished.order < started.order;
   }
 

@@ -1,6 +1,6 @@
 // Finds a deadlock, a lock that is never released or an exhausted pool, and says who waits for whom. A wait shows in the failing
 // run itself, so it needs no experiment. It is the cause if every failing run has such a wait, and no passing run has this one.
-import { isBefore, type Access, type Work } from '../access/access.js';
+import { ERROR_CODES, isBefore, isDeadlock, type Access, type Work } from '../access/access.js';
 import { conflicts, leavesTransactionOpen, locksOf } from '../access/conflicts.js';
 import type { Cause } from '../access/cause.js';
 import type { Order } from './order.js';
@@ -15,9 +15,6 @@ interface Wait {
   describe(table: Table): string;
 }
 
-const DEADLOCK_DETECTED = '40P01';
-/** `lock_timeout` and `statement_timeout`. */
-const TIMEOUTS: readonly (string | undefined)[] = ['55P03', '57014'];
 /** A shorter wait may just have been cut off by the end of the run. */
 const STUCK_US = 900_000;
 const MENTIONS_MAX = 3;
@@ -46,19 +43,21 @@ function waitsOf(trial: Trial): readonly Wait[] {
   const { order, endUs } = trial;
   const waiting = order.log.accesses.filter((access) => access.wait !== undefined && !isRetried(order, access));
   const deadlocks = waiting
-    .filter(({ reply }) => reply?.errorCode === DEADLOCK_DETECTED)
+    .filter(({ reply }) => isDeadlock(reply))
     .reverse()
     .map((victim): Wait => ({
       id: `deadlock ${victim.shape}`,
       kind: 'deadlock',
       waiter: victim.work,
       describe: (table) =>
-        `Deadlock: ${describeChain(order, victim, table)}. PostgreSQL aborted ${table.nameOf(victim.work)}.`,
+        `Deadlock: ${describeChain(order, victim, table)}. ${victim.reply?.errorCode === ERROR_CODES.deadlock[0] ? 'PostgreSQL' : 'MySQL'} aborted ${table.nameOf(victim.work)}.`,
     }));
   const locks = waiting
     .filter(({ reply, sent, session }) => {
       const untilUs = order.log.sessions.find(({ id }) => id === session)?.ended?.atUs ?? endUs;
-      return reply?.received === undefined ? untilUs - sent.atUs >= STUCK_US : TIMEOUTS.includes(reply.errorCode);
+      return reply?.received === undefined
+        ? untilUs - sent.atUs >= STUCK_US
+        : ERROR_CODES.timeout.includes(reply.errorCode);
     })
     .map((stuck): Wait => ({
       id: `lock ${stuck.work.kind} ${stuck.shape}`,
@@ -143,7 +142,7 @@ function findPoolWait({ order, endUs }: Trial): Wait | undefined {
 }
 
 /**
- * Describes the transactions that stayed open without a statement for a long time. Only the pool of `pg` reports its waiters,
+ * Describes the transactions that stayed open without a statement for a long time. Only `pg` and mysql2 report the waiters of a pool,
  * so these are the only sign that another library's pool is exhausted.
  */
 export function describeIdleTransactions({ order, endUs }: Trial, table: Table): readonly string[] {

@@ -82,3 +82,20 @@ export function parseJson(text: string): unknown {
   const quoted = (token: string): string => (token.length < 16 || token.startsWith('"') ? token : `"${token}"`);
   return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi, quoted));
 }
+
+/** A setting that differs from the session's default, such as `SET role`, or an `advisory lock`. */
+export type SessionValue = { readonly name: string; readonly value: string };
+
+/** How to ask one kind of server for the state of a session, on the application's own connection. */
+export interface Probe {
+  /** The bytes with which a client ends its session. */
+  readonly logOut: string;
+  /** @param settings The application's own settings, which the server cannot list. */
+  request(settings: readonly string[]): string;
+  /** Takes the output since the request. `unread` is set while the reply is still to come, and `values` unless the query failed. */
+  split(received: string): {
+    readonly forClient: string;
+    readonly unread?: string;
+    readonly result?: { readonly values?: readonly SessionValue[] };
+  };
+}

@@ -6,6 +6,8 @@ import type { DatabaseParams } from '../../database/params.js';
 import { ServerError } from '../../database/server/server.js';
 import { firstOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Call, Calls, ChangeLog } from './change-log.js';
+import { MysqlLog } from './mysql/mysql-log.js';
+import type { WrittenTables } from './mysql/written-tables.js';
 import { PostgresLog } from './postgres/postgres-log.js';
 import { RedisLog } from './redis/redis-log.js';
 
@@ -33,10 +35,15 @@ export class ChangeTracker {
   constructor(
     private readonly system: OperatingSystem,
     params: DatabaseParams,
+    writtenTables: WrittenTables,
     private readonly connect: Connect,
   ) {
     const wallMs = (): number => Math.floor(system.wallUs / 1000);
-    this.log = params.kind === 'postgres' ? new PostgresLog(params) : new RedisLog(params, wallMs);
+    this.log = {
+      postgres: () => new PostgresLog(params),
+      mysql: () => new MysqlLog(params, writtenTables),
+      redis: () => new RedisLog(params, wallMs),
+    }[params.kind]();
   }
 
   receive(value: unknown): void {
@@ -46,11 +53,11 @@ export class ChangeTracker {
     if (this.queue.length === 1) this.proceed(undefined);
   }
 
-  /** Passes a reply to the running request, and sends its next call. */
-  private proceed(reply: unknown): void {
+  /** Passes a reply or its error to the running request, and sends its next call. */
+  private proceed(reply: unknown, failure?: ServerError): void {
     let step: IteratorResult<Call, unknown>;
     try {
-      step = firstOf(this.queue).next(reply);
+      step = failure === undefined ? firstOf(this.queue).next(reply) : firstOf(this.queue).throw(failure);
     } catch (error) {
       return this.fail(error);
     }
@@ -88,7 +95,8 @@ export class ChangeTracker {
         if (reply === undefined) unread = received.toString('latin1');
         else this.proceed(reply.value);
       } catch (error) {
-        this.fail(error);
+        if (error instanceof ServerError && this.call?.session === session) this.proceed(undefined, error);
+        else this.fail(error);
       }
     });
   }

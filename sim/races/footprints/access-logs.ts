@@ -5,15 +5,17 @@ import type { AccessLog } from '../access/access.js';
 import { AccessRecorder } from '../access/recorder.js';
 import { required } from '../../../runtime/assert.js';
 import { CATALOG_QUERY, type Catalog } from './catalog.js';
+import { MYSQL_CATALOG_QUERY, MysqlFootprints, type MysqlCatalog } from './mysql-footprints.js';
 import { RedisFootprints } from './redis-footprints.js';
 import { SqlFootprints } from './sql-footprints.js';
 
 /** `AccessRecorder` finds the statements of a run and who sent them. This class adds what each reads and writes. */
 export class AccessLogs {
-  /** A PostgreSQL node runs this query, and passes its result as `DatabaseFacts.catalog`. */
-  static readonly catalogQuery = CATALOG_QUERY;
+  /** An SQL node runs its query, and passes the rows as `DatabaseFacts.catalog`. */
+  static readonly catalogQueries = { postgres: CATALOG_QUERY, mysql: MYSQL_CATALOG_QUERY };
   private recorder: AccessRecorder | undefined;
   private readonly redis = new RedisFootprints();
+  private readonly mysql = new MysqlFootprints();
   private readonly sql = new SqlFootprints();
 
   /** Takes the narration records since the last call, and the facts of each database node. */
@@ -28,7 +30,8 @@ export class AccessLogs {
         return this.redis.of(command.words, call, serverClockMs);
       }
       if (catalog === undefined) unreadSchemas.add(database);
-      return this.sql.of(command, call, catalog as Catalog | undefined);
+      if ('firstValue' in command) return this.mysql.of(command, call, catalog as MysqlCatalog | undefined);
+      return this.sql.of(command, call, (catalog as Catalog[] | undefined)?.[0]);
     });
     return unreadSchemas.size === 0 ? log : { ...log, unreadSchemas: [...unreadSchemas] };
   }

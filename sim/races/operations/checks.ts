@@ -2,6 +2,7 @@
 // operation is interrupted (`pay interrupted`), gets late replies (`pay delayed`), or is sent twice (`pay repeated`).
 //
 // Throughout, `isAcross` means that the second operation goes to another replica than the first.
+import { ERROR_CODES } from '../access/access.js';
 import { changesData } from '../access/conflicts.js';
 import { firstOf, getOrInsert, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
@@ -33,7 +34,6 @@ export const EFFECT_KINDS = ['interrupted', 'delayed', 'repeated'] as const;
 type EffectKind = (typeof EFFECT_KINDS)[number];
 
 const PROBLEM_KINDS = { interrupted: 'half-finished', delayed: 'late-reply', repeated: 'repeated' } as const;
-const SERIALIZATION_FAILURE = '40001';
 /** A slower disk would mostly test the timeouts of locks. */
 const DISK_DELAY_MS_MAX = 100;
 
@@ -86,7 +86,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
         serial: serial.map(referenceOf),
         alone: run.trial.operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0])),
         observers: [...(observes(a, b, baseline) ? [a] : []), ...(observes(b, a, baseline) ? [b] : [])],
-        wasAborted: run.accesses.some(({ reply }) => reply?.errorCode === SERIALIZATION_FAILURE),
+        wasAborted: run.accesses.some(({ reply }) => ERROR_CODES.serialization.includes(reply?.errorCode)),
       }),
   };
 }

@@ -5,11 +5,11 @@
 // because concurrent requests use more of them. So an application may set its tenant whenever it takes a connection, and never
 // reset it. But a request that skips its `RESET ROLE` or its unlock only after a conflict is reported.
 //
-// PostgreSQL reports its settings and locks itself (`trials/session-reader.ts`). The statements only say who may have caused them.
+// An SQL server reports its settings and locks itself (`trials/session-reader.ts`). The statements only say who may have caused them.
 import { firstOf, getOrInsert, groupBy, lastOf } from '../../../runtime/collections/lists.js';
 import { REDIS_DATABASE, type Access, type SessionChange } from '../access/access.js';
 import { leavesTransactionOpen } from '../access/conflicts.js';
-import type { SessionValue } from '../changes/postgres/session-probes.js';
+import type { SessionValue } from '../changes/change-log.js';
 import type { Polls, TrialRun } from './trials/trial.js';
 
 interface Leftover extends SessionValue {

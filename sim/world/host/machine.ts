@@ -206,7 +206,7 @@ export function needsMachine(definition: AnyActorDefinition): definition is Mach
   return isProcessDefinition(definition);
 }
 
-/** Whether a value came from `postgres` or `redis`. */
+/** Whether a value came from `postgres`, `mysql` or `redis`. */
 export function isDatabase(value: unknown): value is ActorSpec {
   return (value as { readonly definition?: MachineActorDefinition } | undefined)?.definition?.database !== undefined;
 }

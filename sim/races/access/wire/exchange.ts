@@ -1,4 +1,4 @@
-// What the decoders of PostgreSQL and Redis have in common: the `Exchange` that they produce, conversions of bytes, and the
+// What the decoders of PostgreSQL, MySQL and Redis have in common: the `Exchange` that they produce, conversions of bytes, and the
 // formatting of values for reports. Bytes are held as Latin-1 strings, with one character for each byte.
 import { countUpTo } from '../../../../runtime/collections/lists.js';
 
@@ -28,7 +28,12 @@ export interface RedisCommand {
   readonly words: readonly string[];
 }
 
-export type Command = SqlCommand | RedisCommand;
+export interface MysqlCommand extends Pick<SqlCommand, 'shape' | 'sql' | 'parameters'> {
+  /** The first value of the result, if it has one. */
+  readonly firstValue: SqlValue;
+}
+
+export type Command = SqlCommand | MysqlCommand | RedisCommand;
 
 /** A request and its reply. A notification has no request. */
 export interface Exchange {

@@ -9,8 +9,9 @@
 import { hashText } from '../../../fate.js';
 import { firstOf, lastOf } from '../../../../runtime/collections/lists.js';
 import type { Decoder, Exchange, Span, SqlCommand, SqlValue } from './exchange.js';
-import { displayed, TEXT_LENGTH_MAX } from './exchange.js';
+import { displayed } from './exchange.js';
 import { displayedValue, exactValue, frameAt, withTypes, type Frame } from './postgres-frames.js';
+import { POSTGRES_TEXT, resultText } from './sql-text.js';
 
 const CANCEL_REQUEST = 80_877_102;
 const SSL_REQUEST = 80_877_103;
@@ -37,13 +38,7 @@ const TRAILING = 'SHpdcf';
 const PREPARING = /[PBDC]/;
 /** DataRow, CopyData and CommandComplete make up a result. */
 const RESULT_TYPES = 'DdC';
-const ROWS_SHOWN_MAX = 3;
 const RETURNED_ROWS_MAX = 100;
-/** The text and the shape of a statement come from this much of it. */
-const SQL_LENGTH_MAX = 20_000;
-const STRING_OR_SPACE = /('(?:[^']|'')*'|"[^"]*")|(?:\s|--.*|\/\*[^]*?\*\/)+/g;
-/** Literals, parameters, and the names of savepoints, which are often generated. */
-const VARYING = /'(?:[^']|'')*'|(?:\$|-|\b)\d[\d.]*\b|\b(?:true|false)\b|(?<=\bsavepoint )\S+/gi;
 
 interface Prepared {
   readonly sql: string;
@@ -162,7 +157,7 @@ export class PostgresDecoder implements Decoder {
     const { sql } = portal.prepared;
     const { login, isInTransaction } = this;
     const last = lastOf(frames);
-    const text = isExecuted ? statementText(sql, portal.parameters) : displayed(draft.text);
+    const text = isExecuted ? POSTGRES_TEXT.statement(sql, portal.parameters) : displayed(draft.text);
     const result = {
       text: displayed(error?.text ?? (draft.results.join('; ') || 'OK')),
       errorCode: error?.errorCode,
@@ -172,7 +167,7 @@ export class PostgresDecoder implements Decoder {
       confirmsWrite: /^(INSERT|UPDATE|DELETE|MERGE|CALL)/.test(tag),
       isAborted: tag === 'ROLLBACK',
     };
-    const shape = `${isExecuted ? '' : '(prepare) '}${shapeOf(sql)}`;
+    const shape = `${isExecuted ? '' : '(prepare) '}${POSTGRES_TEXT.shape(sql)}`;
     const isIdle = !isCutOff && !isInTransaction && REPLY_ENDS[last.type] === 'Z';
     const hasStatement = isExecuted || sql !== '';
     // Drivers report an error without waiting for the rest of the reply.
@@ -208,7 +203,7 @@ export class PostgresDecoder implements Decoder {
         prepared.parameterTypes = frame.list(() => frame.integer(4));
         this.statements.set(name, prepared);
         draft.portal = portalOf(prepared);
-        draft.text = `(prepare) ${statementText(prepared.sql, [])}`;
+        draft.text = `(prepare) ${POSTGRES_TEXT.statement(prepared.sql, [])}`;
         break;
       }
       case 'B': {
@@ -305,15 +300,11 @@ function completeResult(tag: string, draft: Draft): void {
   const { columns } = prepared;
   const types = columns.map(({ type }) => type);
   const rows = draft.rows.slice(0, RETURNED_ROWS_MAX).map((row) => withTypes(row.values(), types, resultFormats));
-  const shown = rows.slice(0, ROWS_SHOWN_MAX).map((row) => {
-    const cells = row.map((value, index) => `${columns[index]?.name ?? index + 1} = ${displayedValue(value)}`);
-    return `(${cells.join(', ')})`;
-  });
   const count = Number(/\d+$/.exec(tag)?.[0] ?? draft.rows.length);
   const isQuery = tag === '' || tag.startsWith('SELECT');
-  const summary = isQuery ? `${count} ${count === 1 ? 'row' : 'rows'}` : tag.replace(/^INSERT 0/, 'INSERT');
-  const more = rows.length > ROWS_SHOWN_MAX ? ', …' : '';
-  draft.results.push(shown.length === 0 ? summary : `${summary}: ${shown.join(', ')}${more}`);
+  const cellsOf = (row: (typeof rows)[number]): readonly string[] =>
+    row.map((value, index) => `${columns[index]?.name ?? index + 1} = ${displayedValue(value)}`);
+  draft.results.push(resultText(isQuery ? count : tag.replace(/^INSERT 0/, 'INSERT'), rows, cellsOf));
   const values = rows.map((row) => row.map(exactValue));
   // Keep the values only if they are the whole result, because the SQL analysis narrows a footprint to these rows.
   if (tag !== '' && count === rows.length)
@@ -337,29 +328,4 @@ function unprepared(sql: string): Prepared {
 
 function portalOf(prepared: Prepared): Portal {
   return { prepared, parameters: [], values: [], resultFormats: [] };
-}
-
-function statementText(sql: string, parameters: readonly string[]): string {
-  const shown = shortened(compact(sql));
-  const values = parameters.map((value, index) => `$${index + 1} = ${value}`).join(', ');
-  return values === '' ? shown : `${shown}  [${displayed(values)}]`;
-}
-
-function shapeOf(sql: string): string {
-  const withoutValues = compact(sql).replaceAll(VARYING, '?');
-  // A list such as `?, ?, ?` may have any length.
-  return shortened(withoutValues.replaceAll(/\?(, ?\?)+/g, '?'));
-}
-
-/** A long statement loses its middle, which is usually a list of columns. */
-function shortened(text: string): string {
-  const half = TEXT_LENGTH_MAX / 2;
-  return text.length > TEXT_LENGTH_MAX ? `${displayed(text, half)} ${displayed(text.slice(-half))}` : displayed(text);
-}
-
-function compact(sql: string): string {
-  return sql
-    .slice(0, SQL_LENGTH_MAX)
-    .replaceAll(STRING_OR_SPACE, (_all, quoted: string | undefined) => quoted ?? ' ')
-    .trim();
 }

@@ -9,7 +9,7 @@ import { createCalendar } from '../../../../runtime/node/calendar.js';
 import type { Random } from '../../../../runtime/ports.js';
 import type { Access } from '../../access/access.js';
 import type { ChangeRequest } from '../../changes/change-tracker.js';
-import type { ProbeReport, ProbeRequest } from '../../changes/postgres/session-probes.js';
+import type { ProbeReport, ProbeRequest } from '../../changes/session-probes.js';
 import { drawSetup } from '../../../draw-setup.js';
 import { isMessage, type LoggedActivity, type Message } from '../../ordering/messages.js';
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
@@ -46,7 +46,7 @@ export class Boot {
   /** The servers under test, without the databases and sinks. */
   readonly servers: readonly NodePlan[];
   private readonly databases: readonly string[];
-  private readonly postgresNodes: readonly string[];
+  private readonly sqlNodes: readonly string[];
   /** Whether a process has sent a message to an actor since `watchServers`. */
   private hasAskedActors = false;
   private readonly plain = new PlainStatements();
@@ -67,7 +67,9 @@ export class Boot {
     this.setup = setup;
     this.collector = new Collector(setup);
     this.databases = setup.nodes.filter((node) => databaseOf(scenario, node)).map(({ id }) => id);
-    this.postgresNodes = setup.nodes.filter((node) => databaseOf(scenario, node) === 'postgres').map(({ id }) => id);
+    this.sqlNodes = setup.nodes
+      .filter((node) => (databaseOf(scenario, node) ?? 'redis') !== 'redis')
+      .map(({ id }) => id);
     this.servers = setup.nodes.filter(
       ({ id, role }) => role !== 'sink' && id !== CLIENT && !this.databases.includes(id),
     );
@@ -100,7 +102,7 @@ export class Boot {
     if (!run.runUntil(() => this.collector.isSetUp, SETUP_MS_MAX))
       return this.failure() ?? `setup() did not return within an hour of simulated time: ${run.waitsOf(CLIENT)}`;
     run.runFor(Math.max(healMs, untilMs - run.nowMs));
-    if (!this.isRecorded) for (const node of this.postgresNodes) this.sessions.watch(node);
+    if (!this.isRecorded) for (const node of this.sqlNodes) this.sessions.watch(node);
     this.askOrThrow({ changes: 'start', skippedIds: isVaried ? VARIED_SKIPPED_IDS : 0 });
     return this.failure();
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { SessionValue } from '../../changes/postgres/session-probes.js';
+import type { SessionValue } from '../../changes/change-log.js';
 import { SessionReader } from './session-reader.js';
 
 const connection = 'api:32768->db:5432';

@@ -1,8 +1,9 @@
-// After a trial, asks PostgreSQL for the state of each session in which a statement may have left some.
+// After a trial, asks the SQL servers for the state of each session in which a statement may have left some.
 import { groupBy, lastOf } from '../../../../runtime/collections/lists.js';
 import { REDIS_DATABASE, type Access, type AccessLog } from '../../access/access.js';
 import { leavesTransactionOpen } from '../../access/conflicts.js';
-import type { ProbeReport, ProbeRequest, SessionValue } from '../../changes/postgres/session-probes.js';
+import type { SessionValue } from '../../changes/change-log.js';
+import type { ProbeReport, ProbeRequest } from '../../changes/session-probes.js';
 import type { SteeredRun } from './steered-run.js';
 
 export interface SessionValues {

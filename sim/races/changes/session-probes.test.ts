@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { message } from '../../../database/engines/postgres-client.js';
+import { message } from '../../database/engines/postgres-client.js';
 import { SessionProbes } from './session-probes.js';
 
 const frame = (type: string, body = '') => message(type, Buffer.from(body)).toString('latin1');
@@ -7,7 +7,7 @@ const READY = frame('Z', 'I');
 
 function probe(sessions: readonly object[]) {
   const reports: object[] = [];
-  const probes = new SessionProbes((report) => reports.push(report));
+  const probes = new SessionProbes('postgres', (report) => reports.push(report));
   probes.start({ probe: ['api'], settings: [] }, sessions);
   return { probes, reports };
 }

@@ -1,0 +1,113 @@
+// Follows one table by comparing its rows with a copy. Triggers would miss the cascades of foreign keys, and TRUNCATE.
+import { Buffer } from 'node:buffer';
+import { quotedName } from '../../../database/engines/mysql-client.js';
+import { ServerError } from '../../../database/server/server.js';
+import { parseJson, type Calls } from '../change-log.js';
+import { query } from './session.js';
+
+export interface Column {
+  readonly name: string;
+  readonly type: string;
+  readonly isKey: number;
+  readonly isGenerated: number;
+}
+
+const BINARY = /blob|binary|bit|geometry|point|linestring|polygon/;
+const NUMBER = /int$|decimal|float|double|year/;
+const ATTEMPTS_MAX = 3;
+const ROWS_PER_STATEMENT = 200;
+
+export class TableCopy {
+  /** How often each row occurred at the start. A row is a list of SQL literals, which are exact and contain no comma. */
+  private original = new Map<string, number>();
+  /** How many more of each row there were at the last `read`. */
+  private difference = new Map<string, number>();
+
+  /** @param sqlName The quoted names of its database and itself. */
+  constructor(
+    private readonly sqlName: string,
+    private readonly columns: readonly Column[],
+  ) {}
+
+  *start(): Calls {
+    this.original = yield* this.rows();
+  }
+
+  /** Returns the rows that were added (`count > 0`) or removed. */
+  *read(): Calls<readonly { readonly value: object; readonly count: number }[]> {
+    const counts = yield* this.rows();
+    for (const [row, count] of this.original) counts.set(row, (counts.get(row) ?? 0) - count);
+    this.difference = new Map([...counts].filter(([, count]) => count !== 0));
+    return [...this.difference].map(([row, count]) => {
+      const literals = row.split(',');
+      return {
+        value: Object.fromEntries(this.columns.map((column, index) => [column.name, shown(literals[index], column)])),
+        count,
+      };
+    });
+  }
+
+  /** Restores the rows as of `start`, and checks the result. A periodic job may write meanwhile, so it has several attempts. */
+  *undo(): Calls {
+    for (let attempt = 1; (yield* this.read()).length > 0; attempt++) {
+      if (attempt > ATTEMPTS_MAX) throw new ServerError(`the rows of ${this.sqlName} cannot be restored`);
+      yield* this.revertDifference();
+    }
+  }
+
+  private *revertDifference(): Calls {
+    const { sqlName, columns } = this;
+    const stored = columns.flatMap((column, index) => (column.isGenerated ? [] : { ...column, index }));
+    const keys = stored.filter(({ isKey }) => isKey);
+    const [removals, insertions]: [string[], string[]] = [[], []];
+    for (const [row, count] of this.difference) {
+      const literals = row.split(',');
+      const valueOf = (column: (typeof stored)[number]): string => typed(literals[column.index], column);
+      const matches = keys.map((key) => `${quotedName(key.name)} = ${valueOf(key)}`).join(' and ');
+      if (count > 0)
+        removals.push(`delete from ${sqlName} where ${matches || `${this.rowSql()} = '${row}'`} limit ${count}`);
+      const insertion = `insert into ${sqlName} (${stored.map(({ name }) => quotedName(name)).join()}) values (${stored.map(valueOf).join()})`;
+      for (let left = -count; left > 0; left--) insertions.push(insertion);
+    }
+    const statements = [...removals, ...insertions];
+    while (statements.length > 0) yield* query(statements.splice(0, ROWS_PER_STATEMENT).join(';'));
+  }
+
+  private *rows(): Calls<Map<string, number>> {
+    const counts = new Map<string, number>();
+    for (const { row } of yield* query<{ row: string }>(`select ${this.rowSql()} as \`row\` from ${this.sqlName}`))
+      counts.set(row, (counts.get(row) ?? 0) + 1);
+    return counts;
+  }
+
+  private rowSql(): string {
+    const values = this.columns.map(({ name, type }) => {
+      // A FLOAT is printed with too few digits.
+      const value = type === 'float' ? `${quotedName(name)} + 0e0` : quotedName(name);
+      return `ifnull(concat('0x', hex(${BINARY.test(type) ? `binary ${value}` : `convert(${value} using utf8mb4)`})), 'null')`;
+    });
+    return `concat_ws(',', ${values.join()})`;
+  }
+}
+
+function typed(literal = 'null', { type }: Column): string {
+  return literal === 'null' ? literal : `${BINARY.test(type) ? '' : '_utf8mb4 '}x'${literal.slice(2)}'`;
+}
+
+/** The value as PostgreSQL's `to_json` would give it, which is what the comparison of outcomes expects. */
+function shown(literal = 'null', { type }: Column): unknown {
+  if (literal === 'null') return null;
+  const hex = literal.slice(2).toLowerCase();
+  if (BINARY.test(type))
+    return hex.length === 32 ? hex.replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') : `\\x${hex}`;
+  const text = Buffer.from(hex, 'hex').toString();
+  if (type === 'datetime' || type === 'timestamp') return text.replace(' ', 'T');
+  if (NUMBER.test(type)) return parseJson(text.replace(/^0+(?=\d)/, ''));
+  // JSON is another name for LONGTEXT.
+  if (type !== 'longtext' || !/^[[{]/.test(text)) return text;
+  try {
+    return parseJson(text);
+  } catch {
+    return text;
+  }
+}

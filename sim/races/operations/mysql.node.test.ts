@@ -1,0 +1,93 @@
+import { describe, expect, test } from 'vitest';
+import { hasMysql } from '../../database/database.fixture.js';
+import { mysql } from '../../database/databases.js';
+import { entriesIn, report } from './service.fixture.js';
+
+const SCHEMA = `create table turns (n int); insert into turns values (0);
+  create table parents (id int auto_increment primary key, name text, twice int as (length(name) * 2));
+  create table children (parent int, foreign key (parent) references parents (id) on delete cascade);
+  insert into parents (name) values ('ü'); insert into children values (1), (1);
+  create table notes (n int); create table audit (n int); create table emptied as select 1 as n;
+  create trigger noted after insert on notes for each row insert into audit values (new.n);
+  create trigger emptying after insert on emptied for each row update turns set n = 100;
+  create table shown (n int) engine = MyISAM; create view viewed as select n from shown;
+  create table called (n int); create procedure caller() insert into called values (1);
+  create table locked (n int);
+  create table typed (id binary(2) primary key, f float, d decimal(30, 2), b bit(3), e enum('a', 'b'), s set('x', 'y'), j json, p point,
+    l varchar(5) charset latin1, at timestamp(3) default now(3) on update now(3), day date, y year, u uuid, empty text, n int);
+  insert into typed values (x'ff00', 0.123456789, 1234567890123456789.01, 5, 'b', 'x,y', '{"a": 1}', point(1, 2), 'é', default, '2020-01-02', 2020, uuid(), '', 0);
+  create database other; create table other.far (n int);
+  create sequence counter; create table history (n int) with system versioning;`;
+
+/** By the name that a report gives each. */
+const COMPARED = {
+  children: 'delete from parents',
+  audit: 'insert into notes values (1)',
+  emptied: 'truncate emptied',
+  shown: 'insert into viewed values (1)',
+  called: 'call caller()',
+  locked: 'lock tables locked write; insert into locked values (1); unlock tables',
+  'typed.n': 'update typed set n = 1',
+  'other.far': 'insert into other.far values (1)',
+};
+const UNCOMPARED = {
+  counter: 'do nextval(counter)',
+  history: 'insert into history values (1)',
+  information_schema: 'create or replace view another as select 1',
+  'mysql.proc': 'create or replace procedure another() do 1',
+  'SET GLOBAL': 'set global max_connections = 77',
+  'CREATE TEMPORARY TABLE': 'create or replace temporary table staging (n int)',
+};
+
+/** The service counts its requests correctly, and runs `sql` if `condition` holds. */
+function reportOf(condition: string, sql: string, options = {}): Promise<string> {
+  const code = `const sessions = mysqlPool({ multipleStatements: true });
+    async function handle() {
+      const [{ n: before }] = (await sessions.query('select n from turns')).rows;
+      const n = (await sessions.query('update turns set n = last_insert_id(n + 1)')).rows.insertId;
+      if (${condition}) await sessions.query(${JSON.stringify(sql)});
+    }`;
+  return report(code, { db: mysql({ init: SCHEMA }) }, 1, options);
+}
+
+const WAS_OVERTAKEN = 'n !== before + 1';
+const LONG = { tags: ['long'] };
+
+describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => {
+  const writes = Object.values(COMPARED).join(';');
+
+  test('a race shows in every kind of write', async () => {
+    const text = await reportOf(WAS_OVERTAKEN, writes);
+    for (const name of Object.keys(COMPARED)) expect(entriesIn(text).join(), text).toContain(name);
+  });
+
+  test('a correct service passes, because every kind of write is restored', async () => {
+    const text = await reportOf('n === 1', writes);
+    expect(text).toMatch(/^0 failures and 0 warnings .* 1 boot\)/);
+  });
+
+  test('a write that cannot be compared fails the test', LONG, async () => {
+    const text = await reportOf('n === 1', Object.values(UNCOMPARED).join(';'));
+    expect(entriesIn(text), text).toEqual(expect.arrayContaining(Object.keys(UNCOMPARED)));
+  });
+
+  test('state that only a race leaves in a session fails the test', LONG, async () => {
+    const sql = "do get_lock('job', 0); set @tenant = 7, session sql_mode = ''; use other";
+    const text = await reportOf(WAS_OVERTAKEN, sql);
+    for (const name of ['advisory lock', 'SET @tenant', 'SET sql_mode', 'USE'])
+      expect(entriesIn(text), text).toContain(`send + send: ${name}`);
+  });
+
+  test('an interruption between two writes is found, and a transaction fixes it', LONG, async () => {
+    const interrupt = (steps: readonly string[]): Promise<string> => {
+      const code = `async function handle() {
+        const db = await connectMysql();
+        try { for (const sql of ${JSON.stringify(steps)}) await db.query(sql); } catch {} finally { db.destroy(); }
+      }`;
+      return report(code, { db: mysql({ init: SCHEMA }) }, 1, { faults: {} });
+    };
+    const inserts = ['insert into called values (1)', 'insert into locked values (1)'];
+    expect(entriesIn(await interrupt(inserts)).join()).toMatch(/send interrupted: .*(called|locked)/);
+    expect(entriesIn(await interrupt(['begin', ...inserts, 'commit'])).join()).not.toMatch(/called|locked/);
+  });
+});
