@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
-import { createSecureContext } from 'node:tls';
 import { deployedActors } from '../actor/actor.js';
 import type { ActorNode } from '../actor/actor-node.js';
 import type { NodeId } from '../actor/address.js';
@@ -42,7 +41,7 @@ import { SystemTimers } from './timers.js';
 import type { TransportCounters, TransportEvent } from './transport/events.js';
 import type { Identity } from './transport/handshake.js';
 import { deployedHostOf, type PeerTable, type WithPeerTable } from './transport/peer-table.js';
-import type { TlsOptions } from './transport/security.js';
+import { checkTls, type TlsOptions } from './transport/security.js';
 import { TcpTransport } from './transport/tcp-transport.js';
 import { workPort } from './work.js';
 
@@ -70,16 +69,6 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   } catch (error) {
     await (host === undefined ? releaseAll(releases) : host.stop());
     throw explainFullDisk(error, options.dataDirectory);
-  }
-}
-
-function checkTls(tls: TlsOptions): void {
-  try {
-    createSecureContext({ ...tls });
-  } catch (error) {
-    throw new NodeSetupError(
-      `tls: these cannot be used together: ${(error as Error).message}; tls needs three PEM strings: ca, cert, and the key that belongs to cert`,
-    );
   }
 }
 

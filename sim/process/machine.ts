@@ -262,6 +262,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
       localhostAttempts: [...(network?.localhostAttempts.values() ?? [])],
       unserved: isFirstStart ? network?.whyUnserved() : undefined,
       wrongPort: network?.wrongPort(),
+      wrongAddresses: [...this.device(GuestHistory).wrongAddresses],
     };
   }
 

@@ -12,6 +12,7 @@ export type NameKind =
   | 'file'
   | 'hit'
   | 'probe'
+  | 'wrong-address'
   | 'unfired-timer'
   | 'periodic-timer'
   | 'abandoned-await'

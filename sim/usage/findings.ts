@@ -23,6 +23,7 @@ const FAILS = Object.freeze({
   'broken-check': 'always',
   'ruled-out-fault': 'always',
   'unawaited-error': 'always',
+  'wrong-address': 'always',
   'no-seeds': 'always',
   'stale-regression': 'always',
   // A seed that has not run may still reach the check or the fault.

@@ -131,6 +131,12 @@ function findingsOfProcesses({ hasDefaultDelays }: Expectations, usage: Usage): 
     ...advise('open-work', 'abandoned-await', 'awaits that had not finished when their process exited'),
     ...findingsOfErrors(usage),
     ...list(
+      'wrong-address',
+      'wrong-address',
+      'real nodes could not connect, unless a proxy or a port mapping lies between them',
+      'peer-addresses',
+    ),
+    ...list(
       'idle-check',
       'idle-callback',
       'callbacks with an assertion never ran in any seed (make the client await them, or remove them)',

@@ -257,6 +257,7 @@ export class World {
       const { actors, messages, faultPoints, abandonedAwaits, assertingCallbacks, probes } = used;
       for (const error of used.unawaitedErrors) usage.addNames('unawaited-error', [`${error}\t${seed}`]);
       usage.addNames('probe', probes);
+      for (const { wrongAddresses } of used.connectionProblems) usage.addNames('wrong-address', wrongAddresses);
       usage.addNames('abandoned-await', abandonedAwaits);
       for (const { place, hasRun } of assertingCallbacks) usage.addNames(hasRun ? 'hit' : 'idle-callback', [place]);
       usage.addNames('actor', actors);

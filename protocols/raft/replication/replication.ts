@@ -47,7 +47,8 @@ function mustStepDown(turn: RaftTurn): boolean {
   const { checkQuorum, checkDisk } = state.parameters;
   const { configuration, inContact, progress } = state;
   const isResponsive = (node: NodeId): boolean => inContact.includes(node) && progress.get(node)?.isKnown !== false;
-  if (checkQuorum && !isQuorum(configuration, isResponsive)) return true;
+  // A slow clock or a pause can delay this check for any time, so nothing may depend on it.
+  if (checkQuorum && !isQuorum(configuration, isResponsive) && !context.faultPoint('raft.step-down-late')) return true;
   const oldest = state.pendingWrites[0];
   return checkDisk && oldest !== undefined && context.nowMs() - oldest.sinceMs > leaderTimeoutMs(state);
 }

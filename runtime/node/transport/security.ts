@@ -1,6 +1,7 @@
 import { isIP, isIPv4 } from 'node:net';
-import type { TLSSocket } from 'node:tls';
+import { createSecureContext, type TLSSocket } from 'node:tls';
 import { isNodeId, type NodeId } from '../../actor/address.js';
+import { NodeSetupError } from '../setup-error.js';
 
 /**
  * Mutual TLS settings. Both ends present a certificate signed by `ca`. A node's certificate must contain its node id as
@@ -11,6 +12,16 @@ export interface TlsOptions {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
+}
+
+export function checkTls(tls: TlsOptions): void {
+  try {
+    createSecureContext({ ...tls });
+  } catch (error) {
+    throw new NodeSetupError(
+      `tls: these cannot be used together: ${(error as Error).message}; tls needs three PEM strings: ca, cert, and the key that belongs to cert`,
+    );
+  }
 }
 
 export function isLoopback(host: string): boolean {

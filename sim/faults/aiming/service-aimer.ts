@@ -23,6 +23,8 @@ const MOMENTS: Readonly<Partial<Record<ActivityType, Moment>>> = Object.freeze({
 interface Style {
   readonly moment?: Moment;
   readonly focus?: Focus;
+  /** If set, the first moment that comes this long after the start is taken, instead of a random one. */
+  readonly fromMs?: number;
 }
 
 const STYLES: readonly Style[] = Object.freeze([
@@ -38,6 +40,9 @@ const STYLES: readonly Style[] = Object.freeze([
 /** These two focuses need an otherwise healthy cluster, so they get most of the seeds with an empty plan. */
 const HOLDER_PERCENT = 65;
 const TIMEOUT_PERCENT = 25;
+/** This share of the remaining seeds deposes leaders. */
+const LEADER_PERCENT = 20;
+const SERVED_MAX_MS = 1_500;
 /** A long fault leaves no time for later steps of the work. So each seed skips up to this many of the first operations. */
 const SKIPPED_MAX = 4;
 /** A service may have only a few operations, so a skipped one still gets patterns after this many occurrences. */
@@ -78,7 +83,7 @@ export class ServiceAimer {
     seed: number,
   ) {
     this.random = randomStream(`${seed}/aim/service`);
-    this.style = drawStyle(this.random, planned);
+    this.style = drawStyle(this.random, planned, seed);
     this.skipped = this.random.between(0, SKIPPED_MAX);
     this.percent = pickOne(this.random, PERCENTS);
     this.patternsLeft = pickOne(this.random, PATTERN_LIMITS);
@@ -112,9 +117,8 @@ export class ServiceAimer {
     if (moment === undefined || peer === at.node || this.patternsLeft === 0 || this.isForming(atUs)) return [];
     if (atUs < this.busyUntilUs || !this.isChosen(activity, isClientRunning)) return [];
     const scene = this.sceneOf(activity, phaseLeftMs);
-    const mayHold = scene.ttlMs > 0 || scene.leaders.includes(scene.self.id);
     const { focus = moment } = this.style;
-    const parts = drawPattern(focus === 'holder' && !mayHold ? moment : focus, scene);
+    const parts = drawPattern(fits(focus, scene) ? focus : moment, scene);
     if (parts.length > 0) this.patternsLeft--;
     this.busyUntilUs = atUs + 1000 * Math.max(0, ...parts.map(({ forMs }) => forMs));
     return parts.map((part) => ({ ...part, at }));
@@ -127,8 +131,9 @@ export class ServiceAimer {
     return { random, palette, self, peer, leaders: [...this.leaders.values()], ttlMs, timeoutMs, phaseLeftMs };
   }
 
-  private isChosen({ type, subject }: PlacedActivity, isClientRunning: boolean): boolean {
-    const { operations } = this;
+  private isChosen({ type, subject, atUs }: PlacedActivity, isClientRunning: boolean): boolean {
+    const { operations, style, startedUs = 0 } = this;
+    if (style.fromMs !== undefined && isClientRunning) return atUs >= startedUs + style.fromMs * 1000;
     const operation = `${type} ${operationOf(subject)}`;
     const seen = getOrInsert(operations, operation, () => ({ isSkipped: operations.size < this.skipped, count: 0 }));
     const count = ++seen.count;
@@ -152,9 +157,18 @@ export class ServiceAimer {
   }
 }
 
-function drawStyle(random: Random, planned: readonly PlannedFault[]): Style {
+function fits(focus: Moment | Focus, { ttlMs, leaders, self }: Scene): boolean {
+  if (focus === 'holder') return ttlMs > 0 || leaders.includes(self.id);
+  return focus !== 'leader' || leaders.length > 0;
+}
+
+function drawStyle(random: Random, planned: readonly PlannedFault[], seed: number): Style {
   const percentile = planned.length === 0 ? random.between(0, 99) : 100;
   if (percentile < HOLDER_PERCENT) return { moment: random.between(0, 5) === 0 ? 'call' : 'write', focus: 'holder' };
   const style = pickOne(random, STYLES);
-  return percentile < HOLDER_PERCENT + TIMEOUT_PERCENT ? { moment: 'write', focus: 'timeout' } : style;
+  if (percentile < HOLDER_PERCENT + TIMEOUT_PERCENT) return { moment: 'write', focus: 'timeout' };
+  const own = randomStream(`${seed}/aim/leader`);
+  if (own.between(0, 99) >= LEADER_PERCENT) return style;
+  // The leader must have served for a while, and a failover takes most of a usual fault phase.
+  return { moment: 'response', focus: 'leader', fromMs: own.between(FORMED_MS, FORMED_MS + SERVED_MAX_MS) };
 }

@@ -32,8 +32,8 @@ type Pattern = (scene: Scene) => readonly Part[];
 /** The moments at which patterns start: before a write, during a call to another node, and at a response. */
 export type Moment = 'write' | 'call' | 'response';
 
-/** Some seeds only stop the holders of leases and the leaders, and some only make requests time out. */
-export type Focus = 'holder' | 'timeout';
+/** Some seeds only stop the holders of leases and the leaders, only make requests time out, or only depose leaders. */
+export type Focus = 'holder' | 'timeout' | 'leader';
 
 const PATTERN_NAMES = Object.freeze([
   'cut-off',
@@ -58,6 +58,8 @@ const LONG_SCALES_MS = Object.freeze([3_000, 6_000, 15_000, 45_000]);
 const TIMEOUT_SCALES_MS = Object.freeze([600, 1_500, 3_000, 6_000, 12_000]);
 /** After a lease has expired, the next holder needs some time to take over and to write. */
 const TAKEOVER_MS = 1_000;
+/** Time for an election, and for the requests that went to the old leader to time out and be repeated. */
+const FAILOVER_MS = 6_000;
 
 /** Long enough for a lease to pass to another node. The TTL of a lease that the service implements itself is unknown. */
 function drawLeaseMs(scene: Scene): number {
@@ -120,9 +122,9 @@ function crash(scene: Scene, name: PatternName, node: NodeId): readonly Part[] {
 }
 
 /** Clients still reach the node, so that it can serve them with what it wrongly believes. */
-function cutOff(scene: Scene, name: PatternName, node: NodeId): readonly Part[] {
+function cutOff(scene: Scene, name: PatternName, node: NodeId, forMs: number): readonly Part[] {
   if (!scene.palette.servers.has(node)) return [];
-  return onLinks(name, 'partition', [node], othersThan(scene, node, mayCrash), drawLeaseMs(scene));
+  return onLinks(name, 'partition', [node], othersThan(scene, node, mayCrash), forMs);
 }
 
 /** The node loses its lease while it is frozen, and then goes on as if it had not. */
@@ -143,9 +145,23 @@ const lostResponse: Pattern = ({ self, peer }) =>
 const restart: Pattern = (scene) => crash(scene, 'restart', scene.self.id);
 /** The retry finds a node that has forgotten the first request. */
 const lostResponseAndRestart: Pattern = (scene) => [...lostResponse(scene), ...restart(scene)];
-const isolation: Pattern = (scene) => cutOff(scene, 'cut-off', scene.self.id);
-const staleLeader: Pattern = (scene) =>
-  scene.leaders.length === 0 ? [] : cutOff(scene, 'stale-leader', pickOne(scene.random, scene.leaders));
+const isolation: Pattern = (scene) => cutOff(scene, 'cut-off', scene.self.id, drawLeaseMs(scene));
+/**
+ * A leader that is cut off usually steps down just after the others have elected a new one, which leaves clients too
+ * little time to meet both. So it steps down late, as with a slow clock. A slow clock itself would break correct leases.
+ */
+const staleLeader: Pattern = (scene) => {
+  if (scene.leaders.length === 0) return [];
+  const node = pickOne(scene.random, scene.leaders);
+  const forMs = Math.max(FAILOVER_MS, drawLeaseMs(scene));
+  const params = { point: 'raft.step-down-late', ppm: 1_000_000 };
+  const partition = cutOff(scene, 'stale-leader', node, forMs);
+  if (partition.length === 0) return [];
+  return [
+    ...partition,
+    { name: 'late-step-down', fault: 'fault-point', target: { kind: 'node', node }, forMs, params },
+  ];
+};
 const leaderCrash: Pattern = (scene) =>
   scene.leaders.length === 0 ? [] : crash(scene, 'leader-crash', pickOne(scene.random, scene.leaders));
 
@@ -159,6 +175,7 @@ const PATTERNS: Readonly<Record<Moment | Focus, readonly (readonly [Pattern, num
     [shortPause, 2],
     [lateReplies, 1],
   ],
+  leader: [[staleLeader, 1]],
   write: [
     [restart, 6],
     [longPause, 4],

@@ -43,6 +43,8 @@ export class GuestHistory implements Device {
   /** Whether the guests have halted. The process is then expected to exit with an error. */
   hasHalted = false;
   dataDirectory: string | undefined;
+  /** See `ConnectionProblems`. */
+  readonly wrongAddresses = new Set<string>();
 
   crash(): void {
     this.hasGuests = this.hasHalted = false;
@@ -87,7 +89,7 @@ export class Guests implements Embedding {
     packagesFor: (system: OperatingSystem, guests: Guests) => Embedding['packages'],
   ) {
     this.inbox = new Inbox(system);
-    this.peers = new Peers(system);
+    this.peers = new Peers(system, system.device(GuestHistory).wrongAddresses);
     this.#early = new EarlyMail(system.host, (envelope) => this.#drop(envelope));
     this.#outbox = new Outbox(system, (envelope) => {
       if (nodeOf(envelope.to) === system.host.node) system.host.deliver(envelope);
@@ -208,7 +210,7 @@ export class Guests implements Embedding {
     if (isHeardStranger) this.#strangers.add(sender);
     const isAdmitted = this.#running !== undefined && (isPeer || isHeardStranger);
     if (isAdmitted) this.peers.noteReceived(envelope);
-    if (isAdmitted && isKept) this.peers.checkIdentity(envelope);
+    if (isAdmitted && isKept) this.peers.checkHello(envelope);
     if (isKept) return true;
     if (isAdmitted && this.#isProcessClient(envelope.to)) this.#passToProcess(envelope);
     else if (isAdmitted || this.#listener === undefined || this.#isResident(envelope)) return false;

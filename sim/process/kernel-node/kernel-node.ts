@@ -24,11 +24,12 @@ import type { DropReason } from '../../../runtime/node/transport/events.js';
 import { RELEASE } from '../../../runtime/node/transport/handshake.js';
 import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
 import { deployedHostOf, PeerTable, type WithPeerTable } from '../../../runtime/node/transport/peer-table.js';
+import { checkTls, type TlsOptions } from '../../../runtime/node/transport/security.js';
 import { workPort } from '../../../runtime/node/work.js';
 import { copyIfPlain, NOT_PLAIN, type Message } from '../../../runtime/schema/data.js';
 import { FrameLimit } from '../../network/frame-limit.js';
 import type { Handle } from '../event-loop.js';
-import { runningProcess } from '../globals.js';
+import { onHost, runningProcess } from '../globals.js';
 import { Network, type Binding } from '../net/network.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { Process } from '../process.js';
@@ -43,6 +44,8 @@ const NO_CONNECTIONS = 'the simulator passes messages between actors without con
 /** The `startNode` of a simulated process. The simulator's kernel runs the actors, and has their log and network. */
 export async function startKernelNode(process: Process, guests: Guests, options: StartOptions): Promise<RunningNode> {
   refuseUnsupported(process, options);
+  const { tls } = options;
+  if (tls !== undefined) onHost(() => checkTls(tls));
   const node = new KernelNode(process, guests, options);
   await node.open();
   return node;
@@ -119,7 +122,7 @@ class KernelNode implements RunningNode, WithPeerTable {
     this.#bind();
     this.#handle = this.process.loop.openHandle();
     this.guests.peers.table = this.peerTable;
-    this.guests.peers.identity = this.options;
+    this.guests.peers.identity = { ...this.options, port: this.port };
     // Copies would hide a change to a value that has been sent, which `share` does not allow.
     if (this.options.isolation === 'share') this.#actors.isolation = 'freeze';
     this.guests.start(
@@ -195,8 +198,11 @@ class KernelNode implements RunningNode, WithPeerTable {
     return this.process.refuse('node.raiseVersion()', NO_CONNECTIONS, false);
   }
 
-  renewTls(): void {
-    if (this.options.tls === undefined) throw noTlsError();
+  renewTls(tls: TlsOptions): void {
+    onHost(() => checkTls(tls));
+    const { peers } = this.guests;
+    if (peers.identity?.tls === undefined) throw noTlsError();
+    peers.identity = { ...peers.identity, hasRenewedTls: true };
   }
 
   stop(): Promise<void> {

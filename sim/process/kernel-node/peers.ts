@@ -1,18 +1,15 @@
 import { addressOf, nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
-import type { NodeOptions } from '../../../runtime/node/node-options.js';
 import { DEFAULT_LIMITS } from '../../../runtime/node/transport/limits.js';
-import { FIRST_VERSION } from '../../../runtime/node/stored-version.js';
-import type { PeerTable } from '../../../runtime/node/transport/peer-table.js';
+import type { Endpoint, PeerTable } from '../../../runtime/node/transport/peer-table.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import type { OperatingSystem } from '../process.js';
+import { findRefusal, findWrongAddress, helloOf, type Hello, type Identity } from './handshake.js';
 
 const KEEP_ALIVE = 'keep-alive';
 const KEEP_ALIVE_US = DEFAULT_LIMITS.keepAliveMs * 1000;
 const SILENCE_US = KEEP_ALIVE_US * DEFAULT_LIMITS.maxSilentKeepAlives;
-
-/** The options of `startNode` that real nodes compare in their handshake. */
-type Identity = Pick<NodeOptions, 'cluster' | 'oldestVersion' | 'newestVersion'>;
 
 export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
   return message.type === KEEP_ALIVE && to === addressOf(node, PROCESS_ACTOR);
@@ -22,12 +19,18 @@ export function isKeepAlive({ to, message }: Envelope, node: NodeId): boolean {
 export class Peers {
   /** Set once the process has called `startNode`. */
   table: PeerTable | undefined;
-  identity: Identity = { cluster: '' };
+  identity: Identity | undefined;
   /** In the time of the run. */
   readonly #heardUs = new Map<NodeId, number>();
   readonly #sentSinceKeepAlive = new Set<NodeId>();
+  /** The addresses that each peer has been sent while it was up. */
+  readonly #greeted = new Map<NodeId, readonly Endpoint[]>();
+  readonly #checked = new Map<NodeId, Hello>();
 
-  constructor(private readonly system: OperatingSystem) {}
+  constructor(
+    private readonly system: OperatingSystem,
+    private readonly wrongAddresses: Set<string>,
+  ) {}
 
   has(peer: NodeId): boolean {
     return this.table?.endpoints.has(peer) === true;
@@ -41,45 +44,33 @@ export class Peers {
     this.#heardUs.set(nodeOf(from), this.#nowUs);
   }
 
-  /** Fails the run if a real node would refuse the sender of this keep-alive. A node sends one to each peer at its start. */
-  checkIdentity({ from, message }: Envelope): void {
-    const { host } = this.system;
-    const { cluster, oldestVersion = FIRST_VERSION, newestVersion = oldestVersion } = this.identity;
-    const { cluster: theirs = cluster, oldestVersion: needed = FIRST_VERSION } = message as Partial<Identity>;
-    const fail = (own: string, other: string, remedy: string): void =>
-      host.fail(
-        'process-failed',
-        `${host.node} ${own} and its peer ${nodeOf(from)} ${other}, so they cannot connect; ${remedy}`,
-      );
-    if (theirs !== cluster)
-      fail(
-        `has the cluster ${JSON.stringify(cluster)}`,
-        `has ${JSON.stringify(theirs)}`,
-        'pass the same name to startNode()',
-      );
-    else if (needed > newestVersion)
-      fail(
-        `accepts versions up to ${newestVersion}`,
-        `needs at least ${needed}`,
-        'let oldestVersion and newestVersion overlap',
-      );
+  /** Fails the run if a real node would refuse the sender of this keep-alive, and notes if it could not have sent it. */
+  checkHello({ from, message }: Envelope): void {
+    const { identity, system } = this;
+    const [peer, hello] = [nodeOf(from), message as unknown as Hello];
+    if (identity === undefined || plainEqual(hello, this.#checked.get(peer) ?? null)) return;
+    this.#checked.set(peer, hello);
+    const wrongAddress = findWrongAddress(identity, peer, hello, system.host.nodes);
+    if (wrongAddress !== undefined) this.wrongAddresses.add(wrongAddress);
+    const refusal = findRefusal(identity, peer, hello);
+    if (refusal !== undefined) system.host.fail('process-failed', refusal);
   }
 
   noteSent({ to }: Envelope): void {
     this.#sentSinceKeepAlive.add(nodeOf(to));
   }
 
-  /** Sends keep-alives to the peers that get no other messages, for as long as `isUp` returns true. */
+  /** Sends keep-alives to the peers that get no other messages or have a new address, while `isUp` returns true. */
   keepAlive(isUp: () => boolean): void {
-    if (!isUp()) return;
-    const { host } = this.system;
-    const { cluster, oldestVersion } = this.identity;
-    const message = { type: KEEP_ALIVE, cluster, ...(oldestVersion !== undefined && { oldestVersion }) };
-    for (const peer of this.table?.endpoints.keys() ?? []) {
-      if (!this.#sentSinceKeepAlive.delete(peer) && host.nodes.includes(peer))
-        host.send(addressOf(peer, PROCESS_ACTOR), message);
+    const { identity, table, system } = this;
+    if (!isUp() || identity === undefined || table === undefined) return;
+    for (const [peer, endpoints] of table.endpoints) {
+      const isIdle = !this.#sentSinceKeepAlive.delete(peer);
+      if (!system.host.nodes.includes(peer) || (!isIdle && this.#greeted.get(peer) === endpoints)) continue;
+      system.host.send(addressOf(peer, PROCESS_ACTOR), { type: KEEP_ALIVE, ...helloOf(identity, endpoints) });
+      if (this.isConnectedTo(peer)) this.#greeted.set(peer, endpoints);
     }
-    host.callActors(KEEP_ALIVE_US, () => this.keepAlive(isUp));
+    system.host.callActors(KEEP_ALIVE_US, () => this.keepAlive(isUp));
   }
 
   get #nowUs(): number {

@@ -35,7 +35,7 @@ const start = (actors, options) => orrery.startNode({
 const show = (value) => console.log(JSON.stringify(value));
 const outcome = (promise) => promise.then(show, (e) => show([e.name, e.code, e.mayHaveHappened, e.message]));
 const pair = { n1: { host: 'n1', port: 7100 }, n2: { host: 'n2', port: 7100 } };
-const startInPair = (actors, options) => start(actors, { node: hostname(), peers: pair, allowPlaintext: true, ...options });
+const startInPair = (actors, options) => start(actors, { node: hostname(), listen: pair[hostname()], peers: pair, allowPlaintext: true, ...options });
 `;
 
 export function run(program: string, nodes = ['n1'], options = {}, scenarioFields = {}): Promise<Simulated> {

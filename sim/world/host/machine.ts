@@ -62,6 +62,8 @@ export interface ConnectionProblems {
   readonly unserved: string | undefined;
   /** Set if another node tried a port on which this one does not listen, even if other connections succeeded. */
   readonly wrongPort: string | undefined;
+  /** The wrong addresses that peers have for the node of `startNode`. The kernel has delivered their messages anyway. */
+  readonly wrongAddresses: readonly string[];
 }
 
 /** A database (see `sim/database`) at the end of a run. */
