@@ -192,7 +192,7 @@ export const DESCRIBE = Symbol('describe a command');
 export type Describe = (
   command: Plain,
   result: Plain,
-) => Pick<AppliedCommand, 'name' | 'input' | 'outcome'> | undefined;
+) => Pick<AppliedCommand, 'name' | 'code' | 'input' | 'outcome'> | undefined;
 
 export function showCommand(
   { context, machine }: MachineTurn,

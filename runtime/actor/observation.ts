@@ -65,6 +65,8 @@ export interface AppliedCommand {
   /** The messages that have asked for the command have this `requestId` too. */
   readonly requestId: string;
   readonly name: string;
+  /** The source text of the command's function. */
+  readonly code: string;
   readonly input: unknown;
   readonly outcome: { readonly returned: unknown } | { readonly thrown: string };
   /** The path of the user's state within the actor's state. */

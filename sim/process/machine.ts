@@ -212,6 +212,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
   }
 
   crash(kind: CrashKind): void {
+    if (this.process !== undefined) this.device(TimerHistory).narrateLoss(this.process.loop.timers());
     this.dispose();
     this.loop = new CallbackQueue(() => this.nowUs);
     this.dueUs = { callback: Infinity, system: Infinity };

@@ -7,7 +7,7 @@ import type { Message } from '../../runtime/schema/data.js';
 import type { Attribution } from '../races/access/records.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
-import type { MachineHost } from '../world/host/machine.js';
+import type { MachineHost, RanLine } from '../world/host/machine.js';
 import type { Callback, CallbackQueue, EventLoop } from './event-loop.js';
 import type { ProcessParams } from './messages.js';
 
@@ -164,6 +164,7 @@ export interface Process {
    * @param narrate Records what the handlers print.
    */
   lendGlobals(narrate: (record: Observation) => void): () => void;
+  readonly tracer: { recordActorTurn(): void; lines(): readonly RanLine[] };
   /** Whether `lendGlobals` is in effect. */
   readonly isLent: boolean;
   /** Calls a function, and treats an error that it throws as an uncaught exception. */

@@ -60,6 +60,13 @@ export class CallbackTracer {
     this.isWatched = isNarrated || isPauseDue(host.node);
   }
 
+  /** Records the lines of the next turn of one of the process's actors. They belong to no callback. */
+  recordActorTurn(): void {
+    (this.recorder ??= new LineRecorder()).clear();
+    this.origins = undefined;
+    this.isWatched = true;
+  }
+
   finish(): void {
     if (this.hasRunOwnCode) this.process.system.device(TimerHistory).noteOwnCode();
     if (this.microtasks < MICROTASKS_MAX) return;

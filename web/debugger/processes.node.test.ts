@@ -8,6 +8,46 @@ import { BANK } from '../../sim/process/bank.fixture.js';
 import { writeProject } from '../../sim/process/simulate.fixture.js';
 import { findBrowser, launchChromium, newPage, openFile, settled } from './chromium.fixture.js';
 
+/** Two members sell the same order twice, as processes or as actors. */
+const TICKETS = {
+  'member.ts': `import { raftMember, stateMachine } from 'orrery/raft';
+export const office = stateMachine({
+  init: () => ({ sold: new Map<string, number>() }),
+  commands: {
+    sell(state, { id }: { id: string }, { observe }) {
+      state.sold.set(id, (state.sold.get(id) ?? 0) + 1);
+      observe({ type: 'sold', id });
+      return state.sold.get(id);
+    },
+  },
+});
+export const member = () => [raftMember(office, { members: ['n1', 'n2'] })];`,
+  'server.ts': `import { hostname } from 'node:os';
+import { startNode } from 'orrery/node';
+import { raftClient } from 'orrery/raft';
+import { member, office } from './member.js';
+const peers = { n1: { host: 'n1', port: 7100 }, n2: { host: 'n2', port: 7100 } };
+const options = { cluster: 'c', peers, dataDirectory: 'data', allowPlaintext: true, actors: member() };
+const group = raftClient(await startNode({ ...options, node: hostname(), listen: peers[hostname()] }), office);
+if (hostname() === 'n1') for (const id of ['o1', 'o1']) await group.sell({ id });`,
+  'scenario.ts': `import { observedOnce } from 'orrery/props';
+import { nodeProcess, scenario } from 'orrery/sim';
+import { member } from './member.js';
+const command = { name: 'sell', value: { id: 'o1' } };
+const sell = (atMs) => ({ atMs, to: 'n1/raft', message: { type: 'propose', requestId: 'r' + atMs, command } });
+const of = (program, workload) => scenario({
+  name: 'tickets',
+  programs: { program },
+  setup: () => ({ nodes: ['n1', 'n2'].map((id) => ({ id, program: 'program' })), workload }),
+  faults: 'none',
+  faultMs: 6000,
+  healMs: 0,
+  properties: { always: { once: observedOnce('sold', 'id') } },
+});
+export const process = of(() => [nodeProcess(new URL('./server.ts', import.meta.url))], []);
+export const actors = of(member, [sell(4000), sell(4500)]);`,
+};
+
 describe.skipIf(findBrowser() === undefined)('the debugger for processes', () => {
   const folder = writeProject(BANK);
   const errors: string[] = [];
@@ -46,8 +86,22 @@ describe.skipIf(findBrowser() === undefined)('the debugger for processes', () =>
     expect(await textOf('.code .ran')).toContain('balance = current + 10;');
     await page.keyboard.press('c');
     await page.waitForSelector('[aria-label=Received]:has-text("POST /balance from c1")');
-    await delayFirstRequest();
-    await page.waitForSelector('.notice:has-text("without --html")');
+    expect(await textOf('#details')).not.toMatch(/Drop it|Delay it/);
+    await page.click('[role=tab]:has-text("Faults")');
+    await page.waitForSelector('.note:has-text("without --html")');
+    expect(errors).toEqual([]);
+  });
+
+  it.each(['process', 'actors'])('shows the command of a stateMachine in %s, with its code and state', async (kind) => {
+    const project = writeProject(TICKETS);
+    await runHere(project, 'ui', `./scenario.ts#${kind}`, '--seed', '1', '--html', 'run.html');
+    await openFile(page, join(project, 'run.html'));
+    await page.waitForSelector('[aria-label=Commands]');
+    expect(await textOf('.headline')).toMatch(/^n\d\/raft applies sell\(.*o1.*\)$/);
+    expect(await textOf('[aria-label=Commands]')).toMatch(/sell at log index \d+.*input: .*o1.*returned: 2/s);
+    expect(await textOf('[aria-label="Changes of the machine"]')).toContain('sold.o1: 1 → 2');
+    expect(await textOf('[aria-label="State of the machine"]')).toMatch(/sold: .*o1.*2/);
+    expect(await textOf('.code .ran')).toContain("observe({ type: 'sold', id });");
     expect(errors).toEqual([]);
   });
 

@@ -125,8 +125,8 @@ function showRun(
 
 /** The files of the lines that the steps show. */
 function sourcesOf({ steps = {} }: ShownRun): NodeRunner['sources'] {
-  const lines = Object.values(steps).flatMap(({ process }) =>
-    process === undefined ? [] : [...process.lines, ...packageLinesOf(process)],
+  const lines = Object.values(steps).flatMap(({ process, lines: ofActor = [] }) =>
+    process === undefined ? ofActor : [...process.lines, ...packageLinesOf(process)],
   );
   const names = new Set(lines.map(({ place }) => place.slice(0, place.lastIndexOf(':'))));
   return [...names].filter((name) => existsSync(name)).map((name) => ({ name, text: readFileSync(name, 'utf8') }));

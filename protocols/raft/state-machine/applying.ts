@@ -156,12 +156,12 @@ export function unlessLong<Result>(replica: MachineReplica, apply: () => Result)
   }
 }
 
-export const describeCall: Describe = (command, result) => {
+export function describeCall({ commands }: AnyDefinition, command: Plain, result: Plain): ReturnType<Describe> {
   if (!isCall(command) || command.name === VERSION_15.name) return undefined;
   const { thrown, ...returned } = copyPlain(result) as Outcome;
   const outcome = thrown === undefined ? { returned: decode(returned) } : { thrown: thrown.message };
-  return { name: command.name, input: decode(copyPlain(command)), outcome };
-};
+  return { name: command.name, code: String(commands[command.name]), input: decode(copyPlain(command)), outcome };
+}
 
 export function runQuery({ version = 1, queries = {} }: AnyDefinition, replica: MachineReplica, call: Call): Plain {
   const { name } = call;

@@ -54,6 +54,6 @@ export function stateMachine<
     queries,
     [EXTENSION]: extension,
     [INPUT_OF]: inputOf,
-    [DESCRIBE]: describeCall,
+    [DESCRIBE]: describeCall.bind(undefined, given),
   });
 }

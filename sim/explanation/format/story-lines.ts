@@ -10,6 +10,7 @@ import {
   type Story,
   type StoryEvent,
 } from '../story/story-event.js';
+import type { LostTimer } from '../process/process-steps.js';
 import { TurnWriter } from './turn-lines.js';
 import { nodeOf } from '../../../runtime/actor/address.js';
 import { lateReply } from '../../faults/kinds/database.js';
@@ -27,6 +28,7 @@ export interface StoryLine {
 }
 
 const HOLDING_MAX = 340;
+const LOST_TIMERS_MAX = 3;
 
 /** Formats each of the events that led to a violation, in order. */
 export function storyLines(story: Story): readonly StoryLine[] {
@@ -65,15 +67,29 @@ export function endLines(story: Story): readonly string[] {
 }
 
 function describeNodeEvent(
-  { node, observation, disk = [], unsynced = [], note }: NodeEvent,
+  { node, observation, disk = [], unsynced = [], lostTimers = [], note }: NodeEvent,
   writer: TurnWriter,
 ): readonly string[] {
   return [
     observation.type === RECOVERING ? `${node} recovers` : `${node} observes ${writer.contents(observation)}`,
     ...(note === undefined ? [] : [`note: ${note}`]),
+    ...describeLostTimers(lostTimers),
     ...(disk.length === 0 ? [] : [`disk operations before this: ${describeOperations(disk)}`]),
     ...(unsynced.length === 0 ? [] : [`not yet synced: ${describeOperations(unsynced)}`]),
   ];
+}
+
+/** One line for each of the places that set a timer last. */
+function describeLostTimers(timers: readonly LostTimer[]): readonly string[] {
+  const newestFirst = timers.toSorted((a, b) => b.setStep - a.setStep);
+  const byPlace = Map.groupBy(newestFirst, ({ place }) => place);
+  const lines = [...byPlace.values()].flatMap(([newest, ...older]) => {
+    if (newest === undefined) return [];
+    const more = older.length === 0 ? '' : `, and ${older.length} more from that line`;
+    return `destroys the pending ${newest.call} from ${newest.place}, set in ${newest.node}:${newest.setStep}${more}`;
+  });
+  const leftCount = lines.length - LOST_TIMERS_MAX;
+  return leftCount > 0 ? [...lines.slice(0, LOST_TIMERS_MAX), `and the timers of ${leftCount} more lines`] : lines;
 }
 
 function describeLoss({ from, to, type, by, count, message, isTcp }: LossEvent, writer: TurnWriter): string {

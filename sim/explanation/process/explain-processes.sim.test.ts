@@ -71,6 +71,27 @@ test('the explanation of a missing fsync shows the write, the crash and what was
   );
 });
 
+test("a crash says which of the user's timeouts it has destroyed, and not those of libraries", async () => {
+  const program = `import fs from 'node:fs';
+    import { setTimeout as sleep } from 'node:timers/promises';
+    import { later } from 'library';
+    if (fs.existsSync('/lock')) throw new Error('the lock was never released');
+    fs.writeFileSync('/lock', '', { flush: true });
+    for (const ms of [900, 800]) setTimeout(() => fs.rmSync('/lock'), ms);
+    clearTimeout(setTimeout(() => {}, 700));
+    later();
+    await sleep(1000);`;
+  const library = 'exports.later = () => setTimeout(() => {}, 5000);';
+  const target = { kind: 'node', node: 'n1' } as const;
+  const crash = { name: 'f1', fault: 'crash', at: { ms: 500 }, target, forMs: 10, params: { loss: 'process' } };
+  const files = { 'main.mjs': program, 'node_modules/library/index.js': library };
+  const { text } = await explain(files, { n1: 'main.mjs' }, [crash]);
+  expect(text.match(/(?<=destroys the pending ).*/g)?.sort()).toEqual([
+    expect.stringMatching(/^setTimeout\(1000\) from main.mjs:9, set in n1:\d+$/),
+    expect.stringMatching(/^setTimeout\([89]00\) from main.mjs:6, set in n1:\d+, and 1 more from that line$/),
+  ]);
+});
+
 test('other seeds change the random numbers of a process', async () => {
   const program = `setTimeout(() => { if (Math.random() < 0.3) throw new Error('unlucky'); }, 100);`;
   const { otherSeeds } = await explain({ 'main.mjs': program }, { n1: 'main.mjs' });

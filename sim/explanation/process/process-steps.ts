@@ -100,6 +100,33 @@ export function processStepsOf(narration: readonly ObservedRecord[]): ProcessSte
   );
 }
 
+/** The user's lines that the actors of processes ran, by step. */
+export function actorLinesOf(narration: readonly ObservedRecord[]): ReadonlyMap<StepAddress, readonly RanLine[]> {
+  const records = narration.filter(({ observation }) => observation.type === 'actor-lines');
+  return new Map(
+    records.map(({ node, step, observation }) => [
+      `${node}:${step}`,
+      observation['lines'] as unknown as readonly RanLine[],
+    ]),
+  );
+}
+
+/** A timeout of the user's code that was pending when its node crashed. */
+export interface LostTimer {
+  readonly node: NodeId;
+  /** The time of the crash. */
+  readonly atUs: number;
+  readonly call: string;
+  readonly place: string;
+  readonly setStep: number;
+}
+
+export function lostTimersOf(narration: readonly ObservedRecord[]): readonly LostTimer[] {
+  return narration
+    .filter(({ observation }) => observation.type === 'timer-lost')
+    .map(({ node, atUs, observation }) => ({ ...(observation as unknown as LostTimer), node, atUs }));
+}
+
 /** All lines of packages that are known to have run in a step. */
 export function packageLinesOf({ notes, sentBy = [] }: ProcessStep): readonly RanLine[] {
   return [...notes.flatMap(({ packageLines = [] }) => packageLines), ...sentBy];

@@ -11,7 +11,13 @@ import type { TurnEvent } from './story-event.js';
 import { findSubjects, type Subjects } from '../../properties/subjects.js';
 import type { Suspect } from '../state/suspects.js';
 import { actorAddressOf, type Turn } from '../capture/turn.js';
-import { nodesWithProcess, processStepsOf, type ProcessSteps } from '../process/process-steps.js';
+import {
+  lostTimersOf,
+  nodesWithProcess,
+  processStepsOf,
+  type LostTimer,
+  type ProcessSteps,
+} from '../process/process-steps.js';
 import { append } from '../../../runtime/collections/lists.js';
 
 /** The results of analysing a violation, which are used to choose the events that explain it. */
@@ -57,6 +63,7 @@ export class Failure {
   readonly nodes: ReadonlySet<NodeId>;
   readonly processNodes: ReadonlySet<NodeId>;
   readonly processSteps: ProcessSteps;
+  readonly lostTimers: readonly LostTimer[];
   /** For a liveness violation: what the nodes that it names were still asking for. */
   readonly stuckRequests: readonly StuckRequest[];
   /** Set only if the cause is known. */
@@ -75,6 +82,7 @@ export class Failure {
     this.evidence = evidence;
     this.processNodes = nodesWithProcess(narration);
     this.processSteps = processStepsOf(narration);
+    this.lostTimers = lostTimersOf(narration);
     this.trace = result.trace ?? [];
     this.untilUs = Math.round(violation.atMs * 1000);
     this.cause = cause?.kind === 'unknown' ? undefined : cause;

@@ -8,7 +8,7 @@ import type { StateRead } from '../state/state-reads.js';
 import type { StateChange } from '../state/state-changes.js';
 import type { Subjects } from '../../properties/subjects.js';
 import type { Sent, Turn } from '../capture/turn.js';
-import type { ProcessStep } from '../process/process-steps.js';
+import type { LostTimer, ProcessStep } from '../process/process-steps.js';
 
 export interface Story {
   /** The nodes, ids and numbers that the violation is about. */
@@ -127,6 +127,8 @@ export interface NodeEvent {
   readonly disk?: readonly DiskOperation[];
   /** If the failure involves storage and this event is a crash: the changes that had not been synced. */
   readonly unsynced?: readonly DiskOperation[];
+  /** The timeouts of the user's code that this crash destroyed. */
+  readonly lostTimers?: readonly LostTimer[];
   /** For a violation of linearizability: the write that this crash lost. */
   readonly note?: string;
 }

@@ -133,7 +133,9 @@ function nodeEventsOf(failure: Failure, disks: DiskLog, nodes: ReadonlySet<NodeI
     if (isFirstStart || !nodes.has(node)) continue;
     const isViolation = areInvolved && violation.kind === 'crash' && observation.type === violation.property;
     const disk = isOfStorage ? disks.before(record.record) : {};
-    events.push({ kind: 'node', atUs, node, step: `${node}:${step}`, observation, isViolation, ...disk });
+    const lostTimers = failure.lostTimers.filter((timer) => timer.node === node && timer.atUs === atUs);
+    const lost = observation.type === 'node-crashed' && lostTimers.length > 0 && { lostTimers };
+    events.push({ kind: 'node', atUs, node, step: `${node}:${step}`, observation, isViolation, ...disk, ...lost });
   }
   const last = events.at(-1);
   if (isOfStorage && last?.observation.type === 'node-crashed') {

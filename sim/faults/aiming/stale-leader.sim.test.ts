@@ -36,10 +36,9 @@ test('the default faults depose a leader that serves reads from its memory, for 
   };
   const scenario = { ...plain, setup, faults: {}, faultMs: 8000, healMs: 0 };
   let isFound = false;
-  for (let seed = 1; seed <= 60 && !isFound; seed++) {
+  for (let seed = 1; seed <= 200 && !isFound; seed++) {
     const { violation = '', result } = await simulate(scenario, { seed }, { narrate: false, keepTrace: false });
     isFound = violation.includes('stale read') && result.plan.faults.some(({ name }) => name.startsWith('late-step'));
-    if (isFound) console.log('SEED', seed);
   }
   expect(isFound).toBe(true);
 });

@@ -74,6 +74,8 @@ export class Guests implements Embedding {
   /** Set while the process's globals are installed for its actors. */
   #restoreGlobals: (() => void) | undefined;
   #actorInTurn = '';
+  /** Set during a guest's turn, if its lines are recorded. */
+  #recorded: Process | undefined;
   /** The guest whose handler has settled a promise since the globals were installed. */
   #promiseSettler: string | undefined;
   /** Set from a halt until the end of that event, when the runtime is off the stack and the guests can be removed. */
@@ -137,7 +139,7 @@ export class Guests implements Embedding {
     this.#outbox.send({ ...envelope, causeStep: this.system.host.step() });
   }
 
-  /** Records what a guest's handler prints. */
+  /** Records what a guest's handler prints, or which lines it ran. */
   #narrate(observation: Observation): void {
     const { node, incarnation, step, lamport } = this.system.host.actors();
     this.#ports?.narrate?.({ node, incarnation, step, atUs: 0, actor: this.#actorInTurn, lamport, observation });
@@ -158,6 +160,9 @@ export class Guests implements Embedding {
         leave: () => {
           if (this.#restoreGlobals !== undefined && hasSettledPromise()) this.#promiseSettler ??= this.#actorInTurn;
           ports.guard?.leave();
+          const lines = this.#recorded?.tracer.lines() ?? [];
+          this.#recorded = undefined;
+          if (lines.length > 0) this.#narrate({ type: 'actor-lines', lines });
         },
       },
       network: { send: (envelope) => this.#route(envelope, ports) },
@@ -229,6 +234,8 @@ export class Guests implements Embedding {
     this.#actorInTurn = actor;
     if (this.#running === undefined || actor === PROCESS_ACTOR || !this.#isGuest(actor)) return this.#returnGlobals();
     this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
+    this.#recorded = this.system.host.narratesOnlyAccesses ? undefined : this.#running;
+    this.#recorded?.tracer.recordActorTurn();
     watchPromises();
   }
 

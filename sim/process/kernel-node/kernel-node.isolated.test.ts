@@ -191,3 +191,20 @@ test("an actor's message that exceeds the node's maxFrameBytes is dropped", asyn
   expect(lines).toEqual(['["message-dropped","too-large"]']);
   expect(result.deadLetters).toMatchObject([{ reason: 'too-large' }]);
 });
+
+test('an idle follower runs no timer for its stateMachine, and a held lock writes nothing to the log', async () => {
+  const { result, violation } = await run(
+    `const members = ['n1', 'n2'];
+    const machine = raftMember(stateMachine({ init: () => ({}), commands: {} }), { members }, 'machine');
+    const cluster = { members, stores: members };
+    const node = await startInPair([machine, ...raftCoordinator.memberActors(hostname(), cluster, null)]);
+    if (hostname() === 'n1') await coordinatorClient(node).lock('a', () => sleep(60_000), { ttlMs: 2000 });`,
+    ['n1', 'n2'],
+  );
+  const late = result.trace.filter((record) => record.kind === 'step' && record.atUs > 5_000_000);
+  const ticks = late.filter(({ what }) => what === 'machine: upgrade-due');
+  expect(violation).toBeUndefined();
+  expect(new Set(ticks.map(({ node }) => node)).size).toBe(1);
+  expect(late.filter(({ what }) => what === 'coordinator: read')).not.toEqual([]);
+  expect(late.filter(({ what }) => what === 'coordinator: txn')).toEqual([]);
+});

@@ -4,7 +4,7 @@ import { types } from 'node:util';
 import type { RanLine } from '../../world/host/machine.js';
 import { runningProcess } from '../globals.js';
 import { StackTraces } from './stack-traces.js';
-import { shortPath } from '../modules/source-places.js';
+import { isPackageFile, shortPath } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 
 const LINES_MAX = 2;
@@ -31,6 +31,15 @@ export function callingPackageLines(): readonly RanLine[] {
   const frames = framesOf(process.local(StackTraces).current()).slice(0, LINES_MAX);
   const firstOwn = frames.findIndex(({ file }) => !IN_PACKAGE.test(file));
   return frames.slice(0, firstOwn < 0 ? LINES_MAX : firstOwn).map(lineOf);
+}
+
+/** The user's `file:line` that made the current call itself, and not through a library. */
+export function callingOwnPlace(): string | undefined {
+  const traces = runningProcess()?.local(StackTraces);
+  const file = traces?.callingFile() ?? '';
+  if (traces === undefined || file === '' || file.startsWith('file:') || isPackageFile(file)) return undefined;
+  const [frame] = framesOf(traces.current());
+  return frame && lineOf(frame).place;
 }
 
 /** The innermost lines of packages in a printed stack trace. If a package created the error, the lines before come first. */

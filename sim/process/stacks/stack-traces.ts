@@ -9,6 +9,7 @@ import type { Process } from '../process.js';
 
 const RELATIVE_FILE = /(?<=\(|at |at async )\.\.?\/[^()\n]*?(?=:\d+:\d+)/g;
 const ENTRY_FILE = /[\\/]simulated-process\.[jt]s$/;
+const SIMULATED_API = /[\\/]sim[\\/]process[\\/]/;
 const HIDDEN_FILE = /[\\/]process[\\/](tracing[\\/]origins|host[\\/](timeout|thread-control))\.[jt]s$/;
 /** The frames that `withOwnTimeout` adds. */
 const TIMEOUT_FRAMES = 6;
@@ -47,6 +48,16 @@ export class StackTraces {
     const stack = String(new Error().stack);
     [Error.stackTraceLimit, Error.prepareStackTrace] = [stackTraceLimit, prepareStackTrace];
     return this.forReport(stack);
+  }
+
+  /** The file whose code has called the simulated API. A library that processes share has a URL. */
+  callingFile(): string {
+    const { stackTraceLimit, prepareStackTrace } = Error;
+    [Error.stackTraceLimit, Error.prepareStackTrace] = [200, (_error, frames) => frames];
+    const frames = new Error().stack as unknown as readonly NodeJS.CallSite[] | string;
+    [Error.stackTraceLimit, Error.prepareStackTrace] = [stackTraceLimit, prepareStackTrace];
+    const files = typeof frames === 'string' ? [] : frames.map((frame) => frame.getFileName() ?? '');
+    return files.find((file) => file !== '' && !file.startsWith('node:') && !SIMULATED_API.test(file)) ?? '';
   }
 
   /** Gives the stack traces in a text their real paths and original lines, for a report. */

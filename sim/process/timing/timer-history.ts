@@ -1,7 +1,7 @@
 import type { PendingTimer } from '../../world/host/machine.js';
-import type { Callback } from '../event-loop.js';
+import type { Callback, ScheduledTimer } from '../event-loop.js';
 import type { Device, OperatingSystem } from '../process.js';
-import { callingPackageLines } from '../stacks/package-lines.js';
+import { callingOwnPlace, callingPackageLines } from '../stacks/package-lines.js';
 
 /**
  * A run stops waiting for a kind of timer after it has fired this often, because a periodic job never ends. A client's loop
@@ -26,6 +26,8 @@ export class TimerHistory implements Device {
   private readonly origins = new Map<string, string | undefined>();
   /** The kinds that were set or fired in a step that ran the user's code. */
   private readonly ownKinds = new Set<number>();
+  /** In a narrated run: where and in which step the user's own code set a timeout. */
+  private readonly setters = new WeakMap<Callback, { readonly place: string; readonly setStep: number }>();
   private latest = { step: -1, kinds: new Set<number>() };
   /** The timeout that fired last, until it is known to have run the user's code. */
   private fired: { readonly timer: Callback; readonly step: number; readonly setUs: number } | undefined;
@@ -47,6 +49,16 @@ export class TimerHistory implements Device {
     const packageLines = this.system.isNarrated && timer.cause.startsWith('set') ? callingPackageLines() : [];
     if (packageLines.length > 0)
       this.system.narrate({ type: 'package-call', call: timer.cause, paths: [], packageLines });
+    const place = this.system.isNarrated && timer.cause.startsWith('setTimeout') ? callingOwnPlace() : undefined;
+    if (place !== undefined) this.setters.set(timer, { place, setStep: this.system.host.step() });
+  }
+
+  /** Narrates the user's timeouts among the timers that a crash destroys. */
+  narrateLoss(timers: readonly ScheduledTimer[]): void {
+    for (const [timer] of timers) {
+      const setter = this.setters.get(timer);
+      if (setter !== undefined) this.system.host.narrate({ type: 'timer-lost', call: timer.cause, ...setter });
+    }
   }
 
   fire(timer: Callback): void {

@@ -29,10 +29,15 @@ export class LineRecorder {
 
   /** @param root The resource in whose scope the callback runs. */
   start(step: number, root: AsyncResource | undefined): void {
-    this.entries = [];
+    this.clear();
     this.root = root;
-    this.asyncId = 0;
     this.starts.push({ asyncId: new AsyncResource('SimulatedCallback').asyncId(), step });
+  }
+
+  clear(): void {
+    this.entries = [];
+    this.root = undefined;
+    this.asyncId = 0;
   }
 
   get lines(): readonly RanLine[] {

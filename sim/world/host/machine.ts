@@ -2,7 +2,7 @@ import type { ActorSpec, AnyActorDefinition } from '../../../runtime/actor/actor
 import type { ActorNode } from '../../../runtime/actor/actor-node.js';
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
-import type { ObservedRecord } from '../../../runtime/actor/observation.js';
+import type { Observation, ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { NodePorts, Random } from '../../../runtime/ports.js';
 import type { Message } from '../../../runtime/schema/data.js';
 import type { AccessLog } from '../../races/access/access.js';
@@ -162,6 +162,8 @@ export interface MachineHost {
   diskFaults(): DiskFaults;
   /** Sends a message without an actor, which also works while the node is down. */
   send(to: AnyAddress, message: Message): void;
+  /** Records a detail for explanations outside of any turn, which also works while the node is down. */
+  narrate(observation: Observation): void;
   /** Adds bytes that the process wrote to the fingerprint. `subject` names their destination. */
   recordOutput(subject: string, bytes: Uint8Array): void;
   /**

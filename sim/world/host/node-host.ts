@@ -372,6 +372,8 @@ export class NodeHost {
       replaceRandom: world.hooks.machineRandom,
       diskFaults: () => this.diskFaults.current,
       send: (to, message) => this.sendWithoutActor(to, message),
+      narrate: (observation) =>
+        this.recorder.narration({ ...this.place(), incarnation: 0, actor: '', lamport: 0, observation }),
       recordOutput: (subject, bytes) => this.recorder.output(subject, bytes, this.place().step),
       fail: (property, text, place = '') =>
         world.diagnose({ ...this.place(), actor: spec.name, isAssertion: true, property, text, place }),

@@ -96,6 +96,8 @@ button.wide[aria-pressed=true] { font-weight: 700; }
 .replay code { color: var(--text); user-select: all; }
 .choices, .actions, .path { padding: 4px 12px; font-size: 12px; }
 .card { padding: 8px 12px; border-top: 1px solid var(--line); font-size: 12px; }
+fieldset { border: 0; margin: 0; padding: 0; min-width: 0; }
+fieldset:disabled button { display: none; }
 .card textarea { width: 100%; margin-top: 6px; }
 .fields { align-items: end; }
 .fields label { flex-direction: column; align-items: start; gap: 0; color: var(--muted); font-size: 11px; }

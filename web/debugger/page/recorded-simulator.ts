@@ -10,7 +10,7 @@ import type { RecordedStep, ShownRun } from '../timeline/shown-run.js';
 import { addressOf, causeOf, findStep, seriesOf } from '../timeline/timeline.js';
 import type { SimulatorAccess } from './simulator-client.js';
 
-const NEEDS_SERVER =
+export const NEEDS_SERVER =
   'A browser cannot run processes, so a saved page cannot rerun the simulation. Run "orrery ui" without --html.';
 
 /** Stands in for the simulator in a run with processes. It shows what Node recorded, and asks `orrery ui` for reruns. */

@@ -54,7 +54,7 @@ export class Session {
   /** The search results in the active run. Undefined if there is no query. */
   matches: readonly number[] | Error | undefined;
   /** The paths of the expanded rows in the tree views. These rows stay expanded when the user selects another event. */
-  expanded: Expanded = new Map(['state', 'contents', 'stored'].map((root) => [root, PARTS_PER_PAGE]));
+  expanded: Expanded = new Map(['state', 'machine', 'contents', 'stored'].map((root) => [root, PARTS_PER_PAGE]));
   readonly hiddenTypes = new Set<string>();
   readonly hiddenLanes = new Set<number>();
   /** The types that are hidden until the user changes the filters. */

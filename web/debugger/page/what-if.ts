@@ -23,6 +23,12 @@ export class WhatIf {
     readonly simulation: Simulation,
   ) {}
 
+  /** False for a saved page of processes. */
+  get canRun(): boolean {
+    const { runner } = this.simulation;
+    return 'code' in runner || runner.isServed;
+  }
+
   /** The command that replays the edited run, using the exported fault plan. */
   get command(): string {
     const { replayCommand, order } = this.simulation;
@@ -31,7 +37,7 @@ export class WhatIf {
 
   /**
    * The selected network message, or the reason why it cannot be dropped or delayed. Undefined if no message is
-   * selected.
+   * selected, or if the page cannot rerun.
    */
   get selectedMessage(): SentMessage | string | undefined {
     const {
@@ -39,7 +45,7 @@ export class WhatIf {
       event,
       inspection,
     } = this.session;
-    if (event === NO_EVENT || inspection === undefined || inspection instanceof Error) return undefined;
+    if (!this.canRun || event === NO_EVENT || inspection === undefined || inspection instanceof Error) return undefined;
     const { kind, lane, fromLane, type } = seriesOf(timeline, event);
     if (kind !== 'turn' || fromLane < 0 || (inspection.turn ?? inspection.recorded) === undefined) return undefined;
     const [{ occurrence }, sentAtUs] = [inspection, timeline.sinceUs[event]!];

@@ -1,3 +1,4 @@
+import { COMMAND_APPLIED, type AppliedCommand } from '../../../runtime/actor/observation.js';
 import { OBSERVE, WARN } from '../../../runtime/actor/turn.js';
 import { snapshotOf } from './snapshot.js';
 
@@ -9,6 +10,11 @@ type Method = (...args: unknown[]) => unknown;
  * `storage.put`.
  */
 export type CallListener = (name: string, args: readonly unknown[], result: unknown) => void;
+
+export interface Listeners {
+  readonly onCall?: CallListener;
+  readonly onCommand?: (command: AppliedCommand) => void;
+}
 
 /** The context properties that are objects with their own methods. */
 const PORTS: ReadonlySet<string> = new Set(['storage', 'calendar', 'random']);
@@ -35,7 +41,7 @@ export class ContextTape {
    * `storage.put`.
    */
   private readonly proxies = new Map(['', ...PORTS].map((port) => [port, new WeakMap<object, object>()]));
-  private playback: { position: number; readonly listener: CallListener | undefined } | undefined;
+  private playback: ({ position: number } & Listeners) | undefined;
   /**
    * True while a context method is running and being recorded. If that method calls back into actor code that uses the
    * context, the nested calls are not recorded, because they will not happen during playback.
@@ -56,8 +62,8 @@ export class ContextTape {
    * Replays one handler call by running `turn`. The context returns the recorded values, starting at `position`.
    * Returns the position of the first unused value.
    */
-  play(position: number, turn: () => void, listener?: CallListener): number {
-    const playback = { position, listener };
+  play(position: number, turn: () => void, listeners?: Listeners): number {
+    const playback = { position, ...listeners };
     this.playback = playback;
     try {
       turn();
@@ -74,6 +80,7 @@ export class ContextTape {
     if (known !== undefined) return known;
     const members = new Map<string | symbol, () => unknown>();
     const get = (_target: object, key: string | symbol): unknown => {
+      if (key === COMMAND_APPLIED) return this.playback?.onCommand;
       const name = typeof key === 'symbol' ? RUNTIME_METHODS.get(key) : key;
       if (name === undefined) return undefined;
       let member = members.get(key);
@@ -93,7 +100,7 @@ export class ContextTape {
     const method: Method = (...args) => {
       const given = name === 'spawn' ? args.with(1, this.adopt(args[1], String(args[0]))) : args;
       const result = this.resultOf(name, () => (own as Method).apply(context, given));
-      this.playback?.listener?.(name, args, result);
+      this.playback?.onCall?.(name, args, result);
       return result;
     };
     return () => method;

@@ -1,5 +1,8 @@
+import type { AppliedCommand } from '../../../runtime/actor/observation.js';
 import type { StateChange } from '../../../sim/explanation/state/state-changes.js';
+import type { CallListener } from './context-tape.js';
 import { differences } from './differences.js';
+import { machineStepOf, type MachineStep } from './machine-step.js';
 import { snapshotOf } from './snapshot.js';
 import type { RecordedTurn, TurnRecorder } from './turn-recorder.js';
 
@@ -13,8 +16,9 @@ export interface ContextCall {
 
 /** The details of one handler call (turn): the handler, its calls on the context, and its state changes. */
 export interface TurnDetails {
-  /** The handler's source text, used to locate it in the bundle. */
+  /** The source text of the handler, or of the last command that it applied. It is used to locate it in the bundle. */
   readonly handler: string;
+  readonly machine?: MachineStep;
   readonly calls: readonly ContextCall[];
   readonly changes: readonly StateChange[];
 }
@@ -29,16 +33,20 @@ export function detailsOf(
   turn: RecordedTurn,
 ): { readonly turn: TurnDetails; readonly state: unknown } {
   const calls: ContextCall[] = [];
-  const { before, after, thrown } = recorder.replay(turn, (name, args, result) => {
+  const commands: AppliedCommand[] = [];
+  const onCall: CallListener = (name, args, result) => {
     if (WITHOUT_EFFECT.test(name) || (name === 'faultPoint' && result === false)) return;
     // Leave out the actor definition passed to `spawn`. It contains functions, which cannot be posted from a web
     // worker.
     const data = name === 'spawn' ? args.toSpliced(1, 1) : args;
     calls.push({ name, args: snapshotOf(data.filter((arg) => arg !== undefined)), stack: new Error().stack ?? '' });
-  });
+  };
+  const { before, after, thrown } = recorder.replay(turn, { onCall, onCommand: (command) => commands.push(command) });
   if (thrown !== undefined) {
     const { error } = thrown;
     calls.push({ name: 'throws', args: [String(error)], stack: error instanceof Error ? (error.stack ?? '') : '' });
   }
-  return { turn: { handler: String(turn.handler), calls, changes: differences(before, after) }, state: after };
+  const machine = commands.length > 0 && { machine: machineStepOf(commands, { before, after }) };
+  const handler = commands.at(-1)?.code ?? String(turn.handler);
+  return { turn: { handler, calls, changes: differences(before, after), ...machine }, state: after };
 }

@@ -1,7 +1,7 @@
 import type { AnyActorDefinition } from '../../../runtime/actor/actor.js';
 import type { TurnGuard } from '../../../runtime/actor/turn-guard.js';
 import type { Scenario } from '../../../sim/scenario.js';
-import { ContextTape, type CallListener } from './context-tape.js';
+import { ContextTape, type Listeners } from './context-tape.js';
 import { differences } from './differences.js';
 import { snapshotOf } from './snapshot.js';
 import { StartLog } from './start-log.js';
@@ -113,7 +113,7 @@ export class TurnRecorder implements TurnGuard {
   /**
    * Replays a handler call on a copy of the state. Throws if the actor behaves differently than in the original run.
    */
-  replay(turn: RecordedTurn, listener?: CallListener): ReplayedTurn {
+  replay(turn: RecordedTurn, listeners?: Listeners): ReplayedTurn {
     const { segment } = turn;
     segment.isRepeatable ??=
       differences(this.stateAfter(segment.snapshot, segment.turns), segment.outcome).length === 0;
@@ -126,7 +126,7 @@ export class TurnRecorder implements TurnGuard {
     }
     const state = this.stateAfter(this.nearby.get(segment)!.state, segment.turns.slice(near, place));
     const before = snapshotOf(state);
-    return { before, thrown: this.take(turn, state, listener), after: state };
+    return { before, thrown: this.take(turn, state, listeners), after: state };
   }
 
   private stateAfter(snapshot: unknown, turns: readonly RecordedTurn[]): unknown {
@@ -135,7 +135,7 @@ export class TurnRecorder implements TurnGuard {
     return state;
   }
 
-  private take(turn: RecordedTurn, state: unknown, listener?: CallListener): ReplayedTurn['thrown'] {
+  private take(turn: RecordedTurn, state: unknown, listeners?: Listeners): ReplayedTurn['thrown'] {
     let thrown: ReplayedTurn['thrown'];
     const call = (): void => {
       try {
@@ -144,7 +144,7 @@ export class TurnRecorder implements TurnGuard {
         thrown = { error };
       }
     };
-    if (this.tape.play(turn.tapeFrom, call, listener) === turn.tapeTo) return thrown;
+    if (this.tape.play(turn.tapeFrom, call, listeners) === turn.tapeTo) return thrown;
     throw new Error(NOT_REPEATABLE);
   }
 

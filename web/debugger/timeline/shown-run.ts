@@ -1,6 +1,8 @@
 import type { Turn } from '../../../sim/explanation/capture/turn.js';
 import type { Cause } from '../../../sim/races/access/cause.js';
 import type { ProcessStep } from '../../../sim/explanation/process/process-steps.js';
+import type { RanLine } from '../../../sim/world/host/machine.js';
+import type { MachineStep } from '../replay/machine-step.js';
 import type { Timeline } from './timeline.js';
 
 /** A simulated or recorded run, as the debugger displays it. */
@@ -28,7 +30,10 @@ export interface RecordedStep {
   /** Set if a process did something to show. */
   readonly process?: ProcessStep;
   /** Set if an actor took the step. */
-  readonly turn?: Turn;
+  readonly turn?: Omit<Turn, 'commands'>;
+  /** The user's lines that an actor of a process ran. */
+  readonly lines?: readonly RanLine[];
+  readonly machine?: MachineStep;
 }
 
 /** A description of one event that led to the violation. */

@@ -87,7 +87,7 @@ function describe(chart: Chart, point: Point): string {
 function dragFrom(chart: Chart, whatIf: WhatIf | undefined, from: Point): Drag {
   const { session, layout } = chart;
   const [fault, event] = [chart.faultAt(from), chart.eventAt(from)];
-  if (whatIf !== undefined && fault !== undefined) return faultDrag(chart, whatIf, fault, from.x);
+  if (whatIf?.canRun === true && fault !== undefined) return faultDrag(chart, whatIf, fault, from.x);
   const isSelected = chart.run === session.active && event === session.event;
   if (isSelected && typeof whatIf?.selectedMessage === 'object') return messageDrag(chart, whatIf, from.x);
   let lastX = from.x;

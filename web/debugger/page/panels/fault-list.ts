@@ -3,6 +3,7 @@ import type { FaultPlan, PlannedFault } from '../../../../sim/faults/plan.js';
 import { describeTarget } from '../../../../sim/trace/trace-lines.js';
 import { replaceFault } from '../../replay/plan-edits.js';
 import { box, button, element, note, span, type Child } from '../elements.js';
+import { NEEDS_SERVER } from '../recorded-simulator.js';
 import type { Session } from '../session.js';
 import type { WhatIf } from '../what-if.js';
 import { timeText } from '../format.js';
@@ -13,6 +14,8 @@ import { timeText } from '../format.js';
  */
 export function faultList(session: Session, whatIf: WhatIf): readonly Child[] {
   const plan = session.active.plan!;
+  const forms = plan.faults.map((fault) => faultForm(session, whatIf, plan, fault));
+  if (!whatIf.canRun) return [note(NEEDS_SERVER), element('fieldset', { disabled: true }, ...forms)];
   const text = element('textarea', {
     value: JSON.stringify(plan, null, 2),
     rows: 14,
@@ -23,7 +26,7 @@ export function faultList(session: Session, whatIf: WhatIf): readonly Child[] {
     note(
       `Each change reruns the same seed. Faults must start before ${timeText(session.data, whatIf.simulation.timing.faultUs)}, when healing starts.`,
     ),
-    ...plan.faults.map((fault) => faultForm(session, whatIf, plan, fault)),
+    ...forms,
     element(
       'details',
       { className: 'card' },

@@ -98,7 +98,7 @@ function placesOf(
   const { turn, recorded, restarts = [] } = inspection instanceof Error ? {} : (inspection ?? {});
   if (recorded !== undefined) {
     const { process } = recorded;
-    const lines = process ? [...process.lines, ...packageLinesOf(process)] : [];
+    const lines = process ? [...process.lines, ...packageLinesOf(process)] : (recorded.lines ?? []);
     const marked = lines.flatMap(({ place }) => sourceMap.ofText(place));
     const issued = statementsIn(active).find(({ caller }) => caller?.step === process?.step);
     return { marked, stack: [...sourceMap.ofText(issued?.caller?.place ?? ''), ...marked] };
@@ -106,6 +106,10 @@ function placesOf(
   const restart = restarts.find(({ by }) => by === 'recover') ?? restarts[0];
   const recovery = sourceMap.ofWholeFunction(restart?.code ?? '');
   if (turn === undefined) return { marked: recovery, stack: recovery.slice(0, 1) };
+  if (turn.machine !== undefined) {
+    const command = sourceMap.ofWholeFunction(turn.handler);
+    return { marked: command, stack: command.slice(0, 1) };
+  }
   const { calls } = turn;
   const handler = sourceMap.ofFunction(turn.handler);
   const mainCall =

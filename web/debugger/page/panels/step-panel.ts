@@ -1,5 +1,7 @@
 import { shortValue } from '../../../../sim/explanation/format/short-value.js';
 import type { StateChange } from '../../../../sim/explanation/state/state-changes.js';
+import type { RanLine } from '../../../../sim/world/host/machine.js';
+import { describeCommands, type MachineStep } from '../../replay/machine-step.js';
 import { outlineOf, type Outline } from '../../replay/outline.js';
 import type { Inspection } from '../../replay/recorded-run.js';
 import type { Restart } from '../../replay/restarts.js';
@@ -57,9 +59,17 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
     details.ariaBusy = 'false';
     if (inspection instanceof Error) return withoutSimulator(inspection.message);
     const { turn } = inspection;
+    const machine = (turn ?? inspection.recorded)?.machine;
+    const message = inspection.contents !== undefined && contents(inspection.contents);
+    const { lanes } = session.active.timeline;
+    const { lane, actor } = seriesOf(session.active.timeline, session.event);
+    if (machine !== undefined) fill(headline, `${lanes[lane]}/${actor} ${describeCommands(machine)}`);
+    const code = codeSection(inspection.recorded, session, source);
     fill(
       details,
-      inspection.contents !== undefined && contents(inspection.contents),
+      ...(machine === undefined
+        ? [message]
+        : [...machineSections(machine, code, session), message && section('Raft message', [message])]),
       whatIf && messageActions(whatIf),
       ...inspection.restarts.flatMap((restart) => restartSections(restart, session, source)),
       turn && section('Changes', inBatches(turn.changes, changeRow)),
@@ -70,7 +80,7 @@ export function stepPanel(session: Session, whatIf: WhatIf | undefined, source: 
         ),
       ...(session.active.steps === undefined
         ? [stateSection(session, inspection)]
-        : recordedSections(inspection.recorded, session, source)),
+        : recordedSections(inspection.recorded, machine === undefined && code, session)),
     );
   });
   return element('section', { className: 'panel', ariaLabel: 'Step' }, head, box('pane', headline, details));
@@ -90,42 +100,26 @@ function restartSections(
 }
 
 /** The details of a step in a run with processes. Sections without rows are left out. */
-function recordedSections(
-  recorded: RecordedStep | undefined,
-  session: Session,
-  source: SourcePanel | undefined,
-): readonly Child[] {
-  const { lines = [], received = [], sent = [], notes = [], node } = recorded?.process ?? {};
-  const stepLink = (step: string): HTMLElement =>
-    button(step, () => session.select(findStep(session.active.timeline, step)), { className: 'link' });
+function recordedSections(recorded: RecordedStep | undefined, code: Child, session: Session): readonly Child[] {
+  const { received = [], sent = [], notes = [] } = recorded?.process ?? {};
   const noteRows = (...kinds: readonly string[]): readonly HTMLElement[] =>
     notes
       .filter(({ kind }) => kinds.includes(kind))
       .map(({ kind, text }) => box(`tree text ${kind === 'stderr' || kind === 'loss' ? 'bad' : ''}`, text));
   const sections = {
     Received: received.map(({ from, text, sentAt }) =>
-      box('tree text', text, span('note', ` from ${from}, sent at `, stepLink(sentAt))),
+      box('tree text', text, span('note', ` from ${from}, sent at `, stepLink(session, sentAt))),
     ),
-    Code: lines.map((line) => {
-      const { place, continues } = line;
-      const origin =
-        continues !== undefined &&
-        span('note', line.resumes === true ? ' from ' : ' scheduled by ', stepLink(`${node}:${continues}`));
-      return box(
-        'tree call text',
-        source?.linkToLine(place),
-        line.source,
-        ' ',
-        span('story', lineOutcome(line)),
-        origin,
-      );
-    }),
     Sent: [
       ...sent.map(({ to, text, receivedAt }) =>
         box(
           'tree text',
           text,
-          span('note', ` to ${to}, `, ...(receivedAt ? ['received at ', stepLink(receivedAt)] : ['not received'])),
+          span(
+            'note',
+            ` to ${to}, `,
+            ...(receivedAt ? ['received at ', stepLink(session, receivedAt)] : ['not received']),
+          ),
         ),
       ),
       ...(recorded?.turn?.sent ?? []).map(({ to, message }) =>
@@ -138,7 +132,7 @@ function recordedSections(
   };
   const isEmpty = recorded !== undefined && (recorded.process ?? recorded.turn) === undefined;
   if (isEmpty) return [note('This step ran none of your code.')];
-  return Object.entries(sections).map(
+  const [first, ...rest] = Object.entries(sections).map(
     ([heading, rows]) =>
       rows.length > 0 &&
       section(
@@ -146,6 +140,44 @@ function recordedSections(
         inBatches(rows, (row) => row),
       ),
   );
+  return [first, code, ...rest];
+}
+
+function codeSection(recorded: RecordedStep | undefined, session: Session, source: SourcePanel | undefined): Child {
+  const { lines = [] } = recorded?.process ?? recorded ?? {};
+  const row = (line: RanLine): HTMLElement => {
+    const { place, continues, resumes } = line;
+    const earlier = continues !== undefined && stepLink(session, `${recorded?.process?.node}:${continues}`);
+    const origin = earlier && span('note', resumes === true ? ' from ' : ' scheduled by ', earlier);
+    return box('tree call text', source?.linkToLine(place), line.source, ' ', span('story', lineOutcome(line)), origin);
+  };
+  return lines.length > 0 && section('Code', inBatches(lines, row));
+}
+
+/** The user's side of a step in which Raft has applied commands. */
+function machineSections({ commands, state }: MachineStep, code: Child, session: Session): readonly Child[] {
+  const row = ({ index, name, input, outcome }: MachineStep['commands'][number]): HTMLElement =>
+    box(
+      'tree call',
+      element('b', {}, name),
+      span('note', ` at log index ${index}`),
+      ...Object.entries({ input, ...outcome }).map(([part, value]) =>
+        valueRow(session, outlineOf(value, `${part} ${index}`, session.expanded, part)),
+      ),
+    );
+  const sections = [section('Commands', inBatches(commands, row)), code];
+  if (state === undefined)
+    return [...sections, note('The state was recorded only for the story and the last commands.')];
+  const changed = state.changes.map(({ path }) => `machine.${path}`);
+  return [
+    ...sections,
+    section('Changes of the machine', inBatches(state.changes, changeRow)),
+    section('State of the machine', [valueTree(session, outlineOf(state.after, 'machine', session.expanded), changed)]),
+  ];
+}
+
+function stepLink(session: Session, step: string): HTMLElement {
+  return button(step, () => session.select(findStep(session.active.timeline, step)), { className: 'link' });
 }
 
 function sending(session: Session): Child {
@@ -156,7 +188,7 @@ function sending(session: Session): Child {
     nowUs,
   } = session;
   const cause = causeOf(timeline, event);
-  const link = button(cause, () => session.select(findStep(timeline, cause)), { className: 'link' });
+  const link = stepLink(session, cause);
   return (
     cause !== '' &&
     box('note', 'sent by step ', link, `, ${timeText(data, nowUs - timeline.sinceUs[event]!)} in flight`)
