@@ -59,7 +59,7 @@ export class SimulatedProcess implements Process {
   private readonly locals = new Map<unknown, unknown>();
   private readonly globals = this.local(Globals);
   private readonly shared = this.local(SharedObjects);
-  private readonly tracer = new CallbackTracer(this, (what) => this.stopEndlessLoop(what));
+  readonly tracer = new CallbackTracer(this, (what) => this.stopEndlessLoop(what));
   readonly obstacles: ProcessObstacles = new ProcessObstacles(this, {
     currentPlace: () => this.currentPlace(),
     stop: () => this.stopAtObstacle(),

@@ -4,7 +4,7 @@ import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import { assert, AssertionFailure, required } from '../../../runtime/assert.js';
 import { copyPlain, type Message, type Plain } from '../../../runtime/schema/data.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
-import { RAFT_ENTRY, type ObservedRecord } from '../../../runtime/actor/observation.js';
+import { RAFT_ENTRY, type Observation, type ObservedRecord } from '../../../runtime/actor/observation.js';
 import { CONTINUE_TOKEN, type Disk, type NodePorts } from '../../../runtime/ports.js';
 import { randomStream } from '../../../runtime/random.js';
 import { writeAheadLog } from '../../../runtime/storage/index.js';
@@ -121,8 +121,7 @@ export class NodeHost {
 
   /** The time at which the node will finish handling its next event, or Infinity. */
   get nextEventUs(): number {
-    const { queue } = this;
-    return queue.size === 0 ? Infinity : this.doneUs(queue.nextTimeUs);
+    return this.queue.size === 0 ? Infinity : this.doneUs(this.queue.nextTimeUs);
   }
 
   setClockRate(ppm: number): void {
@@ -299,9 +298,10 @@ export class NodeHost {
       case event.EVENT_CALL:
         (payload as (actors: ActorNode) => void)(actorNode);
         break;
-      case event.EVENT_WORK:
-        this.finishWork(actorNode, number);
-        break;
+      case event.EVENT_WORK: {
+        const result = this.work.finish(number);
+        if (result !== undefined) actorNode.workDone(number, result);
+      }
     }
   }
 
@@ -318,11 +318,6 @@ export class NodeHost {
     this.haltReason ??= this.busyInstant.yielded(actorNode, this.clock.nowUs);
     if (this.haltReason === undefined) actorNode.timerFired(CONTINUE_TOKEN);
   };
-
-  private finishWork(actorNode: ActorNode, workId: number): void {
-    const result = this.work.finish(workId);
-    if (result !== undefined) actorNode.workDone(workId, result);
-  }
 
   /**
    * Runs each time the node's code returns. It updates the step count. If the node asked to halt, it halts the node
@@ -372,8 +367,7 @@ export class NodeHost {
       replaceRandom: world.hooks.machineRandom,
       diskFaults: () => this.diskFaults.current,
       send: (to, message) => this.sendWithoutActor(to, message),
-      narrate: (observation) =>
-        this.recorder.narration({ ...this.place(), incarnation: 0, actor: '', lamport: 0, observation }),
+      narrate: (observation) => this.recorder.narration(this.ownRecord(observation)),
       recordOutput: (subject, bytes) => this.recorder.output(subject, bytes, this.place().step),
       fail: (property, text, place = '') =>
         world.diagnose({ ...this.place(), actor: spec.name, isAssertion: true, property, text, place }),
@@ -477,8 +471,11 @@ export class NodeHost {
   }
 
   private observeOwn(observation: LifecycleObservation): void {
-    const incarnation = this.actorNode?.incarnation ?? 0;
-    const lamport = this.actorNode?.lamport ?? 0;
-    this.observe({ node: this.id, incarnation, step: this.step, atUs: 0, actor: '', lamport, observation });
+    this.observe(this.ownRecord(observation));
+  }
+
+  private ownRecord(observation: Observation): ObservedRecord {
+    const { incarnation = 0, lamport = 0 } = this.actorNode ?? {};
+    return { node: this.id, incarnation, step: this.step, atUs: 0, actor: '', lamport, observation };
   }
 }
