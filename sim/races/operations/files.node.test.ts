@@ -78,6 +78,12 @@ test('a lost update of a file that a periodic job writes too fails', async () =>
   expect(entriesIn(text), text).toEqual(['api:/tmp/n']);
 });
 
+test('an atomic operation that writes data files fails, because their calls are not interrupted', async () => {
+  const code = "await fetch('http://bank'); for (const name of 'ab') fs.writeFileSync('/tmp/' + name, '1')";
+  const text = await reportOf(code, '', BANK, { operations: { send: { run() {}, atomic: true } } });
+  expect(entriesIn(text), text).toEqual(['send: files']);
+});
+
 test('a torn line in a file that a periodic job appends to fails', async () => {
   const code = "for (const part of ['paid', ' 500\\n']) await fs.promises.appendFile('/tmp/payouts.log', part)";
   const text = await reportOf(`await sleep((await isRacing()) ? 15 : 0); ${code}`, "setInterval(log, 3100, 'alive')");

@@ -3,6 +3,7 @@
 import { firstOf } from '../../../runtime/collections/lists.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
 import type { Baseline } from './baseline.js';
+import type { Operation } from './definition.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
 import type { Trial } from './trials/trial.js';
 
@@ -59,6 +60,16 @@ export function earlyReturnGap(name: string, baseline: Baseline): Gap | undefine
   if (endMs - startMs > 1) return undefined;
   const text = `${name} returned before its request had a response, so its refusals are not seen. Return the response.`;
   return { name, text, entries: [`${name}: returns early`] };
+}
+
+/** The gap of a marked operation that writes data files. A crash between two such writes is not tried. */
+export function uninterruptedFilesGap({ name, atomic, idempotent }: Operation, baseline: Baseline): Gap | undefined {
+  const files = (baseline.aloneOf(name).runs[0].fileChanges ?? []).filter(({ isOutput }) => !isOutput);
+  const names = [...new Set(files.map((file) => file.name))].filter((one) => !baseline.accepted.applyToName(one));
+  if (!(atomic === true || idempotent === true) || names.length === 0) return undefined;
+  const mark = atomic === true ? 'atomic' : 'idempotent';
+  const text = `${name} is marked ${mark}, but its writes to ${names.join(', ')} were not interrupted. Check them in a test with assertions and faults.`;
+  return { name, text, entries: [`${name}: files`] };
 }
 
 /** The gaps for writes that were left out of the comparison. */

@@ -22,6 +22,7 @@ import {
   leakGap,
   longLoopGap,
   uncomparedGaps,
+  uninterruptedFilesGap,
   unstableGap,
   untestedGap,
   warningsOf,
@@ -381,10 +382,11 @@ export class OperationSearch {
   /** Adds the gaps and warnings that are known only after all checks, and fills `tested`. */
   private addGaps(usable: readonly Operation[]): void {
     const { baseline } = this;
-    for (const { name } of usable) {
+    for (const operation of usable) {
+      const { name } = operation;
       const gap = untestedGap(name, baseline);
       if (gap === undefined) this.tested.add(name);
-      const found = gap ?? earlyReturnGap(name, baseline);
+      const found = gap ?? earlyReturnGap(name, baseline) ?? uninterruptedFilesGap(operation, baseline);
       if (found?.entries.every((entry) => baseline.accepted.applyToPart(entry)) === false) this.addGap(found);
     }
     for (const name of baseline.longLoops) this.addUnlessAccepted(longLoopGap(name));

@@ -79,10 +79,13 @@ export function layoutOf(run: TrialRun, tables: ReadonlySet<string>, accesses: r
 function byOperation(run: TrialRun, accesses: readonly Access[]): readonly Column[] {
   const { spans, trial } = run;
   const firstRoot = rootOfFirstRequest(accesses, run);
+  const isLate = (root: Work): boolean => root.started.atUs >= (spans[1]?.startMs ?? Infinity) * 1000;
+  const roots = new Set(accesses.filter((one) => !isBackground(one, run)).map(({ work }) => rootOf(work, run)));
+  // A hold can meet a poller's statement, and so start the second operation before the first request has arrived.
+  const areTogether = trial.startsTogether === true || (roots.size > 1 && roots.values().every(isLate));
   const slotOf = ({ work }: Access): number => {
     const root = rootOf(work, run);
-    if (trial.startsTogether) return root === firstRoot ? 0 : 1;
-    return root.started.atUs >= (spans[1]?.startMs ?? Infinity) * 1000 ? 1 : 0;
+    return (areTogether ? root !== firstRoot : isLate(root)) ? 1 : 0;
   };
   return spans.map((_, slot) => {
     const own = accesses.filter((access) => slotOf(access) === slot);
@@ -90,7 +93,7 @@ function byOperation(run: TrialRun, accesses: readonly Access[]): readonly Colum
     const root = rootOfFirstRequest(requests, run);
     // Background work can send a request too. That is not the operation's.
     const work = root !== undefined && nestedNameOf(root) === undefined ? root : undefined;
-    const parts = [trial.startsTogether ? '' : trial.operations[slot], work && `${work.label} on ${work.node}`];
+    const parts = [areTogether ? '' : trial.operations[slot], work && `${work.label} on ${work.node}`];
     return { title: parts.filter(Boolean).join(': '), work, accesses: own };
   });
 }

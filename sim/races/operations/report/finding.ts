@@ -34,6 +34,7 @@ export interface Finding {
 const ROWS_MAX = 8;
 const LINE_LENGTH_MAX = 160;
 const VALUE_LENGTH_MAX = 40;
+const RESULT_LENGTH_MAX = 100;
 const PLACES_MAX = 4;
 /** A word of this length is taken for an id or a hash if it has several digits, and is then shortened. */
 const LONG_WORD = /[\w-]{24,}/g;
@@ -129,7 +130,9 @@ function headingOf(suspect: Suspect): string {
 
 /** Whether the trial has left all that a complete run leaves, and more. */
 function hasOnlyExtraRows({ nearest, differences }: Suspect): boolean {
-  return nearest !== undefined && nearest.results.length > 0 && differences.every(({ count }) => count > 0);
+  // A key that expires may be one that the trial has failed to delete.
+  const isExtra = ({ count, row }: Difference): boolean => count > 0 && row.ttlMs === undefined;
+  return nearest !== undefined && nearest.results.length > 0 && differences.every(isExtra);
 }
 
 /** A repeated request shows as a single + row, so this lists all of its calls, with the headers that tell them apart. */
@@ -192,7 +195,7 @@ function resultsOf({ results }: Pick<Outcome, 'results'>): string {
   const texts = results.map(({ operation, status, value, reason }) => {
     // An operation has a status, a value or both, unless it threw.
     const result = [status, value === 'null' ? 'done' : value].join(' ').trim() || `threw ${reason}`;
-    return `${operation} → ${cut(result, VALUE_LENGTH_MAX)}`;
+    return `${operation} → ${cut(result, RESULT_LENGTH_MAX)}`;
   });
   return texts.join(', ') || 'no change';
 }
