@@ -6,6 +6,7 @@ import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
 import {
   cancelledLoserReason,
+  droppedWorkReason,
   keptChildReason,
   neverAwaitedReason,
   notAwaitedReason,
@@ -118,6 +119,10 @@ export class LostWork {
   atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
     const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
     if (errors.length > 0) return neverAwaitedReason(errors[0]);
+    const dropped = this.#failedChildren.filter(
+      ({ readers }) => readers.isInRejectedAll && readers.lostRaces.length === 0,
+    );
+    if (dropped.length > 0) return droppedWorkReason(dropped);
     if (open.size === 0) return undefined;
     const { turnNumber, opaqueLoserTurn, areLosersKnown } = this.races;
     const forgotten = [...open.values()].filter(({ kind, readers, calledInTurn, loser }) => {

@@ -53,6 +53,8 @@ export class Operation {
   loser: Readers | undefined;
   /** Set if it may start although it has lost, because nothing else can resume the function. */
   isReleased = false;
+  /** The call whose outcome has led to this one. It is kept only once a race has left work behind. */
+  cause: Operation | undefined;
   /** The latest call with an `undo` in the chain of outcomes that has led to this call. */
   previousEffect: Operation | undefined;
   /** The latest step or child without an `undo` in that chain that may have had its effect. */
@@ -217,6 +219,13 @@ export class Operation {
     // If that outcome has rejected a `Promise.all`, this call comes from the code after it.
     if (origin.hadLost || !origin.readers.isLost)
       this.previousIrreversible = origin.isIrreversible ? origin : origin.previousIrreversible;
+  }
+
+  /** Whether this call, or one in the chain of outcomes that has led to it, was made in that turn. */
+  followsTurn(turn: number): boolean {
+    let { calledInTurn, cause }: Operation = this;
+    while (calledInTurn > turn && cause !== undefined) ({ calledInTurn, cause } = cause);
+    return calledInTurn === turn;
   }
 
   /** Updates the operation from one of its journal records. */

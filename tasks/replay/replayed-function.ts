@@ -176,7 +176,8 @@ export class ReplayedFunction implements ContextHost {
   }
 
   #suspicion(open: ReadonlyMap<string, Operation>): string | undefined {
-    const [lost, { reason }] = [this.#lostWork, this.#staleSignals];
+    const lost = this.#lostWork;
+    const { reason } = this.#staleSignals;
     if (this.end === undefined) return reason ?? lost.whileRunning(open) ?? this.effects.unclaimed.whyNotToGoOn(open);
     return reason ?? lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ?? this.effects.whyUndecided(open);
   }
@@ -233,9 +234,11 @@ export class ReplayedFunction implements ContextHost {
     if (this.#failures.length === 0) return undefined;
     const thrown = withCauses(this.end?.type === 'threw' ? this.end.error : undefined);
     const unsafe = this.#lostWork.unsafeFailure?.call;
+    // The function has done without a child that lost a race, but it wanted one whose `Promise.all` rejected.
+    const isPassed = (one: Operation, index: number): boolean =>
+      one.isCancelledLoser ? one.readers.lostRaces.length > 0 : index < this.#failuresBeforeLastCall;
     const passed = this.#failures.filter(
-      (one, index) =>
-        (index < this.#failuresBeforeLastCall || one.isCancelledLoser) && !this.#unread.has(one) && one !== unsafe,
+      (one, index) => isPassed(one, index) && !this.#unread.has(one) && one !== unsafe,
     );
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ position }) => position);
   }
@@ -310,6 +313,7 @@ export class ReplayedFunction implements ContextHost {
     this.#nameCounts.set(name, count);
     const operation = new Operation(stepIdOf(name, count), request);
     operation.follow(this.#origin);
+    if (this.#races.mayHaveOutrunWork) operation.cause = this.#origin;
     operation.calledInTurn = this.#turnNumber;
     operation.loser = this.#loser;
     operation.readers.listener = this.#races.asyncEntrants;

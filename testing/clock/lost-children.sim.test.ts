@@ -117,6 +117,64 @@ describe('a child that loses to a deadline', () => {
   });
 });
 
+test.each([
+  ['returns', 'FAILED charge refund'],
+  ['throws', 'FAILED charge refund release'],
+])('a child in a rejected Promise.all does not ship after a function that refunds and %s', async (how, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const dhl = scheduler.durable('dhl', (_input: null, run) =>
+    run.sleep('book', { ms: 3_000 }).then(() => run.step('ship', act('dhl'))),
+  );
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('release') });
+    const screened = run.step('screen', () => delay(1_000).then(decline));
+    await Promise.all([run.call('dhl', dhl, null), screened]).catch(() => run.step('refund', act('refund', 9_000)));
+    if (how === 'throws') fail('fraud');
+  });
+  expect(await endOf(await order.submit(null))).toBe(end);
+});
+
+test.each([
+  [9_000, 'SUCCEEDED ups'],
+  [0, 'FAILED dhl'],
+])('the child of a loser that ships after %i ms is stopped or reported', async (ms, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const dhl = scheduler.durable('dhl', async (_input: null, run) => {
+    await run.sleep('book', { ms });
+    await run.step('ship', act('dhl'));
+    await run.waitFor('delivered');
+  });
+  const parcel = scheduler.durable('parcel', (_input: null, run) => run.call('dhl', dhl, null));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const send = async () => void (await run.call('parcel', parcel, null));
+    await Promise.race([send(), deadline(run)]);
+    await run.step('ups', act('ups'));
+  });
+  expect(await endOf(await order.submit(null))).toBe(end);
+});
+
+test.each([
+  ['awaits it again', 'SUCCEEDED invoice remind dhl ups'],
+  ['gives it up', 'SUCCEEDED invoice remind ups'],
+])('a concurrent step leaves a child alone while its own branch, which %s, is busy', async (how, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const dhl = scheduler.durable('dhl', (_input: null, run) =>
+    run.sleep('book', { ms: 20_000 }).then(() => run.step('ship', act('dhl'))),
+  );
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const send = async (): Promise<void> => {
+      const shipped = run.call('dhl', dhl, null);
+      await Promise.race([shipped, deadline(run)]);
+      await run.step('remind', act('remind', 3_000), { undo: 'harmless' });
+      if (how === 'awaits it again') await shipped;
+    };
+    const bill = () => run.sleep('due', { ms: 6_000 }).then(() => run.step('invoice', act('invoice')));
+    await Promise.all([send(), bill().then(() => run.sleep('rest', { ms: 5_000 }))]);
+    await run.step('ups', act('ups'));
+  });
+  expect(await endOf(await order.submit(null))).toBe(end);
+});
+
 test('a pool of children goes on while the function records each result', async () => {
   const { scheduler, act, endOf } = await startedShop();
   const pack = scheduler.durable('pack', (ms: number, run) => run.step('pack', act('pack', ms)).then(() => ms));

@@ -135,6 +135,7 @@ export class Races {
         else this.#noteLosers(sources);
         this.mayHaveOutrunWork ||= rejects;
         race.isWonByWait = this.isTurnOfWait;
+        race.decidedTurn = this.turnNumber;
         race.decide(method === 'all' ? undefined : source);
       };
       void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));

@@ -28,6 +28,8 @@ export class Readers {
   missingCount = 0;
   /** If the promise is the result of a race: whether a sleep or a signal has decided it. */
   isWonByWait = false;
+  /** If the promise is the result of a race: the turn that has decided it. */
+  decidedTurn = 0;
   listener: AwaitListener | undefined;
   /** The promises that are derived from this one, or have adopted an `await` of it. */
   readonly #derived: Readers[] = [];
@@ -111,11 +113,14 @@ export class Readers {
     return (this.#isDecided && this.method !== 'all') || this.#derived.some((one) => one.isInFinishedRace);
   }
 
-  /** The calls of `Promise.race` and `Promise.any` that the promise has lost, directly or through other code. */
+  /** The races that the promise has lost, directly or through other code. They include a rejected `Promise.all`. */
+  get lostTo(): readonly Readers[] {
+    return this.#derived.flatMap((one) => (one.#isDecided && one.#winner !== this ? [one, ...one.lostTo] : one.lostTo));
+  }
+
+  /** The calls of `Promise.race` and `Promise.any` among those. */
   get lostRaces(): readonly Readers[] {
-    return this.#derived.flatMap((one) =>
-      one.#isDecided && one.method !== 'all' && one.#winner !== this ? one : one.lostRaces,
-    );
+    return this.lostTo.filter(({ method }) => method !== 'all');
   }
 
   /** Whether no code lies between the promise and the races that it has lost, so that nothing was to follow it. */

@@ -1,6 +1,8 @@
+import { getOrInsert } from '../../../runtime/collections/lists.js';
 import type { Operation } from '../operation.js';
 import { unclaimedReason } from '../reasons.js';
 import type { Races } from './races.js';
+import type { Readers } from './readers.js';
 
 /**
  * Tracks the steps and children without an `undo` that have started, and then lost a `Promise.race` or `Promise.any`.
@@ -36,23 +38,26 @@ export class UnclaimedWork {
 
   /** Returns why a running function must fail before it starts its next step or child, if it must. */
   whyNotToGoOn(open: ReadonlyMap<string, Operation>): string | undefined {
-    const { next, losers } = this.#inTheWay(open) ?? {};
-    const loser = losers?.find((work) => !isOpenChild(work));
-    return loser && unclaimedReason(loser, next);
-  }
-
-  /** The children that must be cancelled, and end, before the next step or child starts. */
-  childrenToStop(open: ReadonlyMap<string, Operation>): readonly Operation[] {
-    return this.#inTheWay(open)?.losers.filter(isOpenChild) ?? [];
-  }
-
-  /** The unclaimed work that a wait has beaten, if the function is about to start `next`, which is not harmless. */
-  #inTheWay(open: ReadonlyMap<string, Operation>): { next: Operation; losers: Operation[] } | undefined {
     if (!this.races.mayHaveOutrunWork) return undefined;
-    const next = open.values().find(mustWaitForLosers);
-    if (next === undefined) return undefined;
-    const losers = this.#among(open).filter(({ readers }) => readers.lostRaces.some((race) => race.isWonByWait));
-    return losers.length === 0 ? undefined : { next, losers };
+    for (const loser of this.#among(open)) {
+      const next = isOpenChild(loser) ? undefined : successorOf(loser.readers.lostRaces.filter(isWonByWait), open);
+      if (next !== undefined) return unclaimedReason(loser, next);
+    }
+    return undefined;
+  }
+
+  /**
+   * The children that must be cancelled, and end, before the next step or child starts. That includes those of a rejected
+   * `Promise.all`, which could otherwise ship after the `catch` block has refunded.
+   */
+  childrenToStop(open: ReadonlyMap<string, Operation>): readonly Operation[] {
+    if (!this.races.mayHaveOutrunWork || !open.values().some(mustWaitForLosers)) return [];
+    const hasSuccessor = new Map<Readers | undefined, boolean>();
+    return [...open.values()].filter((call) => {
+      if (!isOpenChild(call) || call.hasUndo || !call.readers.isLost) return false;
+      const races = call.readers.lostTo.filter((race) => race.method === 'all' || race.isWonByWait);
+      return getOrInsert(hasSuccessor, races.at(-1), () => successorOf(races, open) !== undefined);
+    });
   }
 
   #among(open: ReadonlyMap<string, Operation>): Operation[] {
@@ -62,6 +67,22 @@ export class UnclaimedWork {
 
 export function isUnclaimed({ isIrreversible, readers }: Operation): boolean {
   return isIrreversible && readers.isLost && readers.lostRaces.length > 0;
+}
+
+function isWonByWait(race: Readers): boolean {
+  return race.isWonByWait;
+}
+
+/**
+ * The work that is about to start after these races. Concurrent code does not count while the code that follows a race is
+ * still busy, because that may yet await its loser again.
+ */
+function successorOf(races: readonly Readers[], open: ReadonlyMap<string, Operation>): Operation | undefined {
+  if (races.length === 0) return undefined;
+  const turn = races.reduce((last, race) => Math.max(last, race.decidedTurn), 0);
+  const calls = [...open.values()];
+  const following = calls.filter((call) => call.followsTurn(turn) && !call.readers.isAbandoned);
+  return (following.length > 0 ? following : calls).find(mustWaitForLosers);
 }
 
 export function isOpenChild({ kind, started, ended }: Operation): boolean {
