@@ -31,17 +31,15 @@ export type SignalContinuation = Caller & {
   readonly addressedTo: string;
   /** See `familyIdOf`. For a signal without a submission, it is known once a run was found. */
   readonly familyId?: string;
-  /** Set if the run's dedupe key can pass to another run. */
-  readonly sharesKey?: true;
   readonly areKeysFull?: true;
   /** Set while the rejection of a late signal is being recorded. */
   readonly lateReason?: string;
-  /** An ended run that has got a signal with this key. The signal is a duplicate unless an open run lacks it. */
+  /** An ended run that has got a signal with this key. The signal is a duplicate, or is rejected if an open retry lacks it. */
   readonly duplicateOf?: string;
   /** Set if the run has continued as new. */
   readonly isContinued?: true;
-  /** When the run's key expires. The signal's key lasts as long, unless the space for keys is full. */
-  readonly runKeyUntilMs?: number;
+  /** When the signal's key expires. Absent if the space for keys is full. */
+  readonly keyUntilMs?: number;
   readonly signal: Signal;
   readonly triesLeft: number;
   /** Set if the signal came with a submission. */

@@ -87,7 +87,7 @@ it('a signal is refused if it is invalid, or its run is unknown, has ended or ha
   member.finish(member.start('done'), { ok: true, value: null });
   member.start('a');
   expect(member.signal('order=none', 's')).toMatchObject({ code: 'unknown-run' });
-  expect(member.signal('order=done', 's')).toMatchObject({ code: 'ended' });
+  expect(member.signal('order=done', 's')).toMatchObject({ code: 'succeeded' });
   expect(member.signal('order=a', 's', 'x'.repeat(450_000))).toMatchObject({
     reason: expect.stringContaining('900001'),
   });

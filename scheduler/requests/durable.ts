@@ -49,7 +49,11 @@ export const durableAnswers = {
   'journal-copied': {},
   /** The signal is stored. `isDuplicate` is true if an earlier request had stored it. */
   signalled: { executionId: t.string, isDuplicate: t.bool },
-  'not-signalled': { executionId: t.string, code: t.oneOf('unknown-run', 'ended', 'inbox-full'), reason: t.string },
+  'not-signalled': {
+    executionId: t.string,
+    code: t.oneOf('unknown-run', 'ended', 'succeeded', 'inbox-full'),
+    reason: t.string,
+  },
   /** If `next` is set, pass it as `cursor` to get the next page. A run that is not durable has no records. */
   journal: { records: t.array(t.plain), next: t.optional(journalCursorType) },
   inbox: { messages: t.array(inboxMessageType), hasMore: t.bool },

@@ -163,13 +163,14 @@ export const SAME_SIGNALS = 'same:signals';
 const LATE = 'came after the failure or after a compensated step';
 const NEW_KEY =
   'Check the effects. If they should happen again with new keys, name those steps in `repeat` (--repeat), and any earlier step that they have reversed';
-const SEND_AGAIN = 'Name each such signal in repeat, and send it again to the new run if it still applies';
+const SEND_AGAIN =
+  'Name each such signal in repeat, and send it again to the new run, with another key, if it still applies';
 const OBSTACLES = {
   effect: `${LATE}, and may have had an effect that was not undone. Check the effects. If one has reversed an earlier step, as a refund does, name both in \`repeat\` (--repeat): both then happen again, with new keys. If a step will do the same work as before, pass \`keepOthers\` (--keep-others): it is then called again with the same key`,
   newKey: `may have had an effect that was not undone, and cannot keep its key. ${NEW_KEY}`,
   childEffects: `was compensated, but its child has steps without an undo, or an unread signal, which that may not have reversed. Check them. If the whole child should run again with new keys, name the call in \`repeat\` (--repeat)`,
   durableStep: `would start a durable function again from the top. ${NEW_KEY}`,
-  signal: `${LATE}, and a signal from that time may be about work that was undone. ${SEND_AGAIN}. It can have the same key`,
+  signal: `${LATE}, and a signal from that time may be about work that was undone. ${SEND_AGAIN}`,
   earlySignal: `came before work that was undone, and that may have reversed what a signal reports, such as a payment. To wait for a signal again, name it in repeat. If the others still apply, add "${SAME_SIGNALS}" to repeat`,
   omittedSignal: `did not fit in the archive. ${SEND_AGAIN}`,
   draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. ${NEW_KEY}`,

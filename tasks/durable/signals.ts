@@ -8,7 +8,7 @@ import { requireKnown } from '../task-options.js';
 export interface SignalOptions {
   /**
    * A deduplication key, such as the id of a webhook event: any non-empty string of up to 1 KiB. The run ignores further
-   * signals with this key. Once it has ended, it does so until `dedupeKeyDays` after its submission.
+   * signals with this key. Once it has ended, it does so until `dedupeKeyDays` after the signal.
    */
   readonly key?: string;
 }

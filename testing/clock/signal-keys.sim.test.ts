@@ -16,7 +16,7 @@ async function openShop(options: TaskOptions) {
   };
   const order = scheduler.durable('order', body, options);
   const submit = (key = 'e1') => order.submitWithSignal(null, { name: 'approved', payload: key, key }, { key: 'o' });
-  const signal = () => order.signal('o', 'approved', 'e1', { key: 'e1' });
+  const signal = (key = 'e1') => order.signal('o', 'approved', key, { key });
   const coupon = () => order.signal('o', 'coupon', 'c', { key: 'c' });
   /** Starts an order that fails in these steps, which then work again. */
   const failIn = async (...steps: string[]): Promise<Run<unknown[]>> => {
@@ -40,22 +40,24 @@ describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with
     expect(await retry.result()).toEqual(['c', 'e1']);
   });
 
-  test.each(['submit', 'signal'] as const)('%s() delivers a signal again if its wait is repeated', async (method) => {
+  test.each(['submit', 'signal'] as const)('%s() needs a new key if a wait is repeated', async (method) => {
     const shop = await openShop(options);
     const retry = await (await shop.failIn('ship')).retry({ repeat: ['approved', 'same:signals'] });
-    for (const send of [shop[method], shop[method], shop.coupon]) await send();
-    expect(await retry.result()).toEqual(['c', 'e1']);
+    await expect(shop[method]()).rejects.toThrow('another key');
+    for (const send of [shop[method], shop[method], shop.coupon]) await send('e2');
+    expect(await retry.result()).toEqual(['c', 'e2']);
   });
 
-  test.each(['submit', 'signal'] as const)('%s() delivers a signal again to a fresh retry', async (method) => {
+  test.each(['submit', 'signal'] as const)('%s() needs a new key for a fresh retry', async (method) => {
     const shop = await openShop(options);
     const retry = await (await shop.failIn('charge')).retry({ fresh: true });
-    for (const send of [shop[method], shop[method], shop.coupon]) await send();
-    expect(await retry.result()).toEqual(['c', 'e1']);
-    await shop[method]();
+    for (const send of [shop[method], shop.coupon]) await expect(send()).rejects.toThrow('another key');
+    for (const send of [shop[method], shop[method]]) await send('e2');
+    expect(await retry.result()).toEqual(['e2']);
+    await shop[method]('e2');
   });
 
-  test('the retry of a fresh retry gets a signal that only the first run had', async () => {
+  test('the retry of a fresh retry rejects a signal that only the first run had', async () => {
     const { scheduler, down, failIn, submit } = await openShop(options);
     const first = await failIn('charge');
     down.add('charge');
@@ -63,9 +65,8 @@ describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with
     await expect(fresh.result()).rejects.toThrow('failed');
     down.clear();
     await scheduler.advance('2h');
-    const retry = await fresh.retry();
-    await submit();
-    expect(await retry.result()).toEqual(['e1']);
+    await fresh.retry();
+    await expect(submit()).rejects.toThrow('another key');
   });
 
   test('a fresh retry is cancelled by the id of the first run', async () => {
@@ -131,7 +132,7 @@ test('the refusal of a retry says what to do about a signal', async () => {
   await expect(refusal).rejects.not.toThrow('new keys');
 });
 
-describe('of many signals, a retry accepts again only those that it lacks', () => {
+describe('of many signals, a retry rejects only those that it lacks', () => {
   const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, index) => from + index);
 
   test.each([false, true])('if the run has continued as new: %s', async (continues) => {
@@ -156,7 +157,11 @@ describe('of many signals, a retry accepts again only those that it lacks', () =
     down.clear();
     const late = ['late', ...range(2, 61).map((count) => `late#${count}`)];
     const retry = await first.retry({ repeat: [...late, 'same:signals'] });
-    await sendAll();
+    for (const one of range(0, 3)) await sum.signal('k', 'early', one, { key: `e${one}` });
+    for (const one of range(3, 63)) {
+      await expect(sum.signal('k', 'late', one, { key: `e${one}` })).rejects.toThrow('another key');
+      await sum.signal('k', 'late', one, { key: `again${one}` });
+    }
     expect(await retry.result()).toEqual(range(0, 63));
   });
 });

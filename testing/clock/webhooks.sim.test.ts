@@ -198,3 +198,40 @@ describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with
     expect(await next.result()).toBe('e2');
   });
 });
+
+test('a webhook stays a duplicate for days, however old its run was', async () => {
+  const { scheduler } = await startedShop({ history: { dedupeKeyDays: 3 } });
+  const order = scheduler.durable('order', (_input: null, run) => run.waitFor('paid'));
+  const pay = (key: string) => order.signal('o1', 'paid', true, { key });
+  await order.submit(null, { key: 'o1' });
+  await scheduler.advance('4d').then(() => pay('e1'));
+  await scheduler.advance('2d').then(() => pay('e1'));
+  // The function may have learned of this payment in another way, so the code must not ask for a refund.
+  await expect(pay('e2')).rejects.toMatchObject({ code: 'succeeded' });
+});
+
+describe.each([{}, { dedupeWhileOpen: true }])('with %j', (options) => {
+  test.each([{ repeat: ['paid'] }, { fresh: true }])('a retry with %j takes no refunded payment again', async (how) => {
+    const { scheduler } = await startedShop();
+    const body = async (_input: null, run: DurableContext) => {
+      const payment = await run.waitFor<string>('paid');
+      await run.step('accept', () => 0, { undo: () => 0 });
+      return payment === 'e3' ? payment : fail('sold out');
+    };
+    const order = scheduler.durable('order', body, options);
+    const submit = (key: string) => order.submitWithSignal(null, { name: 'paid', payload: key, key }, { key: 'o1' });
+    const signal = (key: string) => order.signal('o1', 'paid', key, { key });
+    let run = await submit('e1');
+    for (const [refunded, next] of [
+      [['e1'], 'e2'],
+      [['e1', 'e2'], 'e3'],
+    ] as const) {
+      await reasonOf(run);
+      run = await run.retry(how);
+      for (const key of refunded)
+        for (const send of [submit, signal]) await expect(send(key)).rejects.toThrow('another key');
+      await signal(next);
+    }
+    expect(await run.result()).toBe('e3');
+  });
+});

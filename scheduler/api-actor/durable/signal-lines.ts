@@ -54,7 +54,7 @@ const CLOSED = 'the run has failed or was cancelled, and is being compensated';
 
 type Addressed = Pick<
   SignalContinuation,
-  'executionId' | 'addressedTo' | 'familyId' | 'sharesKey' | 'isContinued' | 'runKeyUntilMs' | 'signal' | 'submission'
+  'executionId' | 'addressedTo' | 'familyId' | 'isContinued' | 'keyUntilMs' | 'signal' | 'submission'
 >;
 
 /**
@@ -111,11 +111,12 @@ export function sharedReceiptsOf(task: TaskDefinition, signal: Signal | undefine
   return keyHashesOf(signal).map((hash) => signalDedupeKey(dedupedRunId(task.id, task.dedupeKey), hash));
 }
 
-/** The same for a signal that came without a submission. */
-function familyReceiptsOf(state: ApiState, { signal, submission, familyId, sharesKey }: Addressed): string[] {
+/** The receipts that the next retry, or the next run with the same dedupe key, finds for any other signal. */
+function familyReceiptsOf(state: ApiState, request: Addressed): string[] {
+  const { signal, submission, executionId, addressedTo, familyId = addressedTo } = request;
   const hash = keyHashesOf(signal)[formatOf(state)];
-  const isNeeded = sharesKey === true && submission === undefined;
-  return isNeeded && familyId !== undefined && hash !== undefined ? [signalDedupeKey(familyId, hash)] : [];
+  if (hash === undefined || (submission && hasReusableKey(submission.execution.task))) return [];
+  return [...new Set([addressedTo, familyId])].flatMap((id) => (id === executionId ? [] : signalDedupeKey(id, hash)));
 }
 
 function sharedReceiptWrites(state: ApiState, request: Addressed, task: TaskDefinition, atMs: number): Operation[] {
@@ -202,8 +203,8 @@ export function signalWrites(
   atMs: number,
 ): readonly Operation[] {
   // Without a run key, nothing refuses the submission when the space for keys is full.
-  const runKeyUntilMs = task.dedupeKey === '' ? 0 : atMs + state.options.dedupeKeyMs;
-  const request = { executionId, addressedTo: executionId, signal, runKeyUntilMs };
+  const keyUntilMs = task.dedupeKey === '' ? 0 : atMs + state.options.dedupeKeyMs;
+  const request = { executionId, addressedTo: executionId, signal, keyUntilMs };
   const writes = [
     ...messageWrites(state, request, atMs, 0, REQUIRED_SIGNAL),
     ...sharedReceiptWrites(state, request, task, atMs),
@@ -230,7 +231,7 @@ function messageWrites(
   const [ofRequest] = receiptsOf(request);
   const leastMs = request.isContinued === true ? longKeyMs(state) : DURABLE_LIMITS.signalKeyMs;
   // A duplicate that an ended run rejects looks like a payment that nothing has handled.
-  const keyMs = Math.max(leastMs, (request.runKeyUntilMs ?? 0) - atMs);
+  const keyMs = Math.max(leastMs, (request.keyUntilMs ?? 0) - atMs);
   const receipts = [...receiptsToWrite(state, request), ...familyReceiptsOf(state, request)].map((key) => {
     const keptMs = key === ofRequest ? DURABLE_LIMITS.signalRetryMs : keyMs;
     // The journal's limit bounds the keys of an open run, unless the run continues as new.

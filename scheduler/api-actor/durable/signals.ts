@@ -9,11 +9,11 @@ import {
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { ancestryOf, ownerOf } from '../../capacity/runs.js';
+import { clusterMs } from '../../clock/cluster-time-user.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
 import type { RunRecord } from '../../model/run/records.js';
-import { hasReusableKey } from '../../model/task.js';
 import { validateUserKey } from '../../model/user-key.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
 import { storedValue } from '../../model/values/value-types.js';
@@ -61,6 +61,9 @@ export const NO_RUN_TO_SIGNAL = Object.freeze({
 
 const WAS_REJECTED =
   'a signal with this key came after the run had ended, and its sender may have refunded it; if it still applies, send it with another key';
+
+const WAS_TAKEN =
+  'the run that this one retries has had a signal with this key, and may have refunded it; if it still applies, send it with another key';
 
 export function signalRun(context: ApiContext, state: ApiState, { executionId, signal }: RequestOf<'signal'>): void {
   const caller = callerOf(context);
@@ -188,7 +191,8 @@ function lookedUp(
   };
   if (done === undefined && run !== undefined) {
     if (rejectionsOf(request).length > rejections.length) return lookUp(context, state, request);
-    const addressed = addressedTo(run, request, state);
+    if (request.duplicateOf !== undefined) return refuse(context, submission ?? request, WAS_TAKEN);
+    const addressed = addressedTo(run, request, clusterMs(context, state) + state.options.dedupeKeyMs);
     if (keysFull !== undefined && addsLongKey(addressed))
       return refuse(context, submission ?? request, keysAreFull(keysFull));
     return storeSignal(context, state, addressed, {
@@ -207,27 +211,28 @@ function lookedUp(
   // A reusable key leads to the run that has got this signal, and otherwise to its holder.
   const isKey = executionId.startsWith(dedupedRunId(taskIdOf(executionId), ''));
   const next = (isKey ? [ofKey, holder] : []).find((one) => one && one.executionId !== executionId) ?? successor;
-  const { isContinued: _isContinued, runKeyUntilMs: _runKeyUntilMs, ...anyRun } = request;
-  // A retry may lack a signal that this run has got. Each hop leads to a newer run, so it does not count as a try.
+  const { isContinued: _isContinued, keyUntilMs: _keyUntilMs, ...anyRun } = request;
+  // Each hop leads to a newer run, so it does not count as a try.
   if (open === undefined && next !== undefined) {
     const hop = { executionId: next.executionId, triesLeft: LOOKUPS_MAX };
     return lookUp(context, state, { ...anyRun, ...hop, ...(duplicateOf !== undefined && { duplicateOf }) });
   }
   // A submission gets the latest retry, because the earlier runs have failed.
   if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
-  // A run that holds a key, or retries another, may have left the history.
+  const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
+  if (done !== undefined && run?.state !== 'SUCCEEDED') return rejectAsLate(context, state, request, reason, revision);
+  // A run that holds a key, or retries another, may have left the history. It may have succeeded.
   const hasEnded = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
-  if (!hasEnded) return respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId });
-  rejectAsLate(context, state, request, `the run has already ended${run ? `: ${run.state}` : ''}`, revision);
+  const code = done === undefined ? 'unknown-run' : 'succeeded';
+  respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code, reason }) });
 }
 
-/** Adds the facts about an open run that decide where and how long the signal's key is remembered. */
-function addressedTo(run: RunRecord, request: SignalContinuation, { options }: ApiState): SignalContinuation {
+/** Adds the facts about an open run that decide how long the signal's key is remembered. */
+function addressedTo(run: RunRecord, request: SignalContinuation, keyUntilMs: number): SignalContinuation {
   return {
     ...request,
     ...(run.continued !== undefined && { isContinued: true }),
-    ...(run.task.dedupeKey !== '' && hasReusableKey(run.task) && { sharesKey: true }),
-    ...(request.areKeysFull !== true && { runKeyUntilMs: run.createdMs + options.dedupeKeyMs }),
+    ...(request.areKeysFull !== true && { keyUntilMs }),
   };
 }
 
