@@ -57,6 +57,15 @@ function retry(context: ClientContext, tag = context.answerTag): void {
   context.setTimer(context.uniqueId(), context.random('pause').between(100, 400), tag as Request);
 }
 
+/** A key that has come too late stays rejected. Every copy of the request derives the same next key. */
+function withNextKey(message: Request): Request {
+  const request = message.request as Extract<SchedulerRequest, { type: 'signal' }>;
+  const { key } = request.signal;
+  return key === undefined
+    ? message
+    : { ...message, request: { ...request, signal: { ...request.signal, key: `${key}+` } } };
+}
+
 function confirm(context: ClientContext, _state: unknown, { executionId }: { readonly executionId: string }): void {
   const signal = signalOf(context.answerTag as Request);
   if (signal !== undefined) emit(context, { type: 'signal-accepted', executionId, signal });
@@ -90,8 +99,10 @@ const client = actor(understood, {
     accepted: confirm,
     signalled: confirm,
     'not-signalled'(context, _state, { code, executionId }) {
-      const { retriesOn = ['unknown-run', 'inbox-full'] } = context.answerTag as Request;
-      if (retriesOn.includes(code) && !isStepRetry(executionId)) retry(context);
+      const message = context.answerTag as Request;
+      const { retriesOn = ['unknown-run', 'inbox-full'] } = message;
+      if (!retriesOn.includes(code) || isStepRetry(executionId)) return;
+      retry(context, code === 'ended' ? withNextKey(message) : message);
     },
     cancelled: (context, _state, { executionId }) => emit(context, { type: 'cancellation-accepted', executionId }),
     'not-cancelled': () => undefined,

@@ -169,6 +169,8 @@ export function rejectAsLate(
     operator: '<',
     operand: revision + 1,
   }));
+  // Another member may have stored a copy just before the run stopped.
+  compare.push(...receiptsOf(request).map(isAbsent));
   const then = keys.map((key) => put(key, { executionId, untilMs } satisfies ExpiringKey));
   transactTogether(context, state.store, 'signals', { compare, then, else: [] }, { ...request, lateReason: reason });
 }
