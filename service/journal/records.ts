@@ -139,6 +139,8 @@ export type Earlier = {
   readonly hadNoEffect?: true;
   /** The call runs again, and may have had its effect. So the function must make it again, under the same name. */
   readonly isOwed?: true;
+  /** The call has kept its key after the cut, and did not follow the failure. No unknown step may take its place. */
+  readonly isExpected?: true;
   /** As `Ended.after`, for a call from before the cut. */
   readonly after?: string;
   /** The call has kept its key although it came after the cut. */

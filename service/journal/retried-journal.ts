@@ -82,11 +82,13 @@ export function cutOf(
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call.turn, index + 1]));
   const lastKeptId = kept.findLast((call) => (call.turn ?? 0) < turn)?.id ?? '';
+  const isExpected = precedesLastError(run);
   const steps = calls.map((call): Earlier => {
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, kind, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
     const same = { type: 'earlier', id, kind, ...(undone && { undone }), ...(child && { child }) } as const;
-    if (!isBefore(call)) return keepOthers && effects.has(id) && isWork(call) ? { ...same, late: true } : unused;
+    const late = { ...same, late: true, ...(isExpected(call) && { isExpected: true as const }) };
+    if (!isBefore(call)) return keepOthers && effects.has(id) && isWork(call) ? late : unused;
     const after = call.after ?? ((call.turn ?? Infinity) < turn || !wasMade(call) ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
     if (call.isUndone || (call.isHarmless && !isKept(call))) return { ...unused, ...origin };
@@ -99,6 +101,13 @@ export function cutOf(
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
   const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed && !step.late);
   return { replayed, startsOver, steps, effects };
+}
+
+/** Returns a test for the calls that a retry must make again. The calls of a `catch` block are not among them. */
+function precedesLastError({ calls, failureTurn }: FailedRun): (call: Call) => boolean {
+  const lastTurn = calls.reduce((last, { outcome, turn = 0 }) => (outcome?.error ? Math.max(last, turn) : last), 0);
+  const isEarlier = precedes(calls, Math.min(failureTurn, lastTurn || Infinity));
+  return (call) => (call.late === undefined ? isEarlier(call) : call.isExpected === true);
 }
 
 /** The last turn in which the function may have made the call. */

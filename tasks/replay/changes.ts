@@ -1,4 +1,5 @@
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
+import { LIMITS } from '../../scheduler/model/index.js';
 
 /** Lets an execution sleep until something has changed. */
 export class Changes {
@@ -12,6 +13,12 @@ export class Changes {
 
   reset(): void {
     this.#hasChanged = false;
+  }
+
+  /** Like `next`, with a deadline on `clock`. It may resolve earlier if that is very far away. */
+  until(dueMs: number | undefined, clock: { nowMs(): number }): Promise<boolean> {
+    if (dueMs === undefined) return this.next(undefined);
+    return this.next(Math.max(1, Math.min(Math.ceil(dueMs - clock.nowMs()), LIMITS.timeoutMs)));
   }
 
   /** Resolves with true when something has changed since `reset`, or with false after `timeoutMs`. */

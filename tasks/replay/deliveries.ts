@@ -28,6 +28,8 @@ export class Deliveries {
   readonly #earlierByPosition = new Map<number, Earlier>();
   /** The calls with `isOwed` that the function has not made yet. */
   readonly #owed = new Set<Earlier>();
+  /** The same for `isExpected`. */
+  readonly #unmade = new Set<Earlier>();
   /** The undelivered operations that have a position from an earlier run. */
   readonly #ordered = new Map<number, Operation>();
   /** A heap of the positions in `#ordered`, which gives the lowest one. */
@@ -48,6 +50,7 @@ export class Deliveries {
       if (record.type !== 'earlier') continue;
       this.#earlier.set(record.id, record);
       if (record.isOwed) this.#owed.add(record);
+      if (record.isExpected) this.#unmade.add(record);
       if (record.turn !== undefined) this.#earlierByPosition.set(record.turn, record);
     }
     this.#expected = this.#earlierByPosition.get(1);
@@ -64,6 +67,11 @@ export class Deliveries {
     return this.#owed.values().next().value;
   }
 
+  /** A call from after the cut whose effect still stands, and that the function has not made again. */
+  get unmade(): Earlier | undefined {
+    return this.#unmade.size === 0 ? undefined : this.#unmade.values().next().value;
+  }
+
   /** The operations that are waiting to be delivered. */
   get awaited(): Iterable<Operation> {
     return [...this.#ordered.values(), ...this.#others];
@@ -77,6 +85,7 @@ export class Deliveries {
     const isUnused = earlier.hadNoEffect === true && (earlier.outcome ?? earlier.child) === undefined;
     if (earlier.kind !== operation.kind && !isUnused) return;
     this.#owed.delete(earlier);
+    this.#unmade.delete(earlier);
     operation.earlier = earlier;
     operation.hadNoEffect = earlier.hadNoEffect === true;
     // Once the function has had a new outcome, its calls may have other arguments. So an old success is not reused.

@@ -105,7 +105,8 @@ describe('a step that has lost a race', () => {
       retry: { initialMs: 100, jitterPercent: 0 },
       undo: () => effect('refunded'),
     });
-  const declined = (run: DurableContext) => run.step('reserve', () => delay(10).then(() => fail('no')), ONCE);
+  const declined = (run: DurableContext) =>
+    run.step('reserve', () => delay(10).then(() => fail('no', { name: 'PermanentFailure' })));
 
   test.each<[string, Body]>([
     ['race', (run, effect) => Promise.race([charge(run, effect), run.sleep('deadline', { ms: 10 })])],

@@ -65,8 +65,8 @@ export function notAwaitedReason(unfinished: readonly Operation[]): string {
   return `the function ended before ${listOf(unfinished, labelOf)} had finished; await each call, with Promise.all() instead of forEach(), or pass it to Promise.race()`;
 }
 
-export function abandonedEffectReason(abandoned: Operation, later: Operation): string {
-  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(later)} came later and may rely on it; await the first again to keep its effect, or give the second undo: 'harmless'`;
+export function abandonedEffectReason(abandoned: Operation, other: Operation): string {
+  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(other)} may rely on it; await the first again to keep its effect, or give the second undo: 'harmless'`;
 }
 
 export function confirmedEffectReason(wait: Operation, abandoned: Operation): string {
@@ -117,8 +117,8 @@ export function unsettledChildrenNote(children: readonly Operation[], shown: str
   return `${noteOf(first)} (in ${labelOf(first)})${others.length > 0 ? `; see also ${listOf(others, labelOf)}` : ''}`;
 }
 
-export function halfUndoneReason(abandoned: Operation, earlier: Operation): string {
-  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but ${labelOf(earlier)} has lost too and stays in effect; await the first again to keep its effect, or give the second an undo`;
+export function sequelReason(abandoned: Operation): string {
+  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but a parent or the code after continueAsNew may rely on it; use Promise.allSettled() to keep its effect, or throw an error`;
 }
 
 export function staleSignalReason(wait: Operation, failure: Operation): string {

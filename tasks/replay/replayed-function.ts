@@ -1,5 +1,5 @@
 import { nextTick } from '../../runtime/node/real-time.js';
-import { DURABLE_LIMITS, type UnreadSignal } from '../../scheduler/durable/index.js';
+import { DURABLE_LIMITS, isChildRunId, type UnreadSignal } from '../../scheduler/durable/index.js';
 import { jsonLength, type StoredValue } from '../../scheduler/model/index.js';
 import { isError } from '../../service/process/error-secrets.js';
 import { runUserCode } from '../../service/process/user-code.js';
@@ -35,6 +35,8 @@ interface FunctionListener {
   changed(): void;
   /** The function has called `uuid` or `random` more often in this turn than the journal allows. */
   overdrew(method: string): void;
+  /** Whether an earlier run has got further, so that it may have passed a patch with the old code. */
+  isBehind(): boolean;
   nowMs(): number;
 }
 
@@ -72,6 +74,7 @@ export class ReplayedFunction implements ContextHost {
    * execution may have had that turn, and crashed before it wrote another record.
    */
   #isTurnNew = false;
+  #isChild = false;
   /** Identifies the function's async context, and collects its unhandled rejections. */
   #owner: FunctionOwner | undefined;
   /** The failures and timeouts that have been delivered, in order. */
@@ -170,9 +173,11 @@ export class ReplayedFunction implements ContextHost {
     if (suspicion !== undefined) return { reason: suspicion, keepsEffects: true };
     if (this.end?.type === 'threw') return undefined;
     // A loser's effect is certainly unwanted. A rollback is then right, unless it would refund a shipment.
-    const reason = this.end ? this.effects.whyUnsafe(open) : this.effects.whyNotToGoOn(open, this.#failures);
+    const reason = this.end
+      ? this.effects.whyUnsafe(open, this.#isChild || this.end.type === 'continued')
+      : this.effects.whyNotToGoOn(open, this.#failures);
     if (reason === undefined) return undefined;
-    return this.effects.reliesOnReversible(open) ? { reason, keepsEffects: true } : { reason };
+    return this.effects.hasIrreversible(open) ? { reason, keepsEffects: true } : { reason };
   }
 
   #suspicion(open: ReadonlyMap<string, Operation>): string | undefined {
@@ -264,6 +269,7 @@ export class ReplayedFunction implements ContextHost {
   start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
     const owner = new FunctionOwner(`the durable function of run ${runId}`, this.#races);
     this.#owner = owner;
+    this.#isChild = isChildRunId(runId);
     this.#isTurnNew = isNew && this.#storedRecords === 0;
     return this.#runTurn(1, () => {
       new Promise((resolve) => resolve(runUserCode(owner, call))).then(
@@ -361,7 +367,7 @@ export class ReplayedFunction implements ContextHost {
     const isStored = this.#storedPatches.has(name);
     // `patched` needs a new turn, because an older release that had this turn may have started a step without a record.
     // `deprecatePatch` has no old branch, so it only needs the replay to be over.
-    const isPatched = isStored || (isDeprecated ? !this.isReplaying : this.#isTurnNew);
+    const isPatched = isStored || (isDeprecated ? !this.isReplaying : this.#isTurnNew && !this.listener.isBehind());
     this.#patches.set(name, isPatched);
     if (isPatched && !isStored) this.listener.decided({ type: 'patch', name, ...(isDeprecated && { isDeprecated }) });
     return isPatched;

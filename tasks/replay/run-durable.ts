@@ -108,6 +108,7 @@ class Execution {
     this.#runnable = new Runnable({
       attachment,
       compensations: this.#compensations,
+      deliveries: this.#deliveries,
       interruptions: this.#interruptions,
       launcher: this.#launcher,
       open: this.#open,
@@ -125,6 +126,7 @@ class Execution {
       },
       changed: this.#changes.notify,
       overdrew: (method) => this.#pause(drawsReason(method, 'more')),
+      isBehind: () => this.#deliveries.unmade !== undefined,
       nowMs: () => Math.floor(this.#port.nowMs()),
     });
   }
@@ -401,7 +403,7 @@ class Execution {
     const dueMs = this.#isFinishingSteps ? undefined : (this.#interruptions.untilMs ?? this.#waits.nextDueMs);
     if (this.#isReadingInbox) return this.#changes.next(undefined);
     if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
-      return this.#changes.next(this.#timeoutMsUntil(dueMs));
+      return this.#changes.until(dueMs, this.#port);
     if (this.#runnable.hasUnblocked || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
     else if (this.#awaitsForeignPromise()) return this.#waitForForeignPromise();
@@ -411,11 +413,6 @@ class Execution {
   /** Whether the function has ended, and the run is only waiting for steps that are still wanted. */
   get #isFinishingSteps(): boolean {
     return this.#function.end !== undefined && !this.#launcher.isStopping && this.#open.size > 0;
-  }
-
-  #timeoutMsUntil(dueMs: number | undefined): number | undefined {
-    if (dueMs === undefined) return undefined;
-    return Math.max(1, Math.min(Math.ceil(dueMs - this.#port.nowMs()), LIMITS.timeoutMs));
   }
 
   /** Suspends a run whose work cannot start here, because the store lacks room or the worker is closing. */
@@ -504,6 +501,8 @@ class Execution {
   }
 
   #compensateOrEnd(): void {
+    const { awaitedCall } = this.#runnable;
+    if (awaitedCall !== undefined) return this.#mismatch(labelOf({ kind: awaitedCall.kind, step: awaitedCall.id }));
     if (this.#nextCompensation() !== undefined) return;
     const [stopped, status] = [this.#stopped, this.#status];
     const outcome = finalOutcome(this.#function, stopped, status);

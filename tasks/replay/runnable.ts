@@ -1,6 +1,7 @@
 import { finishingMs } from '../../scheduler/model/index.js';
-import { isWork, type Stopped } from '../../service/journal/records.js';
+import { isWork, type Earlier, type Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
+import type { Deliveries } from './deliveries.js';
 import type { JournalWriter } from './journal-writer.js';
 import type { Launcher } from './launcher.js';
 import type { Operation } from './operation.js';
@@ -15,6 +16,7 @@ import type { Waits } from './waits.js';
 interface Parts {
   readonly attachment: Attachment;
   readonly compensations: Compensations;
+  readonly deliveries: Deliveries;
   readonly interruptions: Interruptions;
   readonly launcher: Launcher;
   readonly waits: Waits;
@@ -45,7 +47,19 @@ export class Runnable {
   }
 
   #mustWait(operation: Operation): boolean {
-    return this.parts.compensations.blocks(operation) || (this.#awaitsLosers && mustWaitForLosers(operation));
+    if (this.parts.compensations.blocks(operation)) return true;
+    return (this.#awaitsLosers || this.#mayBeRenamed(operation)) && mustWaitForLosers(operation);
+  }
+
+  /** Whether a retry's call may be an earlier one under a new name. If it is concurrent instead, that call will come. */
+  #mayBeRenamed({ earlier }: Operation): boolean {
+    return earlier === undefined && this.parts.deliveries.unmade !== undefined;
+  }
+
+  /** The earlier call that the remaining work is waiting for, if any. */
+  get awaitedCall(): Earlier | undefined {
+    const { unmade } = this.parts.deliveries;
+    return unmade && this.operations.values().some(mustWaitForLosers) ? unmade : undefined;
   }
 
   /** Marks the steps that an earlier execution may have started before it lost its worker. */

@@ -168,3 +168,52 @@ test.each([
   isDown = false;
   expect(await endOf(await run.retry())).toBe(end);
 });
+
+test.each([
+  ['after a shipment', 'FAILED ship charge'],
+  ['in a child before a shipment', 'FAILED charge refund'],
+  ['before continueAsNew and a shipment', 'FAILED charge refund'],
+])('a run does not succeed by refunding the charge of a caught Promise.all %s', async (where, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const pay = (run: DurableContext) =>
+    Promise.all([
+      run.step('charge', act('charge'), { undo: act('refund') }),
+      run.step('mail', () => delay(8_000).then(decline), { undo: 'harmless' }),
+    ]).catch(String);
+  const child = scheduler.durable('pay', (_input: null, run) => pay(run));
+  const order = scheduler.durable('order', async (isPaid: boolean, run): Promise<unknown> => {
+    if (where.includes('child')) await run.call('pay', child, null);
+    if (where.includes('continueAsNew') && !isPaid) return pay(run).then(() => run.continueAsNew(true));
+    await run.step('ship', act('ship'));
+    return where === 'after a shipment' && pay(run);
+  });
+  expect(await endOf(await order.submit(false))).toBe(end);
+});
+
+test.each([
+  ['renames', 'PENDING charge ship refund charge'],
+  ['moves to a child', 'PENDING charge ship refund charge'],
+  ['patches', 'SUCCEEDED charge ship refund charge invoice'],
+  ['keeps', 'SUCCEEDED charge ship refund charge invoice'],
+])('a retry with keepOthers does not ship twice after a deploy that %s the shipment', async (change, end) => {
+  const { scheduler, act, ledger } = await startedShop();
+  let isDeployed = false;
+  const child = scheduler.handle('ship', act('ship'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    const isRenamed = isDeployed && (change === 'renames' || (change === 'patches' && run.patched('label')));
+    if (isDeployed && change === 'moves to a child') await run.call('ship', child, null);
+    else await run.step(isRenamed ? 'label' : 'ship', act('ship'));
+    await run
+      .step('mail', () => isDeployed || decline())
+      .catch(() => run.step('alert', () => 0).then(() => fail('no mail')));
+    await run.step('invoice', act('invoice'));
+  });
+  const first = await order.submit(null);
+  await reasonOf(first);
+  isDeployed = true;
+  const retry = await first.retry({ keepOthers: true });
+  await scheduler.advance('1m');
+  expect([await retry.state(), ...ledger].join(' ')).toBe(end);
+  if (end.startsWith('PENDING')) expect(await retry.heldBack()).toContain('has step "ship" next');
+});

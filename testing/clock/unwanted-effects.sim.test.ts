@@ -168,8 +168,10 @@ test.each(['returns', 'continues as new'])('a resumed compensation undoes the wh
   const resumed = await run.retry();
   await expectEnd(resumed, 'FAILED');
   expect(calls.splice(0)).toEqual(['reserve 1', 'pay 1', 'refund 1', 'undo reserve 1']);
-  await (await resumed.retry()).result();
-  expect(calls).toEqual(['reserve 2', 'pay 2', 'refund 2']);
+  const last = await resumed.retry();
+  // The code after `continueAsNew` may rely on the payment, so that run fails again.
+  await (end === 'returns' ? last.result() : expectEnd(last, 'FAILED'));
+  expect(calls).toEqual(['reserve 2', 'pay 2', 'refund 2', ...(end === 'returns' ? [] : ['undo reserve 2'])]);
 });
 
 test('a child that loses a race is compensated before the next step', async () => {

@@ -6,8 +6,8 @@ import {
   abandonedEffectReason,
   confirmedEffectReason,
   halfDoneReason,
-  halfUndoneReason,
   notStartedReason,
+  sequelReason,
   stoppedHalfwayReason,
   unansweredSignalReason,
   unclaimedReason,
@@ -117,16 +117,9 @@ export class AbandonedEffects {
     return this.#reversible.some(isReversible) || this.#irreversible.some(({ outcome }) => outcome.hasInnerUndo);
   }
 
-  /** Whether work without an `undo` may rely on an earlier effect, as a shipment relies on its charge. */
-  reliesOnReversible(open: ReadonlyMap<string, Operation>): boolean {
-    const work = [...this.#reversible, ...this.#irreversible, ...unfinishedWork(open)];
-    const last = work.filter((one) => !one.hasUndo).reduce<Operation | undefined>(later, undefined);
-    return (
-      calledBefore(
-        work.filter((one) => one.hasUndo && !one.isHarmless),
-        last,
-      ) !== undefined
-    );
+  /** Whether work without an `undo` has started. A refund could then leave a shipment unpaid. */
+  hasIrreversible(open: ReadonlyMap<string, Operation>): boolean {
+    return this.#irreversible.length > 0 || open.values().some(({ isIrreversible }) => isIrreversible);
   }
 
   /**
@@ -208,29 +201,34 @@ export class AbandonedEffects {
 
   /** Whether work without an `undo` may rely on this loser's effect. The run then fails, and must not reverse only the effect. */
   isReliedOn(effect: Operation): boolean {
-    if (effect.previousIrreversible?.readers.isLost === true) return true;
-    return effect.started?.hasUndo === true && calledBefore([effect], this.#lastIrreversible) !== undefined;
+    return effect.started?.hasUndo === true && !effect.isHarmless && this.#irreversible.length > 0;
   }
 
   #abandoned(open: ReadonlyMap<string, Operation>): Set<Operation> {
     return new Set([...this.succeeded, ...unfinishedWork(open)].filter((one) => one.hasUndo && !one.isHarmless));
   }
 
-  /** Returns why the run must fail and compensate everything, if a signal or other work may rely on an abandoned effect. */
-  whyUnsafe(open: ReadonlyMap<string, Operation>): string | undefined {
+  /**
+   * Returns why the run must fail, if a signal or other work may rely on an abandoned effect.
+   * @param hasSequel Whether a parent or a new journal goes on after this function.
+   */
+  whyUnsafe(open: ReadonlyMap<string, Operation>, hasSequel: boolean): string | undefined {
     const abandoned = this.#abandoned(open);
     if (abandoned.size === 0) return undefined;
     // A signal may confirm an effect, like the webhook of a charge.
     const signal = this.#signals.at(-1);
     const confirmed = signal && abandoned.values().find(({ calledInTurn }) => calledInTurn <= signal.position);
     if (signal !== undefined && confirmed !== undefined) return confirmedEffectReason(signal, confirmed);
-    const relying = this.#irreversible.find(({ readers }) => readers.isLost);
-    const dropped = relying && abandoned.values().find(({ calledInTurn }) => calledInTurn > relying.calledInTurn);
-    if (relying !== undefined && dropped !== undefined) return halfUndoneReason(dropped, relying);
     const kept = [...this.#reversible, ...unfinishedWork(open)].filter((one) => !abandoned.has(one) && !one.isHarmless);
-    const last = kept.reduce(later, this.#lastIrreversible);
+    const last = kept.reduce<Operation | undefined>(later, undefined);
     const needed = calledBefore([...abandoned], last);
-    return needed && last && abandonedEffectReason(needed, last);
+    if (needed !== undefined && last !== undefined) return abandonedEffectReason(needed, last);
+    // The steps that 0.5.0 has started fail nothing.
+    const effect = abandoned.values().find(({ started, ended }) => started?.hasUndo ?? ended?.owesUndo);
+    if (effect === undefined) return undefined;
+    const irreversible = this.#lastIrreversible;
+    if (irreversible !== undefined) return abandonedEffectReason(effect, irreversible);
+    return hasSequel ? sequelReason(effect) : undefined;
   }
 
   /**
