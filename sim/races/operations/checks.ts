@@ -9,7 +9,15 @@ import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
 import { ConflictIndex } from './trials/conflict-index.js';
-import { holdsOf, lateRepliesOf, lossesOf, stepsOf, type Plan, type Rival } from './trials/interruptions.js';
+import {
+  holdsOf,
+  lateCommitsOf,
+  lateRepliesOf,
+  lossesOf,
+  stepsOf,
+  type Plan,
+  type Rival,
+} from './trials/interruptions.js';
 import type { Lab } from './trials/lab.js';
 import { hasWritten } from './trials/periodic-jobs.js';
 import type { Trial, TrialRun } from './trials/trial.js';
@@ -156,7 +164,7 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
     const steps = stepsOf(alone, 0, baseline.idle.polls);
     const plan = kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
     if (plan.skipsRounds) baseline.longLoops.add(`${name} ${kind}`);
-    return plan.interruptions;
+    return [...plan.interruptions, ...(kind === 'interrupted' ? lateCommitsOf(steps).interruptions : [])];
   };
   return {
     name: `${name} ${kind}`,

@@ -5,7 +5,7 @@ import { isWrite, leavesTransactionOpen, readsWriteOf, type DataUse } from '../.
 import { CLIENT } from '../../../process/inline-client/servers-scenario.js';
 import { LATE_REPLY_MAX_MS } from '../../ordering/late-replies.js';
 import { timelineOf } from '../../search/timeline.js';
-import { firstOf, groupBy, itemAt } from '../../../../runtime/collections/lists.js';
+import { firstOf, groupBy, itemAt, lastOf } from '../../../../runtime/collections/lists.js';
 import { ConflictIndex } from './conflict-index.js';
 import type { Interruption, Place, Polls, TrialRun } from './trial.js';
 
@@ -36,6 +36,8 @@ const ROUNDS_AT_EACH_END = 4;
 const COLD_START_MS = 100;
 /** A longer hold would mostly test the drivers' timeouts. */
 const BACKGROUND_WAIT_MS_MAX = 4_000;
+/** Outlasts a driver's timeout of 30 s. An operation has many writes, so a longer hold would cost much. */
+const LATE_COMMIT_MAX_MS = 31_000;
 
 /** The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing. */
 export function stepsOf({ spans, accesses, rows }: TrialRun, slot: number, polls: Polls): readonly Step[] {
@@ -135,6 +137,16 @@ export function lateRepliesOf(steps: readonly Step[]): Plan {
   const calls = steps.filter(({ accesses }) => accesses.length === 0);
   return planFor(calls, ({ place }) => [
     { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_REPLY_MAX_MS, settleMs: 0 },
+  ]);
+}
+
+/** Holds the reply to each write that commits, so that the driver's timeout fires although the write had its effect. */
+export function lateCommitsOf(steps: readonly Step[]): Plan {
+  const commits = steps.filter(
+    ({ accesses, isLatePoll }) => accesses.some(isWrite) && !leavesTransactionOpen(lastOf(accesses)) && !isLatePoll,
+  );
+  return planFor(commits, ({ place }) => [
+    { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_COMMIT_MAX_MS, settleMs: 0 },
   ]);
 }
 
