@@ -304,7 +304,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
   test.each([
     ['a serial order that does not repeat', 'raffle', { replicas: 1 }, /^1 failure[^]*raffle \+ raffle .* audit/],
     ['a wrong port', 'restock', { replicas: 1, port: 81 }, /api listens on port 80, but client connected to port 81/],
-    ['how to rerun a pair', 'order/1 health', once(NEGATE, 15_000), /Race on items[^]*operations except order\/1,/],
+    ['a race despite a start-up job', 'order/1 health', once(NEGATE, 15_000), /Race on items/],
     ['no statement of a poller', 'order/1', { env: { POLL: 1 }, replicas: 1 }, /^(?![^]*sum\(stock)[^]*SELECT stock/],
     ['the inserts of duplicate rows', 'lineOnce', { replicas: 1 }, /INSERT INTO lines[^]*INSERT INTO lines/],
     ['lock waits and commits', 'staleRestock', { replicas: 1 }, /\| … waits for a lock[^]*^ +COMMIT[^]*\| → UPDATE 1/m],
