@@ -6,7 +6,7 @@ import {
   type LeftEffects,
   type StoredMessage,
 } from '../model/durable/protocol.js';
-import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
+import { mayHaveHappened, wasCutOff, wasGivenBack } from '../model/run/attempt-effect.js';
 import { looseEndsOf, reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
@@ -92,7 +92,8 @@ function leftEffectsOf({ leftEffects, continued, retryOf, snooze, history }: Run
   if (continued !== undefined)
     return { ...leftEffects, labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])] };
   const isUntouched = retryOf === undefined && (snooze === undefined || snooze.isUnstarted === true);
-  return leftEffects ?? (isUntouched && !history.some(mayHaveHappened) ? { labels: [] } : undefined);
+  if (leftEffects !== undefined || !isUntouched || history.some(mayHaveHappened)) return leftEffects;
+  return { labels: [], ...(history.every(wasGivenBack) && { wasQueued: true }) };
 }
 
 export function sendChildEnd(parentId: string, childId: string, message: StoredMessage): readonly Operation[] {

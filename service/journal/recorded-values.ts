@@ -80,6 +80,7 @@ function failureOfChild({ executionId, state, error, value, mayHaveHappened }: C
     ...(value === 'CUT_OFF' && { isCutOff: true }),
     ...(left !== null && { innerEffects: left.labels }),
     ...(left?.areKept === true && { keepsEffects: true }),
+    ...(left?.wasQueued === true && { wasQueued: true }),
   };
 }
 

@@ -75,6 +75,8 @@ export type Ended = OfStep &
     readonly hasInnerUndo?: true;
     /** The labels of the child's `LeftEffects`. Absent if they are not known. */
     readonly innerEffects?: readonly string[];
+    /** The child has ended before it started. */
+    readonly wasQueued?: true;
     /** The child has failed without compensating. */
     readonly keepsEffects?: true;
     /** The child has succeeded after it compensated a step. */

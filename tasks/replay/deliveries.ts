@@ -1,6 +1,6 @@
 import { assert } from '../../runtime/assert.js';
 import { newDueTimes, nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import { isFailure, type Earlier, type JournalRecord, type Retried } from '../../service/journal/records.js';
+import { isFailure, labelOf, type Earlier, type JournalRecord, type Retried } from '../../service/journal/records.js';
 import type { Operation } from './operation.js';
 
 /**
@@ -70,6 +70,12 @@ export class Deliveries {
   /** A call from after the cut whose effect still stands, and that the function has not made again. */
   get unmade(): Earlier | undefined {
     return this.#unmade.size === 0 ? undefined : this.#unmade.values().next().value;
+  }
+
+  /** The labels of the calls from after the cut whose effects the operator has kept. */
+  get standing(): string[] {
+    const late = [...this.#earlier.values()].filter(({ late, hadNoEffect }) => late !== undefined && !hadNoEffect);
+    return late.map(({ kind, id }) => labelOf({ kind, step: id }));
   }
 
   /** The operations that are waiting to be delivered. */

@@ -1,5 +1,6 @@
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { isPlainSignal, keyHashIn, mustBeRead, type UnreadSignal } from '../../scheduler/durable/index.js';
+import { isWork } from '../../service/journal/records.js';
 import type { Operation } from './operation.js';
 import type { IsIgnored } from './races/dead-ends.js';
 import type { Races } from './races/races.js';
@@ -33,6 +34,8 @@ export class LostWork {
   readonly #unanswered: Operation[] = [];
   /** Those of them whose signal has only ended some async functions. */
   readonly #deadEnds = new Map<Operation, IsIgnored>();
+  /** For each wait with a signal: the steps and children that the function has called in response, unless one has run. */
+  readonly #responses = new Map<Operation, readonly Operation[]>();
   /** For each name, the `waitFor` that has ended last. */
   readonly #latestWaits = new Map<string, Operation>();
   /** The names that the function has passed to `allowUnread`. */
@@ -58,6 +61,17 @@ export class LostWork {
     if (settledLoser !== undefined && !hasReacted) this.#swallowed.set(settledLoser, operation);
     if (!hasReacted && !operation.isKept) this.#unanswered.push(operation);
     if (isIgnored !== undefined && !hasReacted && settledTurn !== turnNumber) this.#deadEnds.set(operation, isIgnored);
+  }
+
+  /** Notes the calls that the function has made on getting a signal. */
+  answered(wait: Operation, calls: readonly Operation[]): void {
+    for (const [earlier, work] of this.#responses) if (work.some(hasRun)) this.#responses.delete(earlier);
+    if (calls.some(isWork)) this.#responses.set(wait, calls.filter(isWork));
+  }
+
+  /** The waits whose signals have led to steps or children, of which none has run. */
+  get waitsWithoutWork(): Operation[] {
+    return [...this.#responses].flatMap(([wait, work]) => (work.some(hasRun) ? [] : wait));
   }
 
   /** A child's failure that the function must neither catch nor answer with a rollback. */
@@ -139,4 +153,10 @@ export class LostWork {
     });
     return forgotten.length === 0 ? undefined : notAwaitedReason(forgotten);
   }
+}
+
+/** Whether a step or child has started, here or in an earlier run. Its compensation counts too. A queued child has not. */
+function hasRun({ kind, started, ended, earlier, compensation, isKept }: Operation): boolean {
+  if (isKept || compensation !== undefined || earlier?.isOwed === true) return true;
+  return started !== undefined && (kind === 'step' || (ended !== undefined && ended.wasQueued !== true));
 }

@@ -207,12 +207,10 @@ export class ReplayedFunction implements ContextHost {
     return this.#lostWork.lostSignals();
   }
 
-  /** The name of the last signal, if the run has stopped before the steps that were to act on it. */
-  get interruptedSignal(): string[] {
-    const { signalName, outcome } = this.#origin ?? {};
-    const isInterrupted =
-      this.end === undefined && this.#callsInTurn.some(isWork) && !this.#callsInTurn.some(({ started }) => started);
-    return isInterrupted && signalName !== undefined && outcome?.messageId !== undefined ? [signalName] : [];
+  /** The names of the signals that the function has read, but was stopped before it could act on. */
+  interruptedSignals(open: ReadonlyMap<string, Operation>): string[] {
+    const waits = [...this.#lostWork.waitsWithoutWork, this.effects.unansweredSignal(open)];
+    return waits.flatMap((wait) => wait?.signalName ?? []);
   }
 
   allowUnread(name: string): void {
@@ -303,6 +301,7 @@ export class ReplayedFunction implements ContextHost {
       const isIgnored = deadEnd?.();
       const hasReacted = this.#callsInTurn.length > 0 || this.end?.type === 'continued';
       this.#lostWork.delivered(operation, hasReacted, this.end === undefined ? isIgnored : undefined);
+      if (ended.messageId !== undefined) this.#lostWork.answered(operation, this.#callsInTurn);
       this.#staleSignals.delivered(operation);
       this.effects.delivered(operation);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);

@@ -423,12 +423,13 @@ class Execution {
   }
 
   get #status(): RunStatus {
-    const unread = this.#function.unreadSignal(this.#open, this.#waits);
-    return { waits: this.#waits, open: this.#open, compensations: this.#compensations, unread };
+    const waits = this.#waits;
+    const unread = this.#function.unreadSignal(this.#open, waits);
+    return { waits, open: this.#open, compensations: this.#compensations, deliveries: this.#deliveries, unread };
   }
 
   #stopIfNeeded(): void {
-    const stop = stopOf(this.#function, this.#deliveries, this.#status, this.#port.runId);
+    const stop = stopOf(this.#function, this.#status, this.#port.runId);
     if (stop === undefined) return;
     // If the step in flight is the last one, the run succeeds, and so does not refund an order that it has shipped.
     const wouldUndo = stop.cause === 'cancelled' && this.#function.end === undefined && !this.#compensations.isEmpty;

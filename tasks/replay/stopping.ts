@@ -48,6 +48,7 @@ export interface RunStatus {
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
+  readonly deliveries: Deliveries;
   /** A signal that the function should have seen before it ended. */
   readonly unread: UnreadSignal | undefined;
 }
@@ -60,14 +61,9 @@ export interface RunStatus {
  * failures the function had dealt with. For example, a function that returns the winner of a race stops with
  * `finished`, so that the loser is aborted.
  */
-export function stopOf(
-  durable: ReplayedFunction,
-  deliveries: Deliveries,
-  status: RunStatus,
-  runId: string,
-): Stop | undefined {
+export function stopOf(durable: ReplayedFunction, status: RunStatus, runId: string): Stop | undefined {
   const { end, exceededLimit } = durable;
-  const { retried, recordedFailure } = deliveries;
+  const { retried, recordedFailure } = status.deliveries;
   const { compensations } = status;
   const { cancelReason } = status.waits;
   // First the reasons to stop whatever the function does, then its mistakes, and last the ways in which it can end.
@@ -183,11 +179,18 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
   if (outcome.type === 'continued')
     return { ...outcome, past: { hasSignals: durable.mayHaveReadSignal, hasUndo: durable.effects.keepsReversible } };
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
-  const { effects, lostSignals, interruptedSignal } = durable;
+  const { effects, lostSignals } = durable;
   const { standing, hasReversed } = status.compensations;
   const kept = standing.length > 0 ? keptEffectsOf(durable, stopped, status) : [];
-  const remaining = kept.length > 0 ? keptEffectsNote(kept) : remainingEffectsNote(effects.remaining(hasReversed));
-  const unread = new Set([...status.waits.dropped, ...lostSignals.map(({ name }) => name), ...interruptedSignal]);
+  const remaining =
+    kept.length > 0
+      ? keptEffectsNote(kept)
+      : remainingEffectsNote([...new Set([...effects.remaining(hasReversed), ...status.deliveries.standing])]);
+  const unread = new Set([
+    ...status.waits.dropped,
+    ...lostSignals.map(({ name }) => name),
+    ...durable.interruptedSignals(status.open),
+  ]);
   const own = remaining + uncoveredEffectsNote(effects.uncovered) + unreadSignalsNote([...unread]);
   // After a failed compensation, only the start of the reason is kept.
   const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');

@@ -13,6 +13,8 @@ export const leftEffectsType = t.object({
   labels: t.array(t.string),
   /** It has failed without compensating, so its parent must not compensate either. */
   areKept: t.optional(t.bool),
+  /** It has never started. */
+  wasQueued: t.optional(t.bool),
 });
 export type LeftEffects = Infer<typeof leftEffectsType>;
 

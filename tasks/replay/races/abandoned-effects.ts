@@ -129,7 +129,7 @@ export class AbandonedEffects {
   whyUndecided(open: ReadonlyMap<string, Operation>): string | undefined {
     const effect = this.#usedEffect(open) ?? this.#suspects(open).find(isSuspect);
     if (effect !== undefined) return halfDoneReason(effect);
-    const wait = this.#unansweredSignal(open);
+    const wait = this.unansweredSignal(open);
     if (wait !== undefined) return unansweredSignalReason(wait);
     const unclaimed = this.unclaimed.find(open);
     if (unclaimed !== undefined) return unclaimedReason(unclaimed);
@@ -161,7 +161,7 @@ export class AbandonedEffects {
   }
 
   /** A signal that a loser has read before it was stopped. A loop that waits for the next one has dealt with it. */
-  #unansweredSignal(open: ReadonlyMap<string, Operation>): Operation | undefined {
+  unansweredSignal(open: ReadonlyMap<string, Operation>): Operation | undefined {
     if (this.#signals.length === 0) return undefined;
     const stopped = [...open.values()].filter(({ readers }) => readers.isLost);
     const awaitedNames = new Set(stopped.map(({ signalName }) => signalName));
