@@ -3,7 +3,8 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
-import { newRun } from '../../model/run/run.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
+import { hasKeptEffects, newRun } from '../../model/run/run.js';
 import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';
@@ -76,12 +77,14 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query);
   if (typeof retry === 'string') return refuse(retry);
+  const owesUndo = !isFresh && task.durable === true && hasKeptEffects(run) && state.clusterVersion !== OLDEST_VERSION;
   const execution = {
     ...retry,
     ...(trace && { trace }),
     ...(failure && { failure }),
     ...(defaults && !isFresh && { defaults }),
     ...(past && !isFresh && { past }),
+    ...(owesUndo && { owesUndo }),
   };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
   if (state.options.assigns && !resumesCompensation(run)) createSuccessor(context, state, caller, run, execution);

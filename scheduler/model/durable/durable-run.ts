@@ -160,9 +160,7 @@ export function attemptTimeoutMs({ task, deadlineMs }: RunRecord): number {
 
 /** Whether cancelling the run sends it a message, so that it can compensate, instead of ending it. */
 export function cancelsItself(run: RunRecord): boolean {
-  // A retry has the steps of the earlier run from its creation. It is delayed only if that run had never started.
-  const hasSteps = run.retryOf !== undefined && run.notBeforeMs <= run.createdMs;
-  return run.task.durable === true && (run.state === 'RUNNING' || hasStarted(run) || hasSteps);
+  return run.task.durable === true && (run.state === 'RUNNING' || hasStarted(run) || run.owesUndo === true);
 }
 
 /** The id of the run that a durable run creates for `step`. `scope` is the parent's `DurableWork.scope`. */

@@ -177,6 +177,8 @@ export const runRecordType = t.object({
   journalBytes: t.optional(t.int),
   /** For a durable run: how the last step of its latest attempt ended. */
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
+  /** For a durable retry: the failed run was not compensated, so even an unstarted retry has steps to compensate. */
+  owesUndo: t.optional(t.bool),
   /** For a retry that continues a run, or its child: the run whose idempotency keys it uses. */
   retryOf: t.optional(t.string),
   /** For a durable run that a restored cluster may create again: its idempotency keys depend only on its id. */

@@ -283,6 +283,7 @@ export function lastOutcome(after: RunRecord): AttemptOutcome {
 
 const NAMED_MAX = 10;
 const REMAINS = ', so any effect of ';
+const KEPT = `; the run was not compensated${REMAINS}`;
 const NOT_READ = '; it has not read ';
 
 export const PAST_EFFECTS_NOTE: string = `; a run compensates only its current journal${REMAINS}its steps before continueAsNew remains`;
@@ -296,7 +297,11 @@ export function remainingEffectsNote(labels: readonly string[]): string {
 
 /** @param labels The steps of a run that has failed without compensating. */
 export function keptEffectsNote(labels: readonly string[]): string {
-  return `; the run was not compensated${REMAINS}${listOf(labels)} remains`;
+  return `${KEPT}${listOf(labels)} remains`;
+}
+
+export function hasKeptEffects({ history }: RunRecord): boolean {
+  return history.at(-1)?.detail.includes(KEPT) === true;
 }
 
 /** @param labels The steps without an `undo` inside children whose calls were compensated. */
