@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { scenario } from '../define-scenario.js';
 import { nodeProcess } from '../process/node-process.js';
 import { simulate, writeProject } from '../process/simulate.fixture.js';
-import { hasDatabases, PRELUDE } from './database.fixture.js';
-import { postgres, redis } from './databases.js';
+import { hasDatabases, hasMysql, PRELUDE } from './database.fixture.js';
+import { mysql, postgres, redis } from './databases.js';
 
 const KINDS = {
   postgres: {
@@ -13,6 +13,12 @@ const KINDS = {
       const add = (due, epoch) => db.query('insert into "A b".jobs values ($1, $2)', [due, epoch]);
       const put = async (type, value, name = 'v') =>
         (await db.query('create table stored (' + name + ' ' + type + ')'), db.query('insert into stored values ($1)', [value]));`,
+  },
+  mysql: {
+    database: mysql({ init: 'create table `A b` (`Due` datetime, `e@` bigint)' }),
+    start: `const db = await connectMysql({ timezone: 'Z' }); const ask = db.query.bind(db, 'select 1');
+      const add = (due, epoch) => db.query('insert into ?? values (?, ?)', ['A b', due, epoch]);
+      const put = async (type, value) => (await db.query('create table kept (v ' + type + ')'), db.query('insert into kept values (?)', [value]));`,
   },
   redis: {
     database: redis({ settings: { requirepass: 'secret' } }),
@@ -150,5 +156,17 @@ describe.skipIf(!hasDatabases)('a package that polls', () => {
     };
     const plan = { faults: [crash] };
     expect((await simulate(polling('redis', ''), { seed: 1, plan })).result.simulatedMs).toBeGreaterThan(200_000);
+  });
+});
+
+describe.skipIf(!hasMysql())('a package that polls MySQL', { tags: 'long' }, () => {
+  test.each([
+    [false, `await add(new Date(), 7), await put('text', 'Zoë')`],
+    [true, 'await add(new Date(soon), 7)'],
+    [true, 'await add(null, soon)'],
+    [true, `await put('json', JSON.stringify({ at: new Date(soon) }))`],
+  ])('is followed: %s, after %s', async (isFollowed, code) => {
+    const { result } = await simulate(polling('mysql', code));
+    expect([result.violations, result.simulatedMs > 150_000]).toEqual([[], isFollowed]);
   });
 });

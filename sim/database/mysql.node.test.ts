@@ -84,6 +84,20 @@ describe.skipIf(!hasMysql())('MySQL', () => {
     expect(await run(client, faults)).toEqual({ sum, lines: ['2'] });
   });
 
+  it('writes more than its buffer pool and its log hold', { timeout: 200_000 }, async () => {
+    const client = `const db = await connectMysql();
+      await db.query('create table big (id int primary key, s text) select seq as id, repeat("z", 1000) as s from seq_1_to_20000');
+      await Promise.all([db.query('update big set s = upper(s) where id < 5000'), (await connectMysql()).query('update t set v = 1')]);
+      console.log(await db.value('select sum(length(s)) from big'));`;
+    expect((await run(client)).lines).toEqual(['20000000']);
+  });
+
+  it('fails over to a replica that lags', async () => {
+    const client = `const db = await connectMysql();
+      await db.query('update t set v = 1'), await sleep(2000), await db.query('update t set v = 2'), observe({ type: 'done' });`;
+    expect(await run(client, [{ fault: 'failover', params: { lagMs: 500 } }])).toMatchObject({ sum: 2 });
+  });
+
   it('converts the parameters and results of a query', async () => {
     const sql = "select ? as a, ? as b, ? as c, '?' as d, 1.50 as e, 9007199254740993 as f, 2 in (?) as g";
     await queryFresh(db, (query) => {

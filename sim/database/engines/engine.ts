@@ -68,7 +68,7 @@ export interface Engine {
   createData?(binary: string, folder: string): void;
   /** Creates the server's own tables after its first start. */
   bootstrap?(channel: Channel, binary: string): void;
-  commandLine(settings: Settings, major: number): readonly string[];
+  commandLine(settings: Settings, installation: Installation): readonly string[];
   connect(channel: Channel, params: DatabaseParams): Client;
   /** @param statement The name of the session's latest statement. */
   refusesLogin(reply: string, statement: string | undefined): boolean;

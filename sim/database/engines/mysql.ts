@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { types } from 'node:util';
 import { packetAt, ReplyReader } from '../../races/access/wire/mysql-packets.js';
@@ -9,9 +9,12 @@ import { DATA_PATH, type Channel, type Engine, type SqlEngine } from './engine.j
 import { MysqlClient, quotedName } from './mysql-client.js';
 import { GREETING, MysqlWire, withStableHandshake } from './mysql-wire.js';
 
-/** These make a server quick to start and quiet when idle. None changes what a transaction sees. */
+/** With the prefix `loose`, a version that lacks a setting ignores it. */
 const DEFAULTS = {
+  // Since 11.6, MariaDB would refuse a lost update that Oracle's MySQL allows.
+  loose_innodb_snapshot_isolation: 'OFF',
   character_set_server: 'utf8mb4',
+  // These make a server quick to start and quiet when idle. None changes what a transaction sees.
   innodb_buffer_pool_size: '16M',
   innodb_log_buffer_size: '2M',
   innodb_buffer_pool_load_at_startup: 'OFF',
@@ -28,7 +31,6 @@ const DEFAULTS = {
   log_warnings: 0,
 };
 
-/** With the prefix `loose`, a version that lacks a setting ignores it. */
 const FIXED = {
   datadir: DATA_PATH,
   tmpdir: DATA_PATH,
@@ -109,8 +111,9 @@ export const mysqlEngine: Engine = {
   logPattern: '*/data/ib_logfile0',
   exampleQuery: "query('db', 'select * from accounts where id = ?', [1])",
   bootstrap,
-  commandLine: (settings) => [
+  commandLine: (settings, { binary }) => [
     '--no-defaults',
+    `--basedir=${baseOf(binary)}`,
     ...Object.entries({ ...DEFAULTS, ...settings, ...FIXED }).map(([name, value]) => `--${name}=${value}`),
   ],
   connect: (channel, { database }) => new MysqlClient(channel, database),
@@ -130,9 +133,13 @@ export const mysqlEngine: Engine = {
   waitsForTimers: () => true,
 };
 
+function baseOf(binary: string): string {
+  return dirname(dirname(realpathSync(binary)));
+}
+
 /** Does the work of `mariadb-install-db`, but in lockstep, so that every machine gets the same files. */
 function bootstrap(channel: Channel, binary: string): void {
-  const share = join(dirname(binary), '../share');
+  const share = join(baseOf(binary), 'share');
   const script = SYSTEM_TABLES.map((name) => join(share, `${name}_system_tables.sql`)).find(existsSync);
   if (script === undefined)
     throw new ServerUnavailable(`${share} lacks MariaDB's mysql_system_tables.sql; install the whole package`);

@@ -100,7 +100,7 @@ export const postgresEngine: Engine = {
   logPattern: '*/data/pg_wal/0*',
   exampleQuery: "query('db', 'select * from accounts where id = $1', [1])",
   createData,
-  commandLine(settings, major) {
+  commandLine(settings, { major }) {
     const all = { ...DEFAULTS, ...settings, ...FIXED, ...(major >= 18 && { io_method: 'sync' }) };
     return ['-D', DATA_PATH, ...Object.entries(all).map(([name, value]) => `--${name}=${value}`)];
   },

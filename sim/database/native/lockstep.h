@@ -38,6 +38,8 @@ struct shared {
   bool is_disk_stalled;
   bool has_started_sync;
   bool has_thread_per_connection, is_listening;
+  // How often the task has locked the same few mutexes in this turn.
+  int spin_count;
   // Whether the task has sent output in this turn, and what it has noted about the tables that it uses.
   bool has_sent;
   size_t notes_length;

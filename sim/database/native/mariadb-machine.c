@@ -6,6 +6,7 @@
 #include <spawn.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <sys/times.h>
 
 enum { PROCESSORS = 2 };
@@ -34,6 +35,11 @@ int gethostname(char *name, size_t size) { return snprintf(name, size, "mysql") 
 // The size of the disk's blocks changes the log's writes, and reports of memory pressure need a thread.
 int open64(const char *path, int flags, ...) {
   return strncmp(path, "/sys/", 5) == 0 ? fail_with(ENOENT) : REAL(open64)(path, flags, MODE_OF(flags));
+}
+
+// On the same file system as this folder, InnoDB would map its log into memory and never sync it.
+int stat64(const char *path, struct stat64 *status) {
+  return strcmp(path, "/dev/shm") == 0 ? fail_with(ENOENT) : fstatat64(AT_FDCWD, path, status, 0);
 }
 
 // Aria follows no links on the way to its files, but the data folder is reached through one.

@@ -8,7 +8,8 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
-enum { JOIN_POLL_US = 100 };
+enum { JOIN_POLL_US = 100, YIELD_US_MAX = 16384 };
+enum { SPIN_MUTEXES = 4, SPIN_LOCKS = 20000, PAUSES = 8, PAUSE_US = 2000 };
 // A later time stands for "never", and an earlier one than `WALL_SECONDS_MIN` is on the monotonic clock.
 static constexpr time_t SECONDS_MAX = 4'000'000'000;
 static constexpr time_t WALL_SECONDS_MIN = 1'000'000'000;
@@ -32,7 +33,30 @@ static void wake_all(void) {
     return result;                                                \
   }
 
-REPLACE_LOCK(pthread_mutex_lock, pthread_mutex_trylock, pthread_mutex_t)
+static THREAD_LOCAL int pauses_left;
+
+static void pause_if_spinning(void) {
+  if (pauses_left == 0) return;
+  pauses_left--;
+  park(shared->now_us + PAUSE_US);
+}
+
+// When its log is full, InnoDB spins until another thread has written a checkpoint. That takes time, and needs the locks that
+// the loop takes. So a thread that keeps locking the same few mutexes pauses at several points in a row.
+static int try_mutex(pthread_mutex_t *lock) {
+  static const void *recent[SPIN_MUTEXES];
+  static int count;
+  if (shared->spin_count == 0) count = 0;
+  int index = 0;
+  while (index < count && recent[index] != lock) index++;
+  if (index == SPIN_MUTEXES) index = count = shared->spin_count = 0;
+  if (index == count) recent[count++] = lock;
+  if (++shared->spin_count > SPIN_LOCKS) pauses_left = PAUSES;
+  pause_if_spinning();
+  return pthread_mutex_trylock(lock);
+}
+
+REPLACE_LOCK(pthread_mutex_lock, try_mutex, pthread_mutex_t)
 REPLACE_LOCK(pthread_rwlock_rdlock, pthread_rwlock_tryrdlock, pthread_rwlock_t)
 REPLACE_LOCK(pthread_rwlock_wrlock, pthread_rwlock_trywrlock, pthread_rwlock_t)
 
@@ -76,7 +100,7 @@ long syscall(long number, ...) {
   if (self && number == SYS_gettid) return FIRST_PID + (self - shared->tasks);
   if (!self || number != SYS_futex) return REAL(syscall)(number, a[0], a[1], a[2], a[3], a[4], a[5]);
   int operation = a[1] & FUTEX_CMD_MASK, *word = (int *)a[0];
-  if (operation == FUTEX_WAKE || operation == FUTEX_WAKE_BITSET) return wake_waiters(word), 0;
+  if (operation == FUTEX_WAKE || operation == FUTEX_WAKE_BITSET) return wake_waiters(word), pause_if_spinning(), 0;
   if (*word != (int)a[2]) return fail_with(EAGAIN);
   const struct timespec *time = (void *)a[3];
   int64_t until_us = time && operation == FUTEX_WAIT ? shared->now_us + us_of(time) : deadline_of(time);
@@ -84,8 +108,13 @@ long syscall(long number, ...) {
   return shared->now_us >= until_us ? fail_with(ETIMEDOUT) : 0;
 }
 
+// InnoDB's purge yields in a loop for as long as a table's definition is locked, so each yield in a row lasts twice as long.
 int sched_yield(void) {
-  if (self) park(shared->now_us + 1);
+  static THREAD_LOCAL int64_t duration_us, until_us;
+  if (!self) return 0;
+  bool is_repeated = shared->now_us <= until_us + YIELD_US_MAX;
+  duration_us = !is_repeated || duration_us == 0 ? 1 : duration_us < YIELD_US_MAX ? 2 * duration_us : duration_us;
+  park(until_us = shared->now_us + duration_us);
   return 0;
 }
 

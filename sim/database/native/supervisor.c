@@ -207,7 +207,7 @@ static void give_turn(int index) {
   bool was_waiting = task->waits_for_lock;
   task->woken_by = 0;
   task->waits_for_lock = shared->has_started_sync = shared->has_sent = false;
-  shared->notes_length = 0;
+  shared->notes_length = shared->spin_count = 0;
   send(controls[index], "", 1, MSG_NOSIGNAL);
   if (!await_park(index)) {
     close(controls[index]);

@@ -51,8 +51,13 @@ export class Lockstep {
   }
 
   start(seed: number): void {
-    const { engine, binary, major } = this.installation;
-    const strings = [engine.socket, engine.logPattern, binary, ...engine.commandLine(this.params.settings, major)];
+    const { engine, binary } = this.installation;
+    const strings = [
+      engine.socket,
+      engine.logPattern,
+      binary,
+      ...engine.commandLine(this.params.settings, this.installation),
+    ];
     this.supervisor.send([frame('start', seed, Buffer.from(`${strings.join('\0')}\0`))]);
     this.isRunning = true;
     this.nowUs = 0;

@@ -6,6 +6,7 @@ import { firstOf, groupBy, uniqueBy } from '../../../runtime/collections/lists.j
 import { required } from '../../../runtime/assert.js';
 import type { Access, Touch, Transaction } from './access.js';
 import type { Call } from './call.js';
+import { changesData } from './conflicts.js';
 
 /** What one statement does by itself. */
 export interface Footprint extends Pick<
@@ -102,9 +103,7 @@ function repeatTouchesAtEnd(members: readonly Entry[], last: Entry | undefined):
   const reader = members.find(({ access }) => access.touches.length > 0)?.access;
   if (reader && members.some(({ footprint }) => footprint.hasSnapshot))
     reader.touches = distinct([...reader.touches, ...all.filter(({ mode }) => mode === 'read')]);
-  // In MySQL, only plain reads use the snapshot.
-  const plain = members.map(({ access }) => access).filter(({ readsSnapshot }) => readsSnapshot);
-  if (plain[0] !== undefined) plain[0].touches = distinct(plain.flatMap(({ touches }) => touches));
+  moveReadsToSnapshot(members.map(({ access }) => access));
   if (last === undefined) return;
   // Writes, locks and subscriptions (which read a channel) take effect or end now. Plain reads are over.
   const lasting = all.filter(({ mode, kind }) => mode !== 'read' || kind === 'channel');
@@ -112,6 +111,20 @@ function repeatTouchesAtEnd(members: readonly Entry[], last: Entry | undefined):
   if (last.footprint.control === 'rollback') repeated = locksReleasedByRollback(lasting);
   else if (members.some(({ footprint }) => footprint.isCheckedAtCommit)) repeated = all;
   last.access.touches = distinct([...last.access.touches, ...repeated]);
+}
+
+/**
+ * In MySQL, only plain reads use the snapshot. ORMs read back each row that they write. Those reads are not moved, because the
+ * write already has their conflicts, and a report would blame the wrong statement.
+ */
+function moveReadsToSnapshot(accesses: readonly Entry['access'][]): void {
+  const taker = accesses.find(({ readsSnapshot }) => readsSnapshot);
+  const written = new Set<string>();
+  for (const { touches, readsSnapshot } of accesses) {
+    for (const { name } of touches.filter(changesData)) written.add(name);
+    if (taker && readsSnapshot)
+      taker.touches = distinct([...taker.touches, ...touches.filter(({ name }) => !written.has(name))]);
+  }
 }
 
 /** A rollback changes no data, but others may have waited for its locks. */

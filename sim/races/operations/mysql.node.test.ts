@@ -80,14 +80,14 @@ describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => 
 
   test('an interruption between two writes is found, and a transaction fixes it', LONG, async () => {
     const interrupt = (steps: readonly string[]): Promise<string> => {
-      const code = `async function handle() {
+      const code = `async function handle(response) {
         const db = await connectMysql();
-        try { for (const sql of ${JSON.stringify(steps)}) await db.query(sql); } catch {} finally { db.destroy(); }
+        try { for (const sql of ${JSON.stringify(steps)}) await db.query(sql); } catch { response.statusCode = 500; } finally { db.destroy(); }
       }`;
       return report(code, { db: mysql({ init: SCHEMA }) }, 1, { faults: {} });
     };
     const inserts = ['insert into called values (1)', 'insert into locked values (1)'];
     expect(entriesIn(await interrupt(inserts)).join()).toMatch(/send interrupted: .*(called|locked)/);
-    expect(entriesIn(await interrupt(['begin', ...inserts, 'commit'])).join()).not.toMatch(/called|locked/);
+    expect(await interrupt(['begin', ...inserts, 'commit'])).toMatch(/^0 failures/);
   });
 });

@@ -3,14 +3,14 @@ import { PRELUDE } from '../../database/database.fixture.js';
 import { testOperations } from '../../hunt/operations-test.js';
 import { writeProject } from '../../process/simulate.fixture.js';
 
-/** Tests a service with the one operation `send`, and returns the report. `code` defines `handle()`. */
+/** Tests a service with the one operation `send`, and returns the report. `code` defines `handle(response)`. */
 export async function report(code: string, servers: object, replicas = 1, options = {}, files = {}): Promise<string> {
   const folder = writeProject({
     'api.mjs': `${PRELUDE}
       const pool = new (load('pg').Pool)({ host: 'db', user: 'postgres', idleTimeoutMillis: 0 });
       const turn = async (sql) => (await pool.query(sql)).rows[0].n;
       ${code}
-      load('http').createServer((_, response) => handle().then(() => response.end())).listen(80);`,
+      load('http').createServer((_, response) => handle(response).then(() => response.end())).listen(80);`,
     'bank.cjs': "require('http').createServer((_, response) => response.end()).listen(80)",
     'api.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { setTimeout } from 'node:timers/promises';
       simulateServers('api', { setup: () => setTimeout(3000), operations: { send: () => fetch('http://api') } });`,
