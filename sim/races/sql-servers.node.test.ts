@@ -78,7 +78,8 @@ describe.each([
       expect(await search(buggy, check, isMysql)).toMatch(occurs ? cause : /^(passes|has no conflicts)$/);
     });
 
-    it.runIf(occurs)('passes once it is fixed', { ...options, tags: ['long'] }, async () => {
+    if (!occurs) return;
+    it('passes once it is fixed', { ...options, tags: ['long'] }, async () => {
       expect(await search(fixed, check, isMysql)).toBe('passes');
     });
   });
