@@ -2,7 +2,7 @@
  * Selects the type declarations that the package's exports can reach, which are a minority. The others are listed in
  * .npmignore files, because an incremental build needs them. Unused empty modules are listed there too.
  */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -70,8 +70,20 @@ function declareForCommonJs(file: string): void {
   writeFileSync(commonJsPathOf(file), `// @ts-nocheck\nexport * from '${specifier}.js';\n`);
 }
 
+/** Inferred types nest deeply, so spaces are most of their size. The file keeps its time, or the next build would start over. */
+function indentWithTabs(file: string): void {
+  const { atime, mtime } = statSync(file);
+  const text = readFileSync(file, 'utf8');
+  writeFileSync(
+    file,
+    text.replace(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
+  );
+  utimesSync(file, atime, mtime);
+}
+
 const entryPoints = readEntryPoints();
 const reachable = reachableDeclarations();
+for (const file of reachable) indentWithTabs(file);
 for (const file of entryPoints) declareForCommonJs(file);
 const empty = unusedEmptyModules();
 ignore(dist, (path) => (path.endsWith('.d.ts') ? !reachable.has(path) : empty.has(path)));

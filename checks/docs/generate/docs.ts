@@ -14,7 +14,6 @@ import { promisesPage } from './promises-document.js';
 import { simulationPage, SIMULATION_PAGES } from './simulation-document.js';
 
 const PICTURES: Readonly<Record<string, readonly string[]>> = {
-  'docs/images/raft-run.svg': [],
   'docs/images/raft-election.svg': ['--from-ms', '900', '--to-ms', '1900'],
 };
 const TIMEOUT_MS = 120_000;

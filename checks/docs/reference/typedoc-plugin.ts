@@ -8,6 +8,7 @@ import {
   Converter,
   DeclarationReflection,
   LiteralType,
+  PageEvent,
   QueryType,
   ReferenceType,
   ReflectionKind,
@@ -22,10 +23,18 @@ import { SchemaTypes } from './schema-types.js';
 
 const PLACEHOLDER = 'inferred type ';
 
-export function load({ converter }: Application): void {
+export function load({ converter, renderer }: Application): void {
   let inferred: InferredTypes | undefined;
   converter.on(Converter.EVENT_BEGIN, ({ programs }) => void (inferred = new InferredTypes(programs[0]!)));
   converter.on(Converter.EVENT_RESOLVE_BEGIN, (context) => inferred?.describe(context));
+  renderer.on(PageEvent.END, (page) => void (page.contents &&= withoutUnusedAnchors(page.contents)));
+}
+
+/** Each row of a table gets an anchor, which would be a tenth of the reference. */
+function withoutUnusedAnchors(page: string): string {
+  return page.replace(/(?<=^\| )<a id="([^"]+)"><\/a> /gm, (anchor, id: string) =>
+    page.includes(`#${id})`) ? anchor : '',
+  );
 }
 
 class InferredTypes {
