@@ -5,10 +5,10 @@ export class TaskRejected extends Error {
   override readonly name = 'TaskRejected';
   /**
    * Why a signal was rejected. With `ended`, its run has failed or was cancelled, and no run will ever read it. With
-   * `succeeded`, its run has done without it. With `unknown-run` or `inbox-full`, send it again later. Undefined for any
+   * `succeeded`, its run has done without it. With `uncompensated`, `unknown-run` or `inbox-full`, send it again later. Undefined for any
    * other rejection.
    */
-  declare readonly code?: 'ended' | 'succeeded' | 'unknown-run' | 'inbox-full';
+  declare readonly code?: 'ended' | 'succeeded' | 'uncompensated' | 'unknown-run' | 'inbox-full';
 }
 
 /** A run finished without a result, because its last attempt failed or it was cancelled. Thrown by `run.result()`. */

@@ -1,5 +1,12 @@
 export { validateInput } from '../definitions/validate/validate-definition.js';
-export { childRunId, isChildRunId, runIdOfScope, scopeOf, stableScope } from '../model/durable/durable-run.js';
+export {
+  childRunId,
+  isChildRunId,
+  isLaterScope,
+  runIdOfScope,
+  scopeOf,
+  stableScope,
+} from '../model/durable/durable-run.js';
 export { DURABLE_LIMITS } from '../model/durable/limits.js';
 export type {
   DurableEnd,

@@ -77,14 +77,19 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const reason = last === undefined ? '' : reasonOf(last);
   const failure = state === 'FAILED' && last ? reason : `it was cancelled${looseEndsOf(reason)}`;
   const left = leftEffectsOf(after);
-  const mark = after.isKeptLonger === true ? 'COMPENSATED' : left?.labels.length === 0 ? 'NO_EFFECT' : '';
-  const error = state === 'SUCCEEDED' ? [mark, ...(left?.labels ?? [])].join('\n') : failure;
+  const error = state === 'SUCCEEDED' ? [markOfSuccess(after, left), ...(left?.labels ?? [])].join('\n') : failure;
   const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : (left ?? null);
   const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
   const hasUndo = state === 'SUCCEEDED' && last?.mayHaveHappened === true;
   const outcome = { state, error, ...value, ...((isInDoubt || hasUndo) && { mayHaveHappened: true }) };
   return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
+}
+
+function markOfSuccess({ isKeptLonger }: RunRecord, left: LeftEffects | undefined): string {
+  if (left?.hasReversed === true) return 'REVERSED';
+  if (isKeptLonger === true) return 'COMPENSATED';
+  return left?.labels.length === 0 ? 'NO_EFFECT' : '';
 }
 
 /** Undefined if they are not known, as for a plain handler that has started. */

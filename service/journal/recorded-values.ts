@@ -62,7 +62,8 @@ export function outcomeOf(body: Body): Partial<Ended> {
   const [mark, ...innerEffects] = body.error.split('\n');
   const notes = {
     ...(body.mayHaveHappened === true && { hasInnerUndo: true as const }),
-    ...(mark === 'COMPENSATED' && { hasCompensated: true as const }),
+    ...((mark === 'COMPENSATED' || mark === 'REVERSED') && { hasCompensated: true as const }),
+    ...(mark === 'REVERSED' && { hasReversed: true as const }),
     ...((innerEffects.length > 0 || mark === 'NO_EFFECT') && { innerEffects }),
   };
   const why = whyNotKept(body.value);
@@ -80,6 +81,7 @@ function failureOfChild({ executionId, state, error, value, mayHaveHappened }: C
     ...(value === 'CUT_OFF' && { isCutOff: true }),
     ...(left !== null && { innerEffects: left.labels }),
     ...(left?.areKept === true && { keepsEffects: true }),
+    ...(left?.hasReversed === true && { hasReversed: true }),
     ...(left?.wasQueued === true && { wasQueued: true }),
   };
 }

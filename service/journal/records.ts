@@ -65,7 +65,7 @@ export type Ended = OfStep &
     readonly after?: string;
     /** The id of the inbox message that a `waitFor` has taken. A stored record may lack it. */
     readonly messageId?: string;
-    /** When that signal was sent. It is recorded once the function has made a call with an `undo`. */
+    /** When that signal was sent. It is recorded once the function has called a child, or a step with an `undo`. */
     readonly sentMs?: number;
     /** The step must be compensated if the run does not succeed. */
     readonly owesUndo?: true;
@@ -75,6 +75,8 @@ export type Ended = OfStep &
     readonly hasInnerUndo?: true;
     /** The labels of the child's `LeftEffects`. Absent if they are not known. */
     readonly innerEffects?: readonly string[];
+    /** See `LeftEffects`. */
+    readonly hasReversed?: true;
     /** The child has ended before it started. */
     readonly wasQueued?: true;
     /** The child has failed without compensating. */

@@ -1,6 +1,7 @@
 import {
   DURABLE_LIMITS,
   hasUnreadSignal,
+  isLaterScope,
   keyHashIn,
   notRequired,
   runIdOfScope,
@@ -63,7 +64,7 @@ export function signalKeysOf({ failed, old, records, messages, stale = [] }: Ret
 /** Whether the run, or one that it retries, has continued as new. Its journal then lacks the earlier steps and signals. */
 export function hasContinued(run: RunRecord, journal: readonly JournalRecord[]): boolean {
   const scopes = [scopeOf(run), ...journal.flatMap((record) => (record.type === 'retried' ? record.scope : []))];
-  return !scopes.every((scope) => scope.endsWith('.0'));
+  return scopes.some(isLaterScope);
 }
 
 function hashesIn(messageIds: readonly (string | undefined)[]): string[] {

@@ -154,7 +154,7 @@ export class AttemptJournal {
       }),
       ...(cancel.length > 0 && { cancel }),
       // Only a member that sends `options` knows this field.
-      ...(this.work.options !== undefined && records.some(endsUnsuccessfully) && { closesInbox: true }),
+      ...(this.work.options !== undefined && records.some(startsCompensating) && { closesInbox: true }),
     });
     this.shortage = reply.shortage;
     this.stepToken = reply.stepToken;
@@ -267,8 +267,8 @@ function attemptEnded(): CallRefused {
   return new CallRefused('the attempt has ended', 'lost');
 }
 
-function endsUnsuccessfully(record: JournalRecord): boolean {
-  return record.type === 'stopped' && record.cause !== 'finished';
+function startsCompensating(record: JournalRecord): boolean {
+  return record.type === 'stopped' && record.cause !== 'finished' && record.keepsEffects !== true;
 }
 
 function mayCompensate(record: JournalRecord): boolean {

@@ -4,6 +4,7 @@ import { performance, wallClockMs } from '../../runtime/node/real-time.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   childRunId,
+  isLaterScope,
   validateChild,
   validateInput,
   type DurableEnd,
@@ -227,6 +228,13 @@ class AttemptPort implements DurablePort<Child> {
 
   get fencingToken(): number {
     return this.journal.stepToken ?? this.attempt.work.fencingToken;
+  }
+
+  get isContinued(): boolean {
+    const [, retried] = this.records;
+    return [this.attempt.work.durable.scope, ...(retried?.type === 'retried' ? [retried.scope] : [])].some(
+      isLaterScope,
+    );
   }
 
   get records(): DurablePort['records'] {

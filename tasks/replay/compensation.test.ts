@@ -182,3 +182,20 @@ test('a run that is cancelled between a signal and its first step names that sig
   const outcome = await journal.execute(order, { subscribe: (listener) => listener(cancel), isResumed: false });
   expect(outcome).toMatchObject({ type: 'cancelled', note: '; it has not read signal "paid"' });
 });
+
+test('a run that is cancelled while it records the start of that step names the signal too', async () => {
+  const journal = new TestJournal();
+  const [wait, step] = [
+    { kind: 'signal', step: 'paid', atMs: 0 } as const,
+    { kind: 'step', step: 'accept', atMs: 0 } as const,
+  ];
+  journal.records.push(
+    { type: 'started', ...wait },
+    { type: 'ended', ...wait, value: 1, messageId: 'm' },
+    { type: 'started', ...step, hasUndo: true },
+    { type: 'stopped', atMs: 0, cause: 'cancelled', reason: 'no' },
+    { type: 'ended', ...step, error: { name: 'AbortError', message: 'no' }, attempts: 0, hadNoEffect: true },
+  );
+  const order = (run: DurableContext) => run.waitFor('paid').then(() => run.step('accept', () => 1, { undo: () => 1 }));
+  expect(await journal.execute(order)).toMatchObject({ note: '; it has not read signal "paid"' });
+});

@@ -43,6 +43,8 @@ export class Compensations {
 
   /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
+  /** Whether a child has compensated one of its steps. */
+  hasChildReversed = false;
   /** Whether a compensation has started. That of a harmless step does not count. */
   hasReversed = false;
   /** The latest `cutOffMs` of the steps and children that have ended. */
@@ -130,6 +132,7 @@ export class Compensations {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     this.cutOffMs = Math.max(this.cutOffMs, operation.cutOffMs ?? -Infinity);
+    this.hasChildReversed ||= ended.hasReversed === true;
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (!operation.hasUndo || (error !== undefined && !ended.mayHaveHappened)) return;
     this.#owed.push(operation);

@@ -39,7 +39,8 @@ export class Launcher {
    */
   recordsOrigins = false;
   /** Set once the function has made a call with an `undo` that is not `'harmless'`. */
-  hasUndo = false;
+  #hasUndo = false;
+  #hasChild = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The steps that wait for their `started` record to be written. */
   readonly #starting = new Map<Operation, Work>();
@@ -63,9 +64,15 @@ export class Launcher {
     return this.#attempts.size === 0 && this.#preparingChildren === 0;
   }
 
+  /** Notes each call of the function, also in a replay. */
+  requested({ request }: Operation): void {
+    this.#hasUndo ||= request.undo?.isHarmless === false;
+    this.#hasChild ||= request.kind === 'call';
+  }
+
   /** Whether a compensation may follow if the run stops. */
   get #isInSaga(): boolean {
-    return this.hasUndo || this.attachment.port.isInSaga === true;
+    return this.#hasUndo || this.attachment.port.isInSaga === true;
   }
 
   /** Whether another child may be prepared. Each holds a copy of its input until it is written. */
@@ -125,7 +132,10 @@ export class Launcher {
     const { body } = message;
     const outcome = {
       ...outcomeOf(body),
-      ...(body.kind === 'signal' && { messageId: message.id, ...(this.hasUndo && { sentMs: message.atMs }) }),
+      ...(body.kind === 'signal' && {
+        messageId: message.id,
+        ...((this.#hasUndo || this.#hasChild) && { sentMs: message.atMs }),
+      }),
     };
     this.writer.add(this.#ended(operation, outcome), { consume: message.id });
   }

@@ -155,8 +155,9 @@ export class LostWork {
   }
 }
 
-/** Whether a step or child has started, here or in an earlier run. Its compensation counts too. A queued child has not. */
+/** Whether a step or child has run, here or in an earlier run, or was compensated. It may be stopped just after its `started` record. */
 function hasRun({ kind, started, ended, earlier, compensation, isKept }: Operation): boolean {
   if (isKept || compensation !== undefined || earlier?.isOwed === true) return true;
-  return started !== undefined && (kind === 'step' || (ended !== undefined && ended.wasQueued !== true));
+  if (started === undefined || ended === undefined) return false;
+  return kind === 'step' ? ended.attempts !== 0 : ended.wasQueued !== true;
 }

@@ -59,6 +59,8 @@ export class Operation {
   previousEffect: Operation | undefined;
   /** The latest step or child without an `undo` in that chain that may have had its effect. */
   previousIrreversible: Operation | undefined;
+  /** The latest child in that chain that has compensated one of its steps. */
+  previousReversal: Operation | undefined;
   /** Its compensation, once that is due. */
   compensation: Operation | undefined;
   /** Whether it is a step whose latest attempt has started, here or in an earlier execution, and has no recorded end. */
@@ -215,6 +217,7 @@ export class Operation {
   follow(origin: Operation | undefined): void {
     this.origin = origin?.step ?? '';
     if (origin === undefined) return;
+    this.previousReversal = origin.ended?.hasReversed ? origin : origin.previousReversal;
     this.previousEffect = origin.hasUndo ? origin : origin.previousEffect;
     // If that outcome has rejected a `Promise.all`, this call comes from the code after it.
     if (origin.hadLost || !origin.readers.isLost)

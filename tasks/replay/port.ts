@@ -63,6 +63,8 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly isResumed: boolean;
   /** Whether the function's first turn may take the new branch of a patch. Default: unless `isResumed`. */
   readonly isNew?: boolean;
+  /** Whether the run has continued as new, so that it may have had effects that its journal lacks. */
+  readonly isContinued?: boolean;
   /** Whether the run's parent or workflow may run a compensation after it. */
   readonly isInSaga?: boolean | undefined;
   readonly records: readonly JournalRecord[];

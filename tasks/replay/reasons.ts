@@ -118,11 +118,11 @@ export function unsettledChildrenNote(children: readonly Operation[], shown: str
 }
 
 export function sequelReason(abandoned: Operation): string {
-  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but a parent or the code after continueAsNew may rely on it; use Promise.allSettled() to keep its effect, or throw an error`;
+  return `${labelOf(abandoned)} has lost a race or belongs to a rejected Promise.all, so it must be compensated, but a parent or the code across a continueAsNew may rely on it; use Promise.allSettled() to keep its effect, or throw an error`;
 }
 
-export function staleSignalReason(wait: Operation, failure: Operation): string {
-  return `${labelOf(wait)} took a signal that may be about ${labelOf(failure)}, which has failed and is compensated; to settle a lost response, catch the error inside the step, and return that its outcome is unknown`;
+export function staleSignalReason(signal: string, failure: Operation): string {
+  return `${signal} may be about work of ${labelOf(failure)} that is compensated; to settle a lost response, catch the error inside the step, and return that its outcome is unknown`;
 }
 
 export function swallowedSignalReason(wait: Operation): string {

@@ -6,6 +6,7 @@ import { runUserCode } from '../../service/process/user-code.js';
 import { FunctionOwner } from './function-owner.js';
 import { LostWork } from './lost-work.js';
 import { Operation, type Request, type FunctionEnd } from './operation.js';
+import type { DurablePort } from './port.js';
 import { AbandonedEffects } from './races/abandoned-effects.js';
 import { StaleSignals } from './races/stale-signals.js';
 import type { Readers } from './races/readers.js';
@@ -213,6 +214,11 @@ export class ReplayedFunction implements ContextHost {
     return waits.flatMap((wait) => wait?.signalName ?? []);
   }
 
+  whyNotToPassOn(signals: Waits['signals']): string | undefined {
+    const { optionalSignals } = this.#lostWork;
+    return this.#staleSignals.whyNotToPassOn(signals.filter(({ body }) => !optionalSignals.has(body.name)));
+  }
+
   allowUnread(name: string): void {
     this.#lostWork.optionalSignals.add(name);
   }
@@ -263,11 +269,12 @@ export class ReplayedFunction implements ContextHost {
     return this.#failures.some((one) => !one.isKept && one.error !== undefined && thrown.has(one.error));
   }
 
-  /** Runs turn 1. `isNew` means that no earlier execution can have called the function. */
-  start(runId: string, isNew: boolean, call: () => unknown): Promise<void> {
+  /** Runs turn 1. */
+  start({ runId, isResumed, isNew = !isResumed, isContinued }: DurablePort, call: () => unknown): Promise<void> {
     const owner = new FunctionOwner(`the durable function of run ${runId}`, this.#races);
     this.#owner = owner;
     this.#isChild = isChildRunId(runId);
+    this.effects.hasPast = isContinued === true;
     this.#isTurnNew = isNew && this.#storedRecords === 0;
     return this.#runTurn(1, () => {
       new Promise((resolve) => resolve(runUserCode(owner, call))).then(

@@ -136,7 +136,7 @@ class Execution {
     const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, options.stepDefaults ?? {});
     const firstRunId = this.#deliveries.retried?.runId ?? port.runId;
     const context = runContextOf(firstRunId, this.attachment, this.#function, defaults);
-    return this.#run(() => this.#function.start(port.runId, port.isNew ?? !port.isResumed, () => durable(context)));
+    return this.#run(() => this.#function.start(port, () => durable(context)));
   }
 
   get #port(): DurablePort {
@@ -206,7 +206,7 @@ class Execution {
     }
     // The journal would not say whether this call came before or after the outcomes of the open operations.
     if (isLate && this.#open.size > 0) return this.#pause(lateCallReason(operation));
-    this.#launcher.hasUndo ||= operation.request.undo?.isHarmless === false;
+    this.#launcher.requested(operation);
     this.#deliveries.requested(operation);
     // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
     if (operation.ended !== undefined) return this.#ended(operation);

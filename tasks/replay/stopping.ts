@@ -44,7 +44,7 @@ const LABELS_MAX = 5;
 const LABEL_LENGTH = 200;
 
 export interface RunStatus {
-  readonly waits: Pick<Waits, 'cancelReason' | 'dropped' | 'isInboxEmpty'>;
+  readonly waits: Pick<Waits, 'cancelReason' | 'dropped' | 'isInboxEmpty' | 'signals'>;
   /** The operations that have no recorded outcome, by step id. */
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
@@ -154,11 +154,12 @@ export function lastReadOf(
   const named = irreversible.length > 0 || (keepsReversible && !hasFailed) ? irreversible : lastSignal;
   const labels = named.slice(0, LABELS_MAX).map((label) => label.slice(0, LABEL_LENGTH).toWellFormed());
   const areKept = hasFailed && keptEffectsOf(durable, stopped, status).length > 0;
-  const leftEffects = { labels, ...(areKept && { areKept }) };
+  const hasReversed = status.compensations.hasReversed || status.compensations.hasChildReversed;
+  const leftEffects = { labels, ...(areKept && { areKept }), ...(hasReversed && { hasReversed }) };
   if (hasFailed) return { leftEffects };
   if (keepsReversible) return { hasUndo: true, leftEffects };
   // A parent assumes that a success has had one effect. Further ones matter only to an `undo` of the call.
-  return labels.length === 0 || (isInSaga === true && labels.length > 1) ? { leftEffects } : bare;
+  return hasReversed || labels.length === 0 || (isInSaga === true && labels.length > 1) ? { leftEffects } : bare;
 }
 
 /** The labels of all effects of a run that fails without compensating. Empty for any other unsuccessful run. */
@@ -201,7 +202,7 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
 function bareOutcome(
   durable: ReplayedFunction,
   stopped: Stopped | undefined,
-  { compensations, unread, open }: RunStatus,
+  { compensations, unread, open, waits }: RunStatus,
 ): Outcome {
   const { cause = 'finished', reason = '' } = stopped ?? {};
   const { result: undo, hasFailed, hasUncompensatedChild, isResumed } = compensations;
@@ -215,5 +216,7 @@ function bareOutcome(
   const unclaimed = effects.unclaimed.find(open);
   if (unclaimed !== undefined) return { type: 'failed', reason: unclaimedReason(unclaimed) };
   const why = effects.hidesUnsettled ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
+  const stale = end.type === 'continued' ? durable.whyNotToPassOn(waits.signals) : undefined;
+  if (stale !== undefined) return { type: 'failed', reason: stale };
   return why === undefined ? end : { type: 'failed', reason: why };
 }

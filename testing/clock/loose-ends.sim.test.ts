@@ -61,3 +61,79 @@ test('a retry that fails early names the shipment of the first run', async () =>
   isDeclined = true;
   expect(await reasonOf(await first.retry({ keepOthers: true }))).toContain('step "ship" has no undo');
 });
+
+describe('a webhook from before a refund ships nothing', () => {
+  test.each(['wins a race', 'follows a failed child', 'follows a child that caught', 'follows continueAsNew'])(
+    'if it %s',
+    async (how) => {
+      const { scheduler, act, endOf } = await startedShop();
+      const lose = (...given: unknown[]) => act('charge', 2_000)(...given).then(() => fail('lost'));
+      const charge = (run: DurableContext) =>
+        run.step('charge', how === 'wins a race' ? act('charge') : lose, { ...ONCE, undo: act('refund') });
+      const pay = scheduler.durable('pay', async (_input: null, run) => {
+        await (how.includes('caught') ? charge(run).catch(String) : charge(run));
+        await run.sleep('poll', { ms: 9_000 });
+      });
+      const order = scheduler.durable('order', async (isCharged: boolean, run): Promise<unknown> => {
+        if (how === 'wins a race') await Promise.race([run.call('pay', pay, null), run.waitFor('paid')]);
+        else {
+          if (how.includes('child')) await run.call('pay', pay, null).catch(String);
+          else if (!isCharged) return charge(run).catch(() => run.continueAsNew(true));
+          await run.waitFor('paid');
+        }
+        return run.step('ship', act('ship'));
+      });
+      const run = await order.submit(false);
+      await scheduler.advance('1s').then(() => run.signal('paid', true));
+      expect([await endOf(run), await reasonOf(run)]).toEqual([
+        'FAILED charge refund',
+        expect.stringContaining('"paid"'),
+      ]);
+    },
+  );
+});
+
+test('a signal that stops a child lets the run succeed, if nothing follows the refund', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const pay = scheduler.durable('pay', (_input: null, run) =>
+    run.step('charge', act('charge'), { undo: act('refund') }).then(() => run.waitFor('go')),
+  );
+  const order = scheduler.durable('order', (_input: null, run) =>
+    Promise.race([run.call('pay', pay, null), run.waitFor('cancel')]),
+  );
+  const run = await order.submit(null);
+  await scheduler.advance('1s').then(() => run.signal('cancel', true));
+  expect(await endOf(run)).toBe('SUCCEEDED charge refund');
+});
+
+test.each([
+  [false, 'FAILED charge ship void refund'],
+  [true, 'FAILED charge ship'],
+])('a caught Promise.all does not silently void a paid label (continued: %s)', async (continues, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (isPaid: boolean, run): Promise<unknown> => {
+    if (!isPaid) await run.step('charge', act('charge'), { undo: act('refund') });
+    if (!isPaid && continues) return run.continueAsNew(true);
+    const mail = run.step('mail', () => delay(1_000).then(() => fail('down')), { ...ONCE, undo: 'harmless' });
+    return Promise.all([run.step('ship', act('ship'), { undo: act('void') }), mail]).catch(String);
+  });
+  expect(await endOf(await order.submit(false))).toBe(end);
+});
+
+test('a run that was not compensated asks for no refund, and its retry takes the signal', async () => {
+  const { scheduler, act } = await startedShop();
+  let quote: unknown = new Response('5');
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('reserve', act('reserve'), { undo: act('release') });
+    await run.step('quote', () => quote);
+    return run.waitFor('paid');
+  });
+  const first = await order.submit(null);
+  await reasonOf(first);
+  const pay = () => first.signal('paid', 'e1', { key: 'e1' });
+  await expect(pay()).rejects.toMatchObject({ code: 'uncompensated' });
+  quote = 5;
+  const retry = await first.retry();
+  await pay();
+  expect(await retry.result()).toBe('e1');
+});

@@ -13,6 +13,8 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
+import { hasUnreadSignal } from '../../durable/attempt-end.js';
+import { hasKeptEffects } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { validateUserKey } from '../../model/user-key.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
@@ -220,11 +222,17 @@ function lookedUp(
   // A submission gets the latest retry, because the earlier runs have failed.
   if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
   const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
-  if (done !== undefined && run?.state !== 'SUCCEEDED') return rejectAsLate(context, state, request, reason, revision);
+  const code = done === undefined ? 'unknown-run' : codeOfEnded(run);
+  if (code === 'ended') return rejectAsLate(context, state, request, reason, revision);
   // A run that holds a key, or retries another, may have left the history. It may have succeeded.
   const hasEnded = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
-  const code = done === undefined ? 'unknown-run' : 'succeeded';
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code, reason }) });
+}
+
+/** Only `ended` tells the sender to refund a payment. A run that was not compensated may be a good order. */
+function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' {
+  if (run?.state === 'SUCCEEDED') return 'succeeded';
+  return run?.state === 'FAILED' && (hasKeptEffects(run) || hasUnreadSignal(run)) ? 'uncompensated' : 'ended';
 }
 
 /** Adds the facts about an open run that decide how long the signal's key is remembered. */

@@ -130,6 +130,11 @@ export function stableScope(runId: string, continued = 0): string {
   return `${runId}.0.${continued}`;
 }
 
+/** Whether the scope is that of a run that has continued as new. */
+export function isLaterScope(scope: string): boolean {
+  return !scope.endsWith('.0');
+}
+
 export function runIdOfScope(scope: string): string {
   return scope.split('.').slice(0, -2).join('.');
 }

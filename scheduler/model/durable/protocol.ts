@@ -13,6 +13,8 @@ export const leftEffectsType = t.object({
   labels: t.array(t.string),
   /** It has failed without compensating, so its parent must not compensate either. */
   areKept: t.optional(t.bool),
+  /** It has compensated a step that is not harmless, or one of its children has. */
+  hasReversed: t.optional(t.bool),
   /** It has never started. */
   wasQueued: t.optional(t.bool),
 });
@@ -30,8 +32,9 @@ export type Past = Infer<typeof pastType>;
 const messageBodies = {
   signal: { name: t.string, value: t.plain, types: t.optional(t.plain) },
   /**
-   * `executionId` identifies the child. If it succeeded, the first line of `error` is 'COMPENSATED' if it reversed a
-   * step, 'NO_EFFECT' if it has no `LeftEffects`, or ''. The other lines are their labels.
+   * `executionId` identifies the child. If it succeeded, the first line of `error` is 'REVERSED' for `hasReversed`,
+   * 'COMPENSATED' if it may have reversed a step, 'NO_EFFECT' if it has no `LeftEffects`, or ''.
+   * The other lines are their labels.
    */
   'child-ended': {
     executionId: t.string,

@@ -29,6 +29,8 @@ export class AbandonedEffects {
   /** The children whose steps the `undo` of their call may not cover. */
   readonly #uncovered: Operation[] = [];
   readonly unclaimed: UnclaimedWork;
+  /** Whether the run has continued as new. Its earlier steps count as irreversible. */
+  hasPast = false;
   /** The steps and children without an `undo` that have ended, and may have had an effect. */
   readonly #irreversible: Operation[] = [];
   /** The unsuccessful children that have left an effect or an unread signal behind. */
@@ -119,7 +121,7 @@ export class AbandonedEffects {
 
   /** Whether work without an `undo` has started. A refund could then leave a shipment unpaid. */
   hasIrreversible(open: ReadonlyMap<string, Operation>): boolean {
-    return this.#irreversible.length > 0 || open.values().some(({ isIrreversible }) => isIrreversible);
+    return this.hasPast || this.#irreversible.length > 0 || open.values().some(({ isIrreversible }) => isIrreversible);
   }
 
   /**
@@ -201,7 +203,7 @@ export class AbandonedEffects {
 
   /** Whether work without an `undo` may rely on this loser's effect. The run then fails, and must not reverse only the effect. */
   isReliedOn(effect: Operation): boolean {
-    return effect.started?.hasUndo === true && !effect.isHarmless && this.#irreversible.length > 0;
+    return effect.started?.hasUndo === true && !effect.isHarmless && (this.hasPast || this.#irreversible.length > 0);
   }
 
   #abandoned(open: ReadonlyMap<string, Operation>): Set<Operation> {
@@ -226,9 +228,10 @@ export class AbandonedEffects {
     // The steps that 0.5.0 has started fail nothing.
     const effect = abandoned.values().find(({ started, ended }) => started?.hasUndo ?? ended?.owesUndo);
     if (effect === undefined) return undefined;
-    const irreversible = this.#lastIrreversible;
-    if (irreversible !== undefined) return abandonedEffectReason(effect, irreversible);
-    return hasSequel ? sequelReason(effect) : undefined;
+    // A race chooses to do without its loser. Code that catches the error of a `Promise.all` may not know that it does.
+    const other = this.#lastIrreversible ?? (effect.readers.isInRejectedAll ? last : undefined);
+    if (other !== undefined) return abandonedEffectReason(effect, other);
+    return hasSequel || this.hasPast ? sequelReason(effect) : undefined;
   }
 
   /**
