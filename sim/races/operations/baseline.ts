@@ -64,7 +64,7 @@ export class Baseline {
   private readonly jobsLast = new WeakMap<TrialRun, TrialRun | undefined>();
 
   constructor(
-    private readonly lab: Lab,
+    readonly lab: Lab,
     accept: readonly string[],
     private readonly reportProgress: () => void,
   ) {

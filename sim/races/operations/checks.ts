@@ -161,7 +161,8 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
   const isStrict = atomic || isRepeated;
   const operations = isRepeated ? [name, name] : [name];
   const interruptionsOf = (alone: TrialRun): Plan['interruptions'] => {
-    const steps = stepsOf(alone, 0, baseline.idle.polls);
+    // A long hold makes later trials long enough to meet a rare job. Its next round would come too late to repair anything.
+    const steps = stepsOf(alone, 0, baseline.idle.polls, baseline.lab.healMs);
     const plan = kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
     if (plan.skipsRounds) baseline.longLoops.add(`${name} ${kind}`);
     return [...plan.interruptions, ...(kind === 'interrupted' ? lateCommitsOf(steps).interruptions : [])];
@@ -178,6 +179,7 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
       return [...(isRepeated ? [trial] : []), ...interruptions.map((interruption) => ({ ...trial, interruption }))];
     },
     problemOf(run, serial) {
+      if (run.wasOnlyPaused) return undefined;
       const match = effectProblem(baseline, run, serial.map(referenceOf), isStrict);
       return match && { kind: PROBLEM_KINDS[kind], ...match };
     },

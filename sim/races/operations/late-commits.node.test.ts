@@ -14,3 +14,22 @@ test.skipIf(!hasDatabases).each([
   const text = await report(code, { db }, 1, { faults: {} });
   expect(text).toMatch(expected);
 });
+
+const RETRYING = `pool.on('error', () => {}).on('connect', (client) => client.on('error', () => {}));
+  const write = (sql) => pool.query(sql).catch(() => pool.query(sql));`;
+const JOB = "setInterval(() => pool.query('UPDATE orders SET billed = 1 WHERE n > billed').catch(() => {}), 45_000);";
+
+test.skipIf(!hasDatabases).each([
+  [
+    'stores a duration in seconds',
+    `const handle = () => seconds(() => write('UPDATE orders SET n = 1')).then((took) => write('UPDATE orders SET billed = ' + took));`,
+  ],
+  ['is followed by a rare job', `${JOB} const handle = () => write('UPDATE orders SET n = 1');`],
+  [
+    'writes in the background, before a rare job',
+    `${JOB} const handle = async () => void sleep(50).then(() => write('UPDATE orders SET n = 1'));`,
+  ],
+])('a late reply is no finding for an operation without a timeout that %s', async (_name, code) => {
+  const db = postgres({ init: 'CREATE TABLE orders AS SELECT 0 AS n, 0 AS billed' });
+  expect(await report(RETRYING + code, { db }, 1, { faults: {} })).toMatch(/^0 failures/);
+});

@@ -85,7 +85,7 @@ export class ServerFiles {
     // A brief check only repeats the trials of its pair, and cuts them short.
     if (check.kind === 'brief') return;
     for (const run of runs) {
-      if (!this.areCompared || hasFailed(run)) continue;
+      if (!this.areCompared || hasFailed(run) || run.wasOnlyPaused) continue;
       const allowed = await this.allowedRuns(check, run);
       if (this.differences(run, allowed).length === 0) continue;
       // Noise costs boots, so it is learnt only when it is needed.

@@ -39,8 +39,16 @@ const BACKGROUND_WAIT_MS_MAX = 4_000;
 /** Outlasts a driver's timeout of 30 s. An operation has many writes, so a longer hold would cost much. */
 const LATE_COMMIT_MAX_MS = 31_000;
 
-/** The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing. */
-export function stepsOf({ spans, accesses, rows }: TrialRun, slot: number, polls: Polls): readonly Step[] {
+/**
+ * The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing.
+ * @param afterMs Leaves out the steps that come more than this long after the operation has returned.
+ */
+export function stepsOf(
+  { spans, accesses, rows }: TrialRun,
+  slot: number,
+  polls: Polls,
+  afterMs = Infinity,
+): readonly Step[] {
   const { messages, endMs } = itemAt(spans, slot);
   const next = spans[slot + 1];
   const own = accesses
@@ -52,7 +60,8 @@ export function stepsOf({ spans, accesses, rows }: TrialRun, slot: number, polls
   const carried = groupBy(statements, ({ message }) => message);
   const isLatePoll = ({ shape, sent }: Access): boolean => polls.has(shape) && sent.atUs > endMs * 1000;
   const steps = messages.flatMap((message) => {
-    const { place, peer, call } = message;
+    const { place, peer, call, atUs } = message;
+    if (atUs > (endMs + afterMs) * 1000) return [];
     const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
     const isSinkPost =
       call !== undefined &&
@@ -146,7 +155,7 @@ export function lateCommitsOf(steps: readonly Step[]): Plan {
     ({ accesses, isLatePoll }) => accesses.some(isWrite) && !leavesTransactionOpen(lastOf(accesses)) && !isLatePoll,
   );
   return planFor(commits, ({ place }) => [
-    { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_COMMIT_MAX_MS, settleMs: 0 },
+    { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_COMMIT_MAX_MS, settleMs: 0, needsTimeout: true },
   ]);
 }
 

@@ -53,7 +53,7 @@ export class Lab {
   /** @param healMs The longest wait for background work. */
   constructor(
     private readonly scenario: Scenario,
-    private readonly healMs: number,
+    readonly healMs: number,
     private readonly onFailedRestore: (error: string) => void,
   ) {
     this.period = { startMs: 0, lengthMs: 2 * healMs + OPERATIONS_MS };
@@ -66,7 +66,8 @@ export class Lab {
   async run(trial: Trial, kind: BootKind): Promise<TrialRun> {
     const run = await this.runOnce(trial, kind);
     const lengthMs = run.endMs - run.startMs;
-    if (kind === 'used' || run.failure !== undefined || lengthMs <= (trial.leastMs ?? this.period.lengthMs)) return run;
+    const isCompared = run.failure === undefined && !run.wasOnlyPaused;
+    if (kind === 'used' || !isCompared || lengthMs <= (trial.leastMs ?? this.period.lengthMs)) return run;
     this.period.lengthMs = Math.ceil(GROWTH_FACTOR * lengthMs);
     throw new TrialsLengthened();
   }

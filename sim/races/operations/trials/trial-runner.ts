@@ -41,6 +41,7 @@ export class TrialRunner {
   private readonly interrupted: Message[] = [];
   /** Once an operation has timed out, the trial waits for no other. */
   private isStuck = false;
+  private wasOnlyPaused = false;
 
   constructor(
     private readonly boot: Boot,
@@ -87,6 +88,7 @@ export class TrialRunner {
       spans,
       ...(failure === undefined ? statements : { accesses: [] }),
       interrupted: this.interrupted[0],
+      wasOnlyPaused: this.wasOnlyPaused,
       failure,
     };
     return trial.later === undefined || failure !== undefined
@@ -168,7 +170,7 @@ export class TrialRunner {
   }
 
   /** Holds a reply until its caller gives up: it sends the request again, or the operation returns without the reply. */
-  private holdReply({ place, limitMs }: Hold): void {
+  private holdReply({ place, limitMs, needsTimeout = false }: Hold): void {
     const { run } = this.boot;
     this.runUntilHeld();
     if (this.interrupted.length === 0) return;
@@ -176,7 +178,10 @@ export class TrialRunner {
     run.runFor(TIMEOUT_MS_MIN);
     const sent = this.counts.get(place.subject);
     const wasRunning = !this.hasEnded(0);
-    run.runUntil(() => this.counts.get(place.subject) !== sent || (wasRunning && this.hasEnded(0)), limitMs);
+    const hasGivenUp = (): boolean => this.counts.get(place.subject) !== sent || (wasRunning && this.hasEnded(0));
+    run.runUntil(hasGivenUp, limitMs);
+    // Background work may have given up unnoticed.
+    this.wasOnlyPaused = needsTimeout && wasRunning && !hasGivenUp();
     run.endFaults();
   }
 

@@ -33,6 +33,8 @@ export type Interruption =
       readonly limitMs: number;
       readonly settleMs: number;
       readonly meeting?: Place;
+      /** The trial counts only if the caller gives up. See `TrialRun.wasOnlyPaused`. */
+      readonly needsTimeout?: boolean;
     };
 
 /** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
@@ -96,6 +98,11 @@ export interface TrialRun extends Outcome, Partial<ServerChanges> {
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
   readonly interrupted: Write | undefined;
+  /**
+   * Set if the operation waited out a hold that `needsTimeout`. Its outcome is not compared, because a pause alone changes
+   * durations and the rounds of periodic jobs.
+   */
+  readonly wasOnlyPaused?: boolean;
   /** Set if a process failed, or an operation never returned. */
   readonly failure: string | undefined;
 }
