@@ -52,6 +52,8 @@ export class Baseline {
   readonly keyUsers = new Set<string>();
   /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
+  /** The serial orders of the earlier pairs that this search has left to other shards or threads. */
+  readonly skippedOrders: Trial[] = [];
   private readonly sessionState: SessionState;
   /** The actors that change on idle servers. */
   private readonly busyActors = new Set<string>();
@@ -160,6 +162,16 @@ export class Baseline {
       this.refused.add(name);
       const run = await this.run({ ...trial, waitsFully: true }, kind);
       if (isRefusal(run)) this.effects.learnRefusal(run.rows, this.aloneOf(firstOf(trial.operations)).runs[0].rows);
+    }
+  }
+
+  /** Runs `skippedOrders`, to learn the refusals and the `keyUsers` that a whole search would know by now. */
+  async catchUp(): Promise<void> {
+    // An order stays in the list until it is done, because the search may be interrupted by `TrialsLengthened`.
+    for (const order of this.skippedOrders.slice()) {
+      const kind = order.operations.some((name) => this.aloneOf(name).needsFreshBoots) ? 'fresh' : 'used';
+      await this.learnRefusals([await this.run(order, kind)], kind);
+      this.skippedOrders.shift();
     }
   }
 

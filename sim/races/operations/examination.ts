@@ -9,6 +9,7 @@ import type { Finding } from './report/finding.js';
 import {
   addsTo,
   assertionSuspects,
+  dependsOnOtherPairs,
   errorSuspect,
   serverErrorWarnings,
   suspectOf,
@@ -78,6 +79,8 @@ export class Examination {
       host.onTrial(run);
       await this.checkSessions(run);
       this.add(assertionSuspects(check, run));
+      if (baseline.skippedOrders.length > 0 && dependsOnOtherPairs(check, run, [...this.allowed]))
+        await baseline.catchUp();
       const suspect = suspectOf(check, run, [...this.allowed]);
       if (suspect === undefined) host.warn(serverErrorWarnings(check, run, serial));
       if (!this.isNew(suspect)) continue;

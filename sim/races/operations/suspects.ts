@@ -3,7 +3,9 @@ import { firstOf } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
 import type { Check } from './checks.js';
 import { isDerived, isRead } from './outcome/cache-entries.js';
-import { assertionProblems, type Problem } from './outcome/problems.js';
+import { assertionProblems, isRefusal, type Problem } from './outcome/problems.js';
+import type { Result } from './programs/protocol.js';
+import { RETRY_STATUSES } from './programs/retry-statuses.js';
 import type { BootKind } from './trials/lab.js';
 import type { TrialRun } from './trials/trial.js';
 
@@ -23,6 +25,22 @@ export function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun
   if (run.failure !== undefined) return errorSuspect(check.name, run);
   const problem = check.problemOf(run, serial);
   return problem && named(check.name, run, problem);
+}
+
+/**
+ * Whether the verdict on a run may depend on what the serial orders of other pairs show: what a refused request writes, and
+ * which operations use Redis.
+ */
+export function dependsOnOtherPairs(check: Check, run: TrialRun, serial: readonly TrialRun[]): boolean {
+  if (run.failure !== undefined) return false;
+  const problem = check.problemOf(run, serial);
+  const refused = run.results.filter(({ isRefused, value }) => isRefused || isRefusal(value));
+  if (problem !== undefined) return refused.length > 0 || (problem.cacheMatches ?? []).length > 0;
+  // A new refusal is a finding if the operation only reads, apart from what any refused request writes.
+  const known = serial.flatMap(({ results }) => results).filter(({ isRefused }) => isRefused);
+  const isNew = ({ operation, status = 0 }: Result): boolean =>
+    !RETRY_STATUSES.has(status) && !known.some((one) => one.operation === operation);
+  return check.kind === 'pair' && refused.some(isNew);
 }
 
 export function errorSuspect(name: string, run: TrialRun): Suspect {

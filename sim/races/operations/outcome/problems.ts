@@ -220,6 +220,6 @@ function nearestOf(matches: readonly Match[]): Match {
 }
 
 /** Whether a returned value looks like `false`, `409` or `{ "error": … }`. */
-function isRefusal(json: string | undefined): boolean {
+export function isRefusal(json: string | undefined): boolean {
   return /^(false|null|0|[45]\d\d)$|"errors?":(?!null|false|0|""|\[])|"(ok|success)":false/.test(json ?? '');
 }
