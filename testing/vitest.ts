@@ -22,7 +22,12 @@ import { EXPLORE_OPTIONS, seedsOfTest } from '../sim/hunt/explore.js';
 import { ServersTest } from '../sim/hunt/servers-test.js';
 import type { OperationsDefinition } from '../sim/races/operations/definition.js';
 import { diffLines } from '../sim/process/inline-client/assertion-diff.js';
-import type { ServersDefinition, TestPlace, TimedRequest } from '../sim/process/inline-client/servers-scenario.js';
+import {
+  validateServersOptions,
+  type ServersDefinition,
+  type TestPlace,
+  type TimedRequest,
+} from '../sim/process/inline-client/servers-scenario.js';
 import { describePlace } from '../sim/properties/violation-place.js';
 import { describeCoverage } from '../sim/usage/coverage.js';
 import { describeFailures, describeWarnings, validateAccept } from '../sim/usage/findings.js';
@@ -57,24 +62,7 @@ export function simulate(name: string, scenario: Scenario | ScenarioReference, o
   declareTest(name, options, (place) => runTest(place, scenario, options, process.env[SEEDS_VARIABLE]));
 }
 
-const TEST_OPTIONS = ['shrinkRuns', 'timeoutMs', 'out'];
-const SIMULATE_OPTIONS = [...EXPLORE_OPTIONS, ...TEST_OPTIONS];
-const SERVERS_OPTIONS = [
-  'servers',
-  'client',
-  'workload',
-  'operations',
-  'faults',
-  'faultMs',
-  'healMs',
-  'latencyMs',
-  'properties',
-  'seeds',
-  'plan',
-  'accept',
-  'failOnWarnings',
-  ...TEST_OPTIONS,
-];
+const SIMULATE_OPTIONS = [...EXPLORE_OPTIONS, 'shrinkRuns', 'timeoutMs', 'out'];
 
 /**
  * Finds races in unmodified Node.js servers without assertions. Each pair of `operations` runs concurrently, and must give
@@ -108,8 +96,7 @@ export function simulateServers(
   if ((operations ?? setup) !== undefined)
     return declareTest(name, given, (place) => runOperations(place, given as OperationsDefinition, given));
   const definition = given as ServersDefinition & SimulateOptions;
-  const unknown = validateOptionNames(definition, SERVERS_OPTIONS) ?? validateAccept(definition.accept);
-  if (unknown !== undefined) throw new TypeError(`simulateServers: ${unknown}`);
+  validateServersOptions(definition);
   declareTest(name, definition, (place) => {
     const test = new ServersTest(place, definition);
     return runTest(place, test.scenario, definition, process.env[SEEDS_VARIABLE], test);

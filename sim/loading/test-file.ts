@@ -53,7 +53,7 @@ export function testFilePlugin(file: string, exportName: string): Plugin {
     export { simulate, simulateSeeds, SimulationFailure } from ${standIn};
     export const simulateServers = (name, definition) => simulate(name, Object.assign(
       async (url = ${JSON.stringify(SERVERS_SCENARIO)}) => (await import(url)).testScenario(${place}, definition),
-      definition?.operations && { withOperations: definition }));`;
+      (definition?.operations ?? definition?.setup) && { withOperations: definition }));`;
   const find = exportName === TEST_LIST ? 'listDeclared()' : `findScenario(...${key})`;
   const modules: Readonly<Record<string, string>> = {
     [TEST_ENTRY]: `import { declareExports, findScenario, listDeclared } from ${standIn};

@@ -56,9 +56,10 @@ async function bundleOf(
       return bundleTypeScript(sourceFile);
     case '.js':
     case '.mjs':
+    case '.cjs':
       return plainJavaScript(sourceFile);
     default:
-      throw new BadInputError(`${path}: ${what} must be a .ts, .mts, .js or .mjs module`);
+      throw new BadInputError(`${path}: ${what} must be a .ts, .mts, .js, .mjs or .cjs module`);
   }
 }
 

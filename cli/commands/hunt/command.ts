@@ -68,7 +68,10 @@ export function register(program: Command): void {
     .option('--time-budget <time>', 'start no new seed after this long, such as 90s, 10m or 2h', durationMs)
     .option('--resume <file>', 'save progress to this file, and resume from it if it exists')
     .option('--shard <I/N>', 'run only shard I of N, to split the seeds or operations across N machines')
-    .option('--only <name>', 'with operations: run only this check, such as "pay + refund"')
+    .option(
+      '--only <name>',
+      'with operations: run only this check, such as "pay + refund", or the checks of one operation',
+    )
     .option('--merge <file...>', 'merge the JSON results of all shards instead of hunting')
     .option('--explore <strategy>', 'search strategy: random, swarm, pct, coverage, exhaustive or portfolio', 'swarm')
     .option(

@@ -4,12 +4,14 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
 import { orUndefined } from '../../../runtime/assert.js';
+import { validateOptionNames } from '../../../runtime/parsing/did-you-mean.js';
 import { isArbitrary, type Arbitrary } from '../../arbitrary-workload.js';
 import { DEFAULT_DURATIONS, scenario, type NodeDefinition, type ScenarioDefinition } from '../../define-scenario.js';
 import { PROCESS_ACTOR } from '../../process-nodes.js';
 import { clientsFinish } from '../../properties/clients-finish.js';
 import type { Scenario } from '../../scenario.js';
 import type { WorkItem } from '../../setup.js';
+import { validateAccept } from '../../usage/findings.js';
 import { isDatabase } from '../../world/host/machine.js';
 import { nodeProcess, type NodeProcessOptions } from '../node-process.js';
 
@@ -59,6 +61,31 @@ const NAME_LENGTH_MAX = 60;
 const TEST_MODULES = ['vitest', 'orrery/vitest', 'orrery/sim', 'orrery/props', 'orrery/hunt', 'orrery/testing'];
 const EXPECTED_WORKLOAD =
   'workload: expected a fast-check arbitrary of requests that have a time, such as fc.array(fc.record({ atMs: fc.nat(3000) }))';
+
+const OPTIONS = [
+  'servers',
+  'client',
+  'workload',
+  'operations',
+  'faults',
+  'faultMs',
+  'healMs',
+  'latencyMs',
+  'properties',
+  'seeds',
+  'plan',
+  'accept',
+  'failOnWarnings',
+  'shrinkRuns',
+  'timeoutMs',
+  'out',
+];
+
+/** @throws TypeError if a test with a client has an unknown option, or an invalid `accept`. */
+export function validateServersOptions(definition: ServersDefinition): void {
+  const problem = validateOptionNames(definition, OPTIONS) ?? validateAccept(definition.accept);
+  if (problem !== undefined) throw new TypeError(`simulateServers: ${problem}`);
+}
 
 /** @throws TypeError if the definition is invalid. */
 export function serversScenario(place: TestPlace, definition: ServersDefinition): Scenario {

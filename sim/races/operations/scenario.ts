@@ -2,6 +2,7 @@
 import {
   serversCluster,
   serversScenario,
+  validateServersOptions,
   type ServerOptions,
   type ServersDefinition,
   type TestPlace,
@@ -37,9 +38,9 @@ const DURATION_MS = 86_400_000;
 
 /** The scenario of a `simulateServers` test, which has either `operations` or a `client`. */
 export function testScenario(place: TestPlace, definition: ServersDefinition | OperationsDefinition): Scenario {
-  return 'operations' in definition && definition.operations !== undefined
-    ? operationsScenario(place, definition)
-    : serversScenario(place, definition as ServersDefinition);
+  if ('operations' in definition && definition.operations !== undefined) return operationsScenario(place, definition);
+  validateServersOptions(definition as ServersDefinition);
+  return serversScenario(place, definition as ServersDefinition);
 }
 
 /**

@@ -3,15 +3,20 @@ import { EFFECT_KINDS } from './checks.js';
 import { bothOrders } from './outcome/accept-list.js';
 
 export interface Selection {
-  /** The name of a finding, such as `pay + refund` or `pay interrupted`. */
+  /** The name of a finding, such as `pay + refund` or `pay interrupted`. An operation's name selects all of its checks. */
   readonly only?: string | undefined;
   /** Each takes every `of`th of the remaining checks, starting with the `index`th. */
   readonly shares?: readonly { readonly index: number; readonly of: number }[];
 }
 
 export function select(checks: readonly string[], { only, shares = [] }: Selection): readonly string[] {
-  const named = only === undefined ? checks : checks.filter((name) => bothOrders(only).includes(name));
+  const named = only === undefined ? checks : checks.filter((name) => isNamed(name, only));
   return shares.reduce((left, { index, of }) => left.filter((_, at) => at % of === index - 1), named);
+}
+
+function isNamed(check: string, name: string): boolean {
+  if (bothOrders(name).includes(check) || check.split(' + ').includes(name)) return true;
+  return EFFECT_KINDS.some((kind) => check === `${name} ${kind}`);
 }
 
 /** The names that the checks of these operations can have. */

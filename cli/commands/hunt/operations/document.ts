@@ -10,6 +10,8 @@ export interface OperationsDocument extends SearchResult {
   readonly schemaVersion: 1;
   /** The argument of `orrery hunt` that selects the test. */
   readonly test: string;
+  /** The test's name in its file. */
+  readonly name: string;
   /** A hash of the test's and the servers' sources. */
   readonly hash: string;
   readonly build: string;
@@ -23,6 +25,7 @@ const failure = z.object({ name: z.string(), entries: texts });
 const document = z.object({
   schemaVersion: z.literal(1),
   test: z.string(),
+  name: z.string(),
   hash: z.string(),
   build: z.string(),
   shard: z.object({ index: z.int().positive(), of: z.int().positive() }).optional(),
@@ -60,11 +63,11 @@ export function mergeShards(files: readonly { readonly file: string; readonly da
     throw new UsageError(`${file}: ${issue.path.join('.')}: ${issue.message}; ${expected}`);
   });
   requireWholeHunt(
-    parts.map(({ file, document: { test, shard, hash, build, only, operations } }) => ({
+    parts.map(({ file, document: { test, name, shard, hash, build, only, operations } }) => ({
       file,
       name: test,
       shard,
-      settings: { sources: hash, build, '--only': only, operations },
+      settings: { test: name, sources: hash, build, '--only': only, operations },
     })),
   );
   const documents = parts.map((part) => part.document) as NonEmpty<OperationsDocument>;

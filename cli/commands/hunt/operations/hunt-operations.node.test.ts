@@ -24,10 +24,11 @@ beforeAll(() => {
     }).listen(80)`,
   );
   const operations = ['pay', 'tip', 'refund'].map((name) => `${name}: () => fetch('http://api/${name}')`);
-  project.write(
-    'races.js',
-    `module.exports = { servers: ${SERVERS}, healMs: 100, accept: ['tip + tip'], operations: { ${operations} } };`,
-  );
+  const options = `{ servers: ${SERVERS}, healMs: 100, accept: ['tip + tip'], operations: { ${operations} } }`;
+  project.write('races.js', `module.exports = ${options};`);
+  project.write('two.cjs', `exports.a = ${options}; exports.b = { ...exports.a, healMs: 200 };`);
+  project.write('typo.mjs', `export default { servers: ${SERVERS}, operation: {} };`);
+  project.write('client-typo.mjs', `export default { servers: ${SERVERS}, client() {}, fault: {} };`);
 });
 
 const hunt = (...args: string[]) => project.orrery('hunt', ...args);
@@ -63,7 +64,29 @@ it('reruns one check by its name, and does not pass one that the test lacks', ()
   expect(hunt('./races.js', '--only', 'pay interrupted').code).toBe(4);
 });
 
+it("runs all checks of an operation by the operation's name", () => {
+  expect(hunt('./races.js', '--only', 'pay', '--json', 'pay.json').code).toBe(1);
+  expect(failuresIn('pay.json').checks).toEqual(['pay + pay', 'pay + refund', 'pay + tip']);
+});
+
+it('does not pass shards that leave out a check', async () => {
+  const shard = (test: string, index: number) =>
+    hunt(`./two.cjs#${test}`, '--only', 'pay + tip', '--shard', `${index}/2`, '--json', `${test}${index}.json`);
+  for (const { code, err } of [shard('a', 1), shard('b', 2)]) expect(code, err).toBe(0);
+  const ofTwoTests = await project.orreryHere('hunt', '--merge', 'a1.json', 'b2.json');
+  expect(ofTwoTests).toMatchObject({ code: 2, err: expect.stringContaining('test "b", but "a"') });
+
+  // Shards number the checks differently if an operation is usable on only one machine.
+  const first = JSON.parse(readFileSync(join(project.folder, 'a1.json'), 'utf8'));
+  for (const index of [1, 2])
+    project.write(`none${index}.json`, JSON.stringify({ ...first, shard: { index, of: 2 }, coverage: {} }));
+  const merged = await project.orreryHere('hunt', '--merge', 'none1.json', 'none2.json');
+  expect(merged).toMatchObject({ code: 4, out: expect.stringContaining('Not checked: pay + tip') });
+});
+
 it.each([
+  [['./typo.mjs'], 'did you mean "operations"'],
+  [['./client-typo.mjs', '--seeds', '1', '--workers', '1'], 'did you mean "faults"'],
   [['./races.js', '--only', 'pay + typo'], 'the operations are pay, tip, refund'],
   [['./races.js', '--seeds', '5'], '--seeds does not apply'],
   [['./races.js', 'raft'], 'pass it alone'],

@@ -44,12 +44,13 @@ export async function huntOperations(
   const { only, accept = [], out, timeBudget } = flags;
   requireOperationsOptions(flags, OPTIONS);
   const operations = await validOperations(text, test);
-  if (only !== undefined && select([...operations, ...possibleChecks(operations)], { only }).length === 0)
+  const named = select(possibleChecks(operations), { only });
+  if (named.length === 0)
     throw new UsageError(
-      `--only ${only}: expected a name such as "A + B" or "A interrupted"; the operations are ${operations.join(', ')}`,
+      `--only ${only}: expected a name such as "A", "A + B" or "A interrupted"; the operations are ${operations.join(', ')}`,
     );
   const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
-  const pairs = only === undefined ? (operations.length * (operations.length + 1)) / 2 / (shard?.of ?? 1) : 1;
+  const pairs = Math.max(1, named.filter((name) => name.includes(' + ')).length / (shard?.of ?? 1));
   const workers = Math.ceil(
     Math.min(pairs, flags.workers ?? Math.min(defaultWorkers(false), pairs / PAIRS_PER_WORKER)),
   );
@@ -63,7 +64,15 @@ export async function huntOperations(
       return searchInThread({ test, out, accept, stop, only, shares });
     });
     const results = await Promise.all(searches).finally(() => (stopAll(), clearTimeout(timer)));
-    const frame = { schemaVersion: 1, test: text, hash: test.hash, build: hashBuild(), shard, only } as const;
+    const frame = {
+      schemaVersion: 1,
+      test: text,
+      name: test.place.test,
+      hash: test.hash,
+      build: hashBuild(),
+      shard,
+      only,
+    } as const;
     const document = { ...frame, ...mergeResults(results as NonEmpty<SearchResult>) };
     return reportOperations(document, flags, { output, files: new OutputFiles(output) }, signal.aborted);
   });

@@ -23,7 +23,7 @@ export function reportOperations(
   { output, files }: { readonly output: Output; readonly files: OutputFiles },
   wasInterrupted = false,
 ): number {
-  const { shard, only, stoppedAt, findings, gaps, warnings } = document;
+  const { shard, only, stoppedAt, findings, gaps, warnings, checks, coverage } = document;
   const isPart = shard !== undefined || only !== undefined;
   // An entry may match in a check that has not run here.
   const shown = isPart ? { ...document, unusedEntries: [] } : document;
@@ -31,15 +31,21 @@ export function reportOperations(
   for (const line of [...reportLines(shown), ...(only === undefined ? rerunLines(shown, document.test) : [])])
     output.print(line);
   // A test has `pay interrupted` only with `faults`, for example.
-  const lacksCheck = only !== undefined && select([...document.operations, ...document.checks], { only }).length === 0;
+  const lacksCheck = only !== undefined && select(checks, { only }).length === 0;
   if (lacksCheck) output.print(`The test has not made the check ${only}.`);
+  // Shards number the checks differently if an operation crashes, or is accepted, in only some of them.
+  const due = stoppedAt === undefined ? select(checks, { only, shares: shard ? [shard] : [] }) : [];
+  const missing = due.filter((name) => !Object.hasOwn(coverage, name));
+  if (missing.length > 0)
+    output.print(`Not checked: ${missing.join(', ')}. Run all shards with the same options and environment.`);
   files.write(flags.json, () => `${JSON.stringify(document, null, 1)}\n`);
   const hasWarnings = flags.failOnWarnings === true && warnings.length + shown.unusedEntries.length > 0;
   return files.exitCode(
     exitCodeOf({
       nondeterministic: false,
       failed: findings.length > 0,
-      vacuous: gaps.length > 0 || hasWarnings || ((lacksCheck || !hasPassed(document)) && !wasInterrupted),
+      vacuous:
+        gaps.length + missing.length > 0 || hasWarnings || ((lacksCheck || !hasPassed(document)) && !wasInterrupted),
       interrupted: wasInterrupted,
     }),
   );
