@@ -52,8 +52,8 @@ export class Baseline {
   readonly keyUsers = new Set<string>();
   /** For each operation that was refused when it ran alone: advice about the connections that failed, such as a wrong port. */
   readonly advice = new Map<string, readonly string[]>();
-  /** The serial orders of the earlier pairs that this search has left to other shards or threads. */
-  readonly skippedOrders: Trial[] = [];
+  /** By pair: the serial orders that have not run, because their pair comes later or is left to another shard. */
+  readonly unseenOrders = new Map<string, readonly Trial[]>();
   private readonly sessionState: SessionState;
   /** The actors that change on idle servers. */
   private readonly busyActors = new Set<string>();
@@ -165,13 +165,14 @@ export class Baseline {
     }
   }
 
-  /** Runs `skippedOrders`, to learn the refusals and the `keyUsers` that a whole search would know by now. */
+  /** Runs `unseenOrders`, to learn all refusals and `keyUsers`. A verdict then does not depend on which pairs have run. */
   async catchUp(): Promise<void> {
-    // An order stays in the list until it is done, because the search may be interrupted by `TrialsLengthened`.
-    for (const order of this.skippedOrders.slice()) {
-      const kind = order.operations.some((name) => this.aloneOf(name).needsFreshBoots) ? 'fresh' : 'used';
-      await this.learnRefusals([await this.run(order, kind)], kind);
-      this.skippedOrders.shift();
+    for (const [pair, orders] of this.unseenOrders) {
+      for (const order of orders) {
+        const kind = order.operations.some((name) => this.aloneOf(name).needsFreshBoots) ? 'fresh' : 'used';
+        await this.learnRefusals([await this.run(order, kind)], kind);
+      }
+      this.unseenOrders.delete(pair);
     }
   }
 

@@ -165,7 +165,9 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
     const steps = stepsOf(alone, 0, baseline.idle.polls, baseline.lab.healMs);
     const plan = kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
     if (plan.skipsRounds) baseline.longLoops.add(`${name} ${kind}`);
-    return [...plan.interruptions, ...(kind === 'interrupted' ? lateCommitsOf(steps).interruptions : [])];
+    if (kind !== 'interrupted') return plan.interruptions;
+    // Nothing shows whether background work has given up, so only the commits before the response are held.
+    return [...plan.interruptions, ...lateCommitsOf(stepsOf(alone, 0, baseline.idle.polls, 0)).interruptions];
   };
   return {
     name: `${name} ${kind}`,

@@ -79,7 +79,7 @@ export class Examination {
       host.onTrial(run);
       await this.checkSessions(run);
       this.add(assertionSuspects(check, run));
-      if (baseline.skippedOrders.length > 0 && dependsOnOtherPairs(check, run, [...this.allowed]))
+      if (baseline.unseenOrders.size > 0 && dependsOnOtherPairs(check, run, [...this.allowed]))
         await baseline.catchUp();
       const suspect = suspectOf(check, run, [...this.allowed]);
       if (suspect === undefined) host.warn(serverErrorWarnings(check, run, serial));

@@ -145,15 +145,13 @@ export class OperationSearch {
     this.checkNames = [...new Set(all.map(({ name }) => name))];
     const selected = new Set(select(this.checkNames, this.host.selection));
     const checks = all.filter(({ name }) => selected.has(name));
-    for (const check of all) {
+    for (const { kind, name, orders } of all)
+      if (kind === 'pair' && !this.completed.has(`pair ${name}`))
+        this.baseline.unseenOrders.set(name, orders(this.hasReplicas));
+    for (const [index, check] of checks.entries()) {
       const id = `${check.kind} ${check.name}`;
       if (this.completed.has(id)) continue;
-      const index = checks.indexOf(check);
-      if (index < 0) {
-        if (check.kind === 'pair') this.baseline.skippedOrders.push(...check.orders(this.hasReplicas));
-        this.completed.add(id);
-        continue;
-      }
+      this.baseline.unseenOrders.delete(check.name);
       this.status = `${check.name} (${index + 1} of ${checks.length})`;
       this.shareDone = index / checks.length;
       await this.complete(check);

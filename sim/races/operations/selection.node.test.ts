@@ -43,11 +43,11 @@ describe.skipIf(!hasDatabases)('a check by itself', () => {
     expect(found).toEqual({ whole: [], alone: [] });
   });
 
-  test('knows an operation that reads the cache only after another one', async () => {
+  test('knows an operation that reads the cache only after another one, and is listed after it', async () => {
     const routes = `
       async show() { if (await value('TABLE posts') > 0) await redis.get('count'); },
       async post() { await redis.set('count', await value('UPDATE posts SET n = n + 1 RETURNING n'), 'EX', 60); }`;
-    const found = await findingsOf('post + post', ['show', 'post'], routes);
+    const found = await findingsOf('post + post', ['post', 'show'], routes);
     expect(found).toEqual({ whole: ['post + post'], alone: ['post + post'] });
   });
 });

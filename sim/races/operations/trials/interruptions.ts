@@ -151,9 +151,7 @@ export function lateRepliesOf(steps: readonly Step[]): Plan {
 
 /** Holds the reply to each write that commits, so that the driver's timeout fires although the write had its effect. */
 export function lateCommitsOf(steps: readonly Step[]): Plan {
-  const commits = steps.filter(
-    ({ accesses, isLatePoll }) => accesses.some(isWrite) && !leavesTransactionOpen(lastOf(accesses)) && !isLatePoll,
-  );
+  const commits = steps.filter(({ accesses }) => accesses.some(isWrite) && !leavesTransactionOpen(lastOf(accesses)));
   return planFor(commits, ({ place }) => [
     { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_COMMIT_MAX_MS, settleMs: 0, needsTimeout: true },
   ]);

@@ -180,8 +180,7 @@ export class TrialRunner {
     const wasRunning = !this.hasEnded(0);
     const hasGivenUp = (): boolean => this.counts.get(place.subject) !== sent || (wasRunning && this.hasEnded(0));
     run.runUntil(hasGivenUp, limitMs);
-    // Background work may have given up unnoticed.
-    this.wasOnlyPaused = needsTimeout && wasRunning && !hasGivenUp();
+    this.wasOnlyPaused = needsTimeout && !hasGivenUp();
     run.endFaults();
   }
 
