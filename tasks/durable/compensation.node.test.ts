@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { describe, expect, test, vi } from 'vitest';
 import { PermanentFailure, type DurableContext } from '../index.js';
-import { BACKENDS, testScheduler } from '../open-schedulers.fixture.js';
+import { BACKENDS, temporaryFolder, testScheduler } from '../open-schedulers.fixture.js';
 
 describe.each(BACKENDS)('%s', (_name, settingsOf) => {
   test('a retry resumes a failed compensation once, and repeats no step', async () => {
@@ -35,7 +35,7 @@ describe.each(BACKENDS)('%s', (_name, settingsOf) => {
 });
 
 test('a failed child is compensated, unless it has thrown PermanentFailure', async () => {
-  const { scheduler } = testScheduler();
+  const { scheduler } = testScheduler({ folder: temporaryFolder(), abortGraceMs: 2_000 });
   const retry = { maxAttempts: 1 };
   const slow = scheduler.handle('slow', (_input: null, { signal }) => once(signal, 'abort'), { timeoutMs: 5, retry });
   const declined = scheduler.handle('declined', (_input: null) => Promise.reject(new PermanentFailure('no')));
