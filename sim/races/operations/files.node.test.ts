@@ -84,6 +84,34 @@ test('an atomic operation that writes data files fails, because their calls are 
   expect(entriesIn(text), text).toEqual(['send: files']);
 });
 
+test('a lost update of a file does not pass if it needs an order of calls that no trial has', async () => {
+  const code = `const { stat, readFile, writeFile } = load('fs').promises;
+    load('fs').writeFileSync('/tmp/n', '0');
+    async function handle({ req }) {
+      await fetch('http://bank');
+      if (req.url === '/set') return writeFile('/tmp/n', '100');
+      for (let round = 0; round < 4; round++) await readFile('/tmp/n').then(() => stat('/tmp/n'));
+      await writeFile('/tmp/n', String(Math.max(7, Number(await readFile('/tmp/n')))));
+    }`;
+  const files = {
+    'api.test.mjs': `import { simulateServers } from 'orrery/vitest';
+      simulateServers('api', { operations: { raise: () => fetch('http://api/raise'), set: () => fetch('http://api/set') } });`,
+  };
+  const text = await report(code, BANK, 1, { operations: { raise() {}, set() {} } }, files);
+  expect(entriesIn(text), text).toEqual(['raise: files', 'set: files']);
+});
+
+test('an atomic update of a file passes once its calls are accepted as not checked', async () => {
+  const code = "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))";
+  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
+  expect(await reportOf(code, '', BANK, { accept: ['send: files'] })).toMatch(/^0 failures and 0 warnings/);
+});
+
+test('a line that takes two calls does not pass, even if no trial tears it', async () => {
+  const code = "await fetch('http://bank'); for (const part of ['paid', ' 500\\n']) fs.appendFileSync('/tmp/n', part)";
+  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
+});
+
 test('a torn line in a file that a periodic job appends to fails', async () => {
   const code = "for (const part of ['paid', ' 500\\n']) await fs.promises.appendFile('/tmp/payouts.log', part)";
   const text = await reportOf(`await sleep((await isRacing()) ? 15 : 0); ${code}`, "setInterval(log, 3100, 'alive')");
@@ -107,7 +135,6 @@ test.each([
     "await isRacing(); log([Math.random().toString(36).slice(2), Math.random() * 9].join(' '))",
   ],
   ['a line that one call appends', "await isRacing(); await fs.promises.appendFile('/tmp/n', 'paid 500\\n')"],
-  ['an atomic update of a file', "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))"],
   ['a file for each request', "await isRacing(); fs.writeFileSync(`/tmp/${crypto.randomUUID()}.json`, '{}')"],
   ['a temporary file', "fs.writeFileSync('/tmp/upload', '1'); fs.rmSync('/tmp/upload'); await isRacing()"],
   ['a file that only a periodic job writes', 'await isRacing()', 'setInterval(() => log(Date.now()), 310)'],

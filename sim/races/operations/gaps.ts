@@ -1,9 +1,10 @@
 // Lists what a search could not check. Each gap fails the test until it is accepted, because a pass must mean that the code
 // was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
-import { firstOf } from '../../../runtime/collections/lists.js';
+import { firstOf, groupBy } from '../../../runtime/collections/lists.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
+import type { FileChange } from './trials/file-watch.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
 import type { Trial } from './trials/trial.js';
 
@@ -62,14 +63,26 @@ export function earlyReturnGap(name: string, baseline: Baseline): Gap | undefine
   return { name, text, entries: [`${name}: returns early`] };
 }
 
-/** The gap of a marked operation that writes data files. A crash between two such writes is not tried. */
+/**
+ * The gap of an operation that writes data files. No trial holds a single call on a file, or crashes between two.
+ * Requests that each write a file of their own cannot race, so that file counts only for a marked operation.
+ */
 export function uninterruptedFilesGap({ name, atomic, idempotent }: Operation, baseline: Baseline): Gap | undefined {
-  const files = (baseline.aloneOf(name).runs[0].fileChanges ?? []).filter(({ isOutput }) => !isOutput);
-  const names = [...new Set(files.map((file) => file.name))].filter((one) => !baseline.accepted.applyToName(one));
-  if (!(atomic === true || idempotent === true) || names.length === 0) return undefined;
-  const mark = atomic === true ? 'atomic' : 'idempotent';
-  const text = `${name} is marked ${mark}, but its writes to ${names.join(', ')} were not interrupted. Check them in a test with assertions and faults.`;
+  const { runs } = baseline.aloneOf(name);
+  const isMarked = atomic === true || idempotent === true;
+  const changes = runs.flatMap(({ fileChanges = [] }) => fileChanges).filter(({ isOutput }) => !isOutput);
+  const names = [...groupBy(changes, (file) => file.name)]
+    .filter(([, files]) => isMarked || !hasNewPaths(files))
+    .map(([entry]) => entry)
+    .filter((entry) => !baseline.accepted.applyToName(entry) && !baseline.files.wrong.has(entry));
+  if (names.length === 0) return undefined;
+  const reason = `it writes ${names.join(', ')}, and Orrery cannot delay or interrupt a single call on a file`;
+  const text = `${name} was not fully checked, because ${reason}. Check that in a test with assertions and faults.`;
   return { name, text, entries: [`${name}: files`] };
+}
+
+function hasNewPaths(files: readonly FileChange[]): boolean {
+  return files.length > 1 && new Set(files.map(({ path }) => path)).size === files.length;
 }
 
 /** The gaps for writes that were left out of the comparison. */

@@ -22,7 +22,7 @@ export interface FileChange {
   readonly isBinary?: boolean;
 }
 
-/** What was at a path before a trial first changed it, and whether the trial has only created a file or appended to it. */
+/** What was at a path before a trial first changed it, and whether the trial has only created a file or appended whole lines. */
 interface Start {
   readonly inode: Inode | undefined;
   readonly size: number;
@@ -38,7 +38,11 @@ export function watchFiles(run: SteeredRun, node: NodePlan): () => readonly File
   files.beforeChange = (directory, name, grows) => {
     const inode = directory.entries.get(name);
     const inDirectory = getOrInsert(starts, directory, () => new Map<string, Start>());
-    getOrInsert(inDirectory, name, () => ({ inode, size: inode?.size ?? 0, onlyGrew: true })).onlyGrew &&= grows;
+    const start = getOrInsert(inDirectory, name, () => ({ inode, size: inode?.size ?? 0, onlyGrew: true }));
+    // If a line takes two calls, another request could append between them.
+    const isMidLine =
+      inode instanceof File && inode.size > start.size && inode.data.view(inode.size - 1).toString() !== '\n';
+    start.onlyGrew &&= grows && !isMidLine;
   };
   return () => {
     files.beforeChange = undefined;
