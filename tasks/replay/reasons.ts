@@ -122,7 +122,7 @@ export function sequelReason(abandoned: Operation): string {
 }
 
 export function staleSignalReason(signal: string, failure: Operation): string {
-  return `${signal} may be about work of ${labelOf(failure)} that is compensated; to settle a lost response, catch the error inside the step, and return that its outcome is unknown`;
+  return `${signal} may be about work of ${labelOf(failure)} that is compensated; to settle a lost response, catch the error inside the step, wait 30 s there, and return that its outcome is unknown`;
 }
 
 export function swallowedSignalReason(wait: Operation): string {

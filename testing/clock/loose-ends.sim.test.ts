@@ -137,3 +137,17 @@ test('a run that was not compensated asks for no refund, and its retry takes the
   await pay();
   expect(await retry.result()).toBe('e1');
 });
+
+test('a step that catches a lost response and waits 30 s is refunded only after its late charge', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const charge = (step: unknown) => (void act('charge', 25_000)(step), Promise.reject(new Error('timed out')));
+    await run.step('charge', (step) => charge(step).catch(() => delay(30_000).then(() => 'unknown')), {
+      undo: act('refund'),
+    });
+    await run.waitFor('paid');
+  });
+  const run = await order.submit(null);
+  await scheduler.advance('1s').then(() => run.cancel());
+  expect(await endOf(run)).toBe('CANCELLED charge refund');
+});
