@@ -229,7 +229,7 @@ function lookedUp(
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code, reason }) });
 }
 
-/** Only `ended` tells the sender to refund a payment. A run that was not compensated may be a good order. */
+/** Senders refund a payment when they get `ended`. A failed run whose steps stay in effect may still be retried, so it gets another code. */
 function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' {
   if (run?.state === 'SUCCEEDED') return 'succeeded';
   return run?.state === 'FAILED' && (hasKeptEffects(run) || hasUnreadSignal(run)) ? 'uncompensated' : 'ended';

@@ -161,7 +161,7 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
   const isStrict = atomic || isRepeated;
   const operations = isRepeated ? [name, name] : [name];
   const interruptionsOf = (alone: TrialRun): Plan['interruptions'] => {
-    // A long hold makes later trials long enough to meet a rare job. Its next round would come too late to repair anything.
+    // A statement later than `healMs` belongs to a periodic job. If it were interrupted, the job could not run again in time.
     const steps = stepsOf(alone, 0, baseline.idle.polls, baseline.lab.healMs);
     const plan = kind === 'delayed' ? lateRepliesOf(steps) : lossesOf(steps, isStrict);
     if (plan.skipsRounds) baseline.longLoops.add(`${name} ${kind}`);

@@ -79,9 +79,7 @@ export class Examination {
       host.onTrial(run);
       await this.checkSessions(run);
       this.add(assertionSuspects(check, run));
-      if (baseline.unseenOrders.size > 0 && dependsOnOtherPairs(check, run, [...this.allowed]))
-        await baseline.catchUp();
-      const suspect = suspectOf(check, run, [...this.allowed]);
+      const suspect = await this.judge(run);
       if (suspect === undefined) host.warn(serverErrorWarnings(check, run, serial));
       if (!this.isNew(suspect)) continue;
       if (!hasRepeatedOrders) {
@@ -92,6 +90,16 @@ export class Examination {
       await this.recheck(run);
     }
     return 'done';
+  }
+
+  /** Like `suspectOf`, but runs the serial orders of the other pairs if they could change the verdict. */
+  private async judge(run: TrialRun): Promise<Suspect | undefined> {
+    const { check, baseline } = this;
+    const allowed = [...this.allowed];
+    const suspect = suspectOf(check, run, allowed);
+    if (baseline.unseenOrders.size === 0 || !dependsOnOtherPairs(check, run, allowed, suspect)) return suspect;
+    await baseline.catchUp();
+    return suspectOf(check, run, allowed);
   }
 
   /** Repeats the serial orders with the longest wait for background work, to learn their noise. Allows their outcomes too. */

@@ -31,9 +31,13 @@ export function suspectOf(check: Check, run: TrialRun, serial: readonly TrialRun
  * Whether the verdict on a run may depend on what the serial orders of other pairs show: what a refused request writes, and
  * which operations use Redis.
  */
-export function dependsOnOtherPairs(check: Check, run: TrialRun, serial: readonly TrialRun[]): boolean {
+export function dependsOnOtherPairs(
+  check: Check,
+  run: TrialRun,
+  serial: readonly TrialRun[],
+  problem: Problem | undefined,
+): boolean {
   if (run.failure !== undefined) return false;
-  const problem = check.problemOf(run, serial);
   const refused = run.results.filter(({ isRefused, value }) => isRefused || isRefusal(value));
   if (problem !== undefined) return refused.length > 0 || (problem.cacheMatches ?? []).length > 0;
   // A new refusal is a finding if the operation only reads, apart from what any refused request writes.

@@ -31,10 +31,11 @@ export function reportOperations(
   for (const line of [...reportLines(shown), ...(only === undefined ? rerunLines(shown, document.test) : [])])
     output.print(line);
   // A test has `pay interrupted` only with `faults`, for example.
-  const lacksCheck = only !== undefined && select(checks, { only }).length === 0;
-  if (lacksCheck) output.print(`The test has not made the check ${only}.`);
+  const named = select(checks, { only });
+  const lacksCheck = only !== undefined && named.length === 0;
+  if (lacksCheck) output.print(`--only ${only}: this test has no such check, so it was not run.`);
   // Shards number the checks differently if an operation crashes, or is accepted, in only some of them.
-  const due = stoppedAt === undefined ? select(checks, { only, shares: shard ? [shard] : [] }) : [];
+  const due = stoppedAt === undefined ? select(named, { shares: shard ? [shard] : [] }) : [];
   const missing = due.filter((name) => !Object.hasOwn(coverage, name));
   if (missing.length > 0)
     output.print(`Not checked: ${missing.join(', ')}. Run all shards with the same options and environment.`);
