@@ -4,6 +4,8 @@ import { FinalRequestError, retry, type AttemptOptions, type RetryOptions } from
 
 /** The steps of a write that `writeOnce` repeats. */
 export interface Write<Request, Reply> {
+  /** Whether an earlier call may have made this write. `prepare` must then use that call's position. */
+  readonly isRepeated?: boolean;
   /** Builds the request with the store's current position. See `isLate`. */
   prepare(attempt: AttemptOptions): Request | Promise<Request>;
   /** @param mayHaveHappened Whether an earlier attempt may have taken effect. */
@@ -17,7 +19,7 @@ export interface Write<Request, Reply> {
 export function writeOnce<Request, Reply>(
   what: string,
   options: RetryOptions,
-  { prepare, send }: Write<Request, Reply>,
+  { isRepeated = false, prepare, send }: Write<Request, Reply>,
 ): Promise<Reply> {
   let request: Request | undefined;
   return retry(what, options, async (attempt, mayHaveHappened) => {
@@ -30,7 +32,7 @@ export function writeOnce<Request, Reply>(
       return await send(request, attempt, mayHaveHappened);
     } catch (error) {
       if (!isLateRefusal(error)) throw error;
-      if (!mayHaveHappened && !error.mayHaveHappened) {
+      if (!isRepeated && !mayHaveHappened && !error.mayHaveHappened) {
         request = undefined;
         throw new RequestError('unavailable', 'this node is too far behind the other writers', false);
       }

@@ -140,6 +140,24 @@ describe('a call', () => {
     await expect(clientWith(node, ask).add(1, PATIENT)).rejects.toMatchObject(failure('unavailable', true));
     expect(await group.total()).toBe(1);
   });
+
+  it('is not applied again when its caller repeats it too late, after a failure that may have had an effect', async () => {
+    const { node, group } = await startOne();
+    await group.total(undefined, PATIENT);
+    const lost = new AbortController();
+    const client = clientWith(node, async (...request) => {
+      const reply = await node.ask(...request);
+      if (lost.signal.aborted) return reply;
+      lost.abort();
+      return { type: 'propose-failed', error: 'unknown', detail: 'lost' };
+    });
+    const options = { ...PATIENT, requestId: 'order-7' };
+    await expect(client.add(1, { ...options, signal: lost.signal })).rejects.toMatchObject({ mayHaveHappened: true });
+    expect(await client.add(1, options)).toBe(1);
+    await Promise.all(Array.from({ length: 10_000 }, () => group.keep(null, PATIENT)));
+    await expect(client.add(1, options)).rejects.toMatchObject(failure('unavailable', true, 'read the state'));
+    expect(await group.total()).toBe(1);
+  });
 });
 
 it('makes concurrent calls wait, and refuses those that have waited too long without sending them', async () => {

@@ -118,6 +118,7 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
 }
 
 const REQUEST_ID_LENGTH_MAX = 200;
+const DOUBTFUL_CALLS_MAX = 100_000;
 
 /** The clients of one member share its limit of calls in flight. */
 const membersByNode = new WeakMap<RunningNode, Map<string, Member>>();
@@ -127,6 +128,11 @@ type Reply = RaftMessageOf<'proposed' | 'propose-failed' | 'read-done' | 'read-f
 /** Sends requests to the Raft actor on one node. */
 class Member {
   readonly #limit = new InFlightLimit();
+  /**
+   * For each `requestId` whose call failed but may have had its effect: the log position at which it was sent. A later
+   * call with that id sends the same position, so the group refuses it if it has forgotten the id.
+   */
+  readonly #doubtful = new Map<string, number>();
 
   constructor(
     private readonly node: RunningNode,
@@ -147,16 +153,30 @@ class Member {
       throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
+    const earlier = this.#doubtful.get(requestId);
+    let after = 0;
     const write: Write<RaftMessage, Outcome> = {
+      isRepeated: earlier !== undefined,
       prepare: () => {
-        const after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
+        after = earlier ?? this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
         return { type: 'propose', requestId, command: { after, ...call } };
       },
       send: (request, attempt) => this.#ask(request, attempt),
     };
     const size = { what: name, bytes: estimatedBytes(call) };
-    const outcome = await this.#limit.run(size, options, (timed) => writeOnce(name, timed, write));
-    return resultOf(outcome, 'command');
+    try {
+      return resultOf(await this.#limit.run(size, options, (timed) => writeOnce(name, timed, write)), 'command');
+    } catch (error) {
+      if (options.requestId !== undefined && error instanceof RequestError && error.mayHaveHappened)
+        this.#noteDoubtful(requestId, after);
+      throw error;
+    }
+  }
+
+  #noteDoubtful(requestId: string, after: number): void {
+    getOrInsert(this.#doubtful, requestId, () => after);
+    const [oldest = ''] = this.#doubtful.keys();
+    if (this.#doubtful.size > DOUBTFUL_CALLS_MAX) this.#doubtful.delete(oldest);
   }
 
   async query(name: string, input: unknown, options: RequestOptions = {}): Promise<unknown> {
