@@ -1,4 +1,5 @@
 // The interfaces on which the simulated Node.js APIs are built.
+import type { ConnectionPools } from './tracing/connection-pools.js';
 import type { AsyncResource } from 'node:async_hooks';
 import type { AnyAddress } from '../../runtime/actor/address.js';
 import type { Observation } from '../../runtime/actor/observation.js';
@@ -138,6 +139,8 @@ export interface Process {
   readonly obstacles: Obstacles;
   /** Set if the run records its accesses to databases. */
   readonly origins: OriginTracker | undefined;
+  /** Only the trials of `operations` have this. */
+  readonly pools: ConnectionPools | undefined;
   /** Only the client of `simulateServers` has this. */
   readonly leftover: WorkTracker | undefined;
   /** Undefined in the main thread. */

@@ -25,6 +25,7 @@ import type { Ending, OperatingSystem, Process, Thread } from './process.js';
 import { isRealResource, ResourceWatch } from './resource-watch.js';
 import { groupOf, type ThreadGroup } from './threads/thread-group.js';
 import { CallbackTracer } from './tracer.js';
+import { ConnectionPools } from './tracing/connection-pools.js';
 import { LeftoverWork } from './tracing/leftover-work.js';
 import type * as OriginsModule from './tracing/origins.js';
 import { narrateUnheardError, packageLinesIn } from './stacks/package-lines.js';
@@ -52,6 +53,7 @@ export class SimulatedProcess implements Process {
   readonly pid: number;
   readonly loop: EventLoop;
   readonly threads: ThreadGroup;
+  readonly pools: ConnectionPools | undefined;
   readonly origins: Process['origins'];
   isAlive = true;
   cwd: string;
@@ -116,6 +118,7 @@ export class SimulatedProcess implements Process {
       system.host.narratesAccesses() && !system.host.omitsOwners
         ? new (loadOrigins().Origins)(this, () => this.tracer.takeSite())
         : undefined;
+    this.pools = system.host.omitsOwners ? new ConnectionPools() : undefined;
     keepWarm(this);
     trackProcess(this, {
       place: () => this.tracer.lastPlace(),

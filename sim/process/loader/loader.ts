@@ -195,6 +195,7 @@ export class ModuleLoader implements Modules {
     }
     this.leave();
     this.process.origins?.loaded(file, module);
+    this.process.pools?.loaded(file, module);
     return result;
   }
 

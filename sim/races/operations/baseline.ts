@@ -198,6 +198,16 @@ export class Baseline {
   }
 
   /**
+   * Whether a trial keeps a connection of a pool each time that it runs. A server may keep one for good when it first needs it,
+   * for example to `LISTEN`. So the trial runs twice more, and is cleared if the second run goes as before and keeps none.
+   */
+  async leaksConnections(run: TrialRun): Promise<boolean> {
+    if (!run.keepingConnections?.length) return false;
+    const again = lastOf(await this.runAll([run.trial, run.trial], 'used'));
+    return again.keepingConnections?.length !== 0 || statusesOf(again) !== statusesOf(run);
+  }
+
+  /**
    * Each trial shows some noise, successes and writes. An ordinary serial one also shows its operations' lag. Any other trial that
    * leaves session state ends its boot, so that no serial run inherits it.
    */

@@ -30,6 +30,8 @@ interface ExaminationHost {
   onUnstable(entries: readonly string[]): void;
   /** Called with session state that a trial has left on an open connection, such as `SET role`. */
   onLeak(name: string): void;
+  /** Called once, with the first trial that never releases a connection of a pool. */
+  onUnreleased(run: TrialRun): void;
   onTrial(run: TrialRun): void;
 }
 
@@ -41,6 +43,7 @@ export class Examination {
   /** The serial runs with which each trial is compared. */
   private readonly allowed = new Set<TrialRun>();
   private readonly leaks = new Set<string>();
+  private hasUnreleased = false;
   /**
    * The entries that differ between two runs of a serial order in a brief check, because its trials end in the middle of background
    * work. The check ignores these, and compares the other keys.
@@ -61,6 +64,7 @@ export class Examination {
     const failed = serial.find(hasFailed);
     if (failed !== undefined) return [errorSuspect(check.name, failed)];
     await baseline.learnRefusals(serial, kind);
+    for (const run of serial) await this.checkPools(run);
     this.allow(serial);
     this.add(serial.flatMap((run) => assertionSuspects(check, run)));
     let ending = await this.runTrials(serial, host.hasReplicas);
@@ -78,6 +82,7 @@ export class Examination {
       const run = await baseline.run(waitsFully ? { ...trial, waitsFully } : trial, kind);
       host.onTrial(run);
       await this.checkSessions(run);
+      await this.checkPools(run);
       this.add(assertionSuspects(check, run));
       const suspect = await this.judge(run);
       if (suspect === undefined) host.warn(serverErrorWarnings(check, run, serial));
@@ -141,6 +146,12 @@ export class Examination {
       this.leaks.add(name);
       this.host.onLeak(name);
     }
+  }
+
+  private async checkPools(run: TrialRun): Promise<void> {
+    if (this.hasUnreleased || !(await this.baseline.leaksConnections(run))) return;
+    this.hasUnreleased = true;
+    this.host.onUnreleased(run);
   }
 
   private allow(runs: readonly TrialRun[]): void {

@@ -4,9 +4,10 @@ import { firstOf, groupBy } from '../../../runtime/collections/lists.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
+import { resultsOf } from './report/finding.js';
 import type { FileChange } from './trials/file-watch.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
-import type { Trial } from './trials/trial.js';
+import type { Trial, TrialRun } from './trials/trial.js';
 
 export interface Gap {
   /** The name of the operation or check. */
@@ -28,8 +29,18 @@ export function unstableGap(name: string, entries: readonly string[]): Gap {
 
 /** @param state The name of the session state, such as `SET role`. */
 export function leakGap(name: string, state: string): Gap {
-  const text = `${name} left session state on an open connection, which no serial order does: ${state}.`;
+  const text = `${name} left session state on an open connection: ${state}.`;
   return { name, text: `${text} The next request on that connection inherits it.`, entries: [`${name}: ${state}`] };
+}
+
+export function unreleasedGap(name: string, run: TrialRun): Gap {
+  const servers = [...new Set(run.keepingConnections)].join(', ');
+  return {
+    name,
+    text: `${name} did not release a connection of a pool on ${servers}. The pool runs empty if that happens often enough.`,
+    details: [`  ${resultsOf(run)}. ${describeTrial(run.trial)}`, '  Release the connection in a finally block.'],
+    entries: [`${name}: unreleased connection`],
+  };
 }
 
 export function longLoopGap(name: string): Gap {
@@ -118,7 +129,7 @@ export function fileGaps({ files }: Baseline): readonly Gap[] {
   }));
 }
 
-/** A difference in a file has no artifact, so this says how it came about. */
+/** A gap has no artifact, so this says how it came about. */
 function describeTrial({ operations: [name], interruption, diskDelayMs }: Trial): string {
   if (diskDelayMs !== undefined) return 'Both started together on a slow disk, so their calls on files alternated.';
   if (interruption === undefined) return 'No message was delayed or lost.';

@@ -56,6 +56,13 @@ const LONG = { tags: ['long'] };
 describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => {
   const writes = Object.values(COMPARED).join(';');
 
+  test('a connection of the pool that is never released fails the test', async () => {
+    const code =
+      'const sessions = mysqlPool(); async function handle() { await (await sessions.connect()).query("do 1"); }';
+    const text = await report(code, { db: mysql() });
+    expect(entriesIn(text), text).toEqual(['send + send: unreleased connection']);
+  });
+
   test('a race shows in every kind of write', async () => {
     const text = await reportOf(WAS_OVERTAKEN, writes);
     for (const name of Object.keys(COMPARED)) expect(entriesIn(text).join(), text).toContain(name);

@@ -23,6 +23,7 @@ import {
   longLoopGap,
   uncomparedGaps,
   uninterruptedFilesGap,
+  unreleasedGap,
   unstableGap,
   untestedGap,
   warningsOf,
@@ -255,6 +256,7 @@ export class OperationSearch {
       warn: (texts) => this.warn(check.name, texts),
       onUnstable: (entries) => this.reportUnstable(check.name, entries),
       onLeak: (state) => this.addUnlessAccepted(leakGap(check.name, state)),
+      onUnreleased: (run) => this.addUnlessAccepted(unreleasedGap(check.name, run)),
       onTrial: (run) => {
         const { trial, interrupted } = run;
         if (baseline.files.areCompared) this.trialRuns.push(run);

@@ -3,7 +3,8 @@
 //
 // The rule: a trial may leave only what `setup` or some serial run has left too. It does not matter on how many connections,
 // because concurrent requests use more of them. So an application may set its tenant whenever it takes a connection, and never
-// reset it. But a request that skips its `RESET ROLE` or its unlock only after a conflict is reported.
+// reset it. But a request that skips its `RESET ROLE` or its unlock only after a conflict is reported. An open transaction is
+// always reported, because the next request would run inside it.
 //
 // An SQL server reports its settings and locks itself (`trials/session-reader.ts`). The statements only say who may have caused them.
 import { firstOf, getOrInsert, groupBy, lastOf } from '../../../runtime/collections/lists.js';
@@ -20,6 +21,7 @@ interface Leftover extends SessionValue {
 /** A connection that closes sooner than this after its work was not kept for other requests. */
 const KEPT_MS_MIN = 1_000;
 const LOCK = 'advisory lock';
+const TRANSACTION = 'open transaction';
 
 export class SessionState {
   /** For each name: the values that `setup` and serial runs have left. */
@@ -35,7 +37,7 @@ export class SessionState {
     const { trial, accesses, earlierAccesses = [] } = run;
     const leftovers = this.leftoversOf(accesses, run);
     for (const { name, value } of [...this.statesOf(earlierAccesses, run), ...leftovers])
-      getOrInsert(this.usual, name, () => new Set()).add(value);
+      if (name !== TRANSACTION) getOrInsert(this.usual, name, () => new Set()).add(value);
     // A periodic job that happens to hold a lock says nothing about the order's own state.
     const own = leftovers.filter(({ access }) => !this.isLatePoll(access, run));
     const order = JSON.stringify(trial.operations);
@@ -63,7 +65,7 @@ export class SessionState {
     const transactions = bySession(accesses).flatMap((ofSession) => {
       const last = lastOf(ofSession);
       const first = ofSession.find(({ id }) => id === last.transaction?.first) ?? last;
-      return leavesTransactionOpen(last) ? [{ name: 'open transaction', value: '', access: first }] : [];
+      return leavesTransactionOpen(last) ? [{ name: TRANSACTION, value: '', access: first }] : [];
     });
     return [...this.statesOf(accesses, run), ...transactions];
   }

@@ -69,7 +69,7 @@ test.each([
   ['a timestamp', seen, undefined],
   ['a key that expires', [lock], undefined],
   ['a write of every request', [...seen, ...calls(1)], undefined],
-  ['half of the effect', [...seen, ...calls(1), debit], ['ledger without ledger']],
+  ['half of the effect', [...seen, ...calls(1), debit], ['part of ledger']],
 ])('an interrupted operation that leaves %s is wrong in %j', (_name, rows, entries) => {
   const known = knowledge();
   const whole = [...seen, ...calls(1), debit, credit];

@@ -194,10 +194,9 @@ export function effectProblem(
   // The entry names both what was written and what is missing, as in `items.stock without orders`. If it named only what is
   // missing, accepting a harmless interruption at the first write would also accept all later ones.
   const sides = allowed.includes(NOTHING) ? [lastOf(matches), firstOf(matches)] : [firstOf(matches)];
-  return {
-    ...nearestOf(matches),
-    entries: [sides.map(({ entries }) => entries.toSorted().join(', ')).join(' without ')],
-  };
+  const [written, missing] = sides.map(({ entries }) => entries.toSorted().join(', '));
+  const entry = written === missing ? `part of ${written}` : [written, missing ?? []].flat().join(' without ');
+  return { ...nearestOf(matches), entries: [entry] };
 }
 
 /** One problem for each operation in which an assertion failed. */

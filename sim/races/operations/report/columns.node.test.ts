@@ -21,6 +21,7 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
       if ((await pool.query("INSERT INTO fees SELECT FROM parcels WHERE state = 'new'")).rowCount === 0) return;
       setTimeout(() => pool.query("UPDATE parcels SET state = 'paid'"), 300);
     },
+    swap: () => pool.query('BEGIN; LOCK parcels IN SHARE MODE; SELECT pg_sleep(0.1); UPDATE parcels SET scans = 1; COMMIT').catch(() => 500),
     count: async () => pool.query('WITH done AS (UPDATE parcels SET scans = $1) SELECT 1', [Number(await routes.read()) + 1]),
     read: async () => String((await pool.query('SELECT scans FROM parcels')).rows[0].scans),
     write: (scans) => pool.query('UPDATE parcels SET scans = $1', [scans]),
@@ -28,6 +29,7 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
   require('http').createServer(async ({ url }, response) => {
     const [name, argument] = url.slice(1).split('?');
     const result = await routes[name](argument);
+    if (result === 500) response.statusCode = 500;
     response.end(typeof result === 'string' ? result : '');
   }).listen(80);`;
 
@@ -81,6 +83,10 @@ describe.skipIf(!hasDatabases)('a finding', () => {
     const report = await reportOf('http://api/scan');
     expect.soft(report).toMatch(/^Race on parcels, at .*set_scans\(\) on parcels/m);
     expect.soft(report.match(/SELECT set_scans/g)).toHaveLength(2);
+  });
+
+  test('calls a deadlock a deadlock', async () => {
+    expect(await reportOf('http://api/swap')).toMatch(/^Deadlock/m);
   });
 
   test('names a WITH query after its write', async () => {

@@ -1,5 +1,5 @@
 // Turns a trial with a wrong outcome into the text of a finding: a summary, the wrong rows, and the statements behind them.
-import type { AccessLog } from '../../access/access.js';
+import { isDeadlock, type AccessLog } from '../../access/access.js';
 import type { Cause, StatementTable } from '../../access/cause.js';
 import { HEADER } from '../../changes/change-log.js';
 import { cut } from '../../../explanation/format/short-value.js';
@@ -39,8 +39,6 @@ const PLACES_MAX = 4;
 /** A word of this length is taken for an id or a hash if it has several digits, and is then shortened. */
 const LONG_WORD = /[\w-]{24,}/g;
 const SHORT_ID_LENGTH = 8;
-const BACKGROUND_NOTE =
-  'In a serial order, the second operation waits for the background work of the first. If that work is slow, the requests need not overlap.';
 const MEMORY_NOTE = "No two statements conflict, so the requests may share state in a server's memory.";
 
 /** The first line of a finding, such as `pay + refund: no serial order leaves this in orders`. */
@@ -56,7 +54,7 @@ export function summaryOf(suspect: Suspect): string {
     data: `no serial order leaves this in ${tables}`,
     response: 'no serial order gives these responses with this data',
     assertion: `an assertion of ${operation} failed: ${failed?.reason}`,
-    'half-finished': `it had ${hasOnlyExtraRows(suspect) ? 'more than its whole effect' : 'neither its whole effect nor none'}, in ${tables}`,
+    'half-finished': `it had ${hasOnlyExtraRows(suspect) ? 'more than its whole effect' : 'only a part of its effect'}, in ${tables}`,
     'late-reply': `a reply came late, and no serial order leaves this in ${tables}`,
     repeated: `it did not have its effect exactly once, in ${tables}`,
     error: run.failure,
@@ -85,10 +83,9 @@ export async function describeFinding(
     writers.every((access) => isBackground(access, run)) && new Set(writers.map(({ work }) => work.id)).size > 1;
   const suspect = isBetweenJobs ? { ...confirmed, overtaking: undefined } : confirmed;
   const places = placesOf(run, tables, shown);
-  const hasBackground = isRace(run.trial) && shown.some((access) => isBackground(access, run));
   const lacksConflict = isRace(run.trial) && places.length === 0 && (kind === 'data' || kind === 'response');
-  const notes = [...notesOf(suspect), ...overlapNotes(suspect, hasBackground), ...(lacksConflict ? [MEMORY_NOTE] : [])];
-  const heading = headingOf(suspect);
+  const notes = [...notesOf(suspect), ...overlapNotes(suspect), ...(lacksConflict ? [MEMORY_NOTE] : [])];
+  const heading = kind === 'response' && shown.some(({ reply }) => isDeadlock(reply)) ? 'Deadlock' : headingOf(suspect);
   const explanation =
     kind === 'error' ? undefined : causeOf(suspect, headline(heading, places), [...notes, ...stored.notes], stored);
   return {
@@ -120,7 +117,7 @@ function headingOf(suspect: Suspect): string {
       ? 'Both requests succeeded, where the serial order refuses one'
       : 'Responses that no serial order gives',
     assertion: 'An assertion failed',
-    'half-finished': `${hasOnlyExtraRows(suspect) ? 'Extra' : 'Half-finished'} write in ${tablesOf(differences)}`,
+    'half-finished': `${hasOnlyExtraRows(suspect) ? 'Extra write' : 'Incomplete effect'} in ${tablesOf(differences)}`,
     'late-reply': 'Wrong effect after a late reply',
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
@@ -148,7 +145,7 @@ function repeatNotes({ run, nearest, differences }: Suspect): readonly string[] 
     const lines = sent.slice(0, ROWS_MAX).map(({ value, writtenMs = startMs }) => {
       const cells = Object.entries(value as object)
         .filter(isShown)
-        .map(([label, cell]) => `${label}: ${cut(JSON.stringify(cell), VALUE_LENGTH_MAX)}`);
+        .map(([label, cell]) => cellText(label, JSON.stringify(cell)));
       return cut(`  after ${Math.round(writtenMs - startMs)} ms (${cells.join(', ')})`, LINE_LENGTH_MAX);
     });
     return [`${name} was sent ${sent.length} times instead of ${expected.length}:`, ...lines];
@@ -163,9 +160,8 @@ function notesOf(suspect: Suspect): readonly string[] {
   return [...results, ...rowLines(differences), ...repeatNotes(suspect), ...later].map(printable);
 }
 
-/** Says whether the requests must overlap. `hasBackground` means that a job or background work took part. */
-function overlapNotes({ overtaking, nearest }: Suspect, hasBackground: boolean): readonly string[] {
-  if (overtaking === undefined) return hasBackground && nearest ? [BACKGROUND_NOTE] : [];
+function overlapNotes({ overtaking }: Suspect): readonly string[] {
+  if (overtaking === undefined) return [];
   const [first, second] = overtaking;
   return [
     `The two requests need not overlap. A client that awaits ${first} and then sends ${second} gets this outcome.`,
@@ -191,10 +187,11 @@ function withShortIds(text: string): string {
   return text.replace(LONG_WORD, (word) => (/\d\D+\d|\d{8}/.test(word) ? cut(word, SHORT_ID_LENGTH) : word));
 }
 
-function resultsOf({ results }: Pick<Outcome, 'results'>): string {
+export function resultsOf({ results }: Pick<Outcome, 'results'>): string {
   const texts = results.map(({ operation, status, value, reason }) => {
     // An operation has a status, a value or both, unless it threw.
-    const result = [status, value === 'null' ? 'done' : value].join(' ').trim() || `threw ${reason}`;
+    const shown = value?.includes(`"status":${status}`) ? [value] : [status, value === 'null' ? 'done' : value];
+    const result = shown.join(' ').trim() || `threw ${reason}`;
     return `${operation} → ${cut(result, RESULT_LENGTH_MAX)}`;
   });
   return texts.join(', ') || 'no change';
@@ -216,13 +213,18 @@ function rowLines(differences: readonly Difference[]): readonly string[] {
           // An empty row has a single column without a label. A header is shown only if it is the difference.
           .filter(([label]) => label !== '' && (changed.has(label) || !label.startsWith(HEADER)))
           .toSorted((a, b) => rankOf(a) - rankOf(b))
-          .map(([label, text]) => `${label}: ${cut(text, VALUE_LENGTH_MAX)}`);
+          .map(([label, text]) => cellText(label, text));
         const times = Math.abs(count) > 1 ? `${Math.abs(count)} × ` : '';
         const values = cells.length > 0 ? ` (${cells.join(', ')})` : '';
         return cut(`  ${count > 0 ? '+' : '-'} ${times}${name}${values}`, LINE_LENGTH_MAX);
       });
   });
   return lines.length > ROWS_MAX ? [...lines.slice(0, ROWS_MAX), `  and ${lines.length - ROWS_MAX} more rows`] : lines;
+}
+
+/** A row is printed in parentheses, so a label such as `(lifetime)` drops its own. */
+function cellText(label: string, text: string): string {
+  return `${label.replace(/^\((.*)\)$/, '$1')}: ${cut(text, VALUE_LENGTH_MAX)}`;
 }
 
 /** Removes control characters, because rows and responses come from the application. */

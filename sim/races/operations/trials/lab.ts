@@ -17,8 +17,8 @@ import type { Trial, TrialRun } from './trial.js';
  */
 export type BootKind = 'used' | 'fresh' | 'recorded';
 
-/** A boot is replaced before the tokens from `setup` are likely to expire, and before its memory has grown much. */
-const BOOT_MAX = { ms: 600_000, trials: 1_000 };
+/** A boot is replaced before the tokens from `setup` are likely to expire, its memory has grown much, or its pools are empty. */
+const BOOT_MAX = { ms: 600_000, trials: 1_000, trialsKeepingConnections: 3 };
 /** A trial waits at least this long for background work. */
 const SETTLE_MS_MIN = 20;
 /** A trial waits this many times as long as the background work has taken before, because a poller may start it later this time. */
@@ -41,6 +41,8 @@ export class Lab {
   /** Changes before this time count as part of `setup`. */
   private setupUntilMs = 0;
   private boot: Boot | undefined;
+  /** How many trials on the current boot have kept a connection of a pool. */
+  private trialsKeepingConnections = 0;
   /** Whether the current boot has run an operation, and not only idle trials. */
   private hasRunOperation = false;
   /** The time until which the current boot may start another trial. Undefined if it must not run any more. */
@@ -84,7 +86,9 @@ export class Lab {
       this.trialsOfBoot++;
       this.hasRunOperation ||= trial.operations.length > 0;
       const run = new TrialRunner(this.currentBoot, trial, this.waitsFor(trial, kind)).run();
-      if (run.failure !== undefined) this.retire();
+      if (run.keepingConnections?.length) this.trialsKeepingConnections++;
+      if (run.failure !== undefined || this.trialsKeepingConnections >= BOOT_MAX.trialsKeepingConnections)
+        this.retire();
       return run;
     });
   }
@@ -157,6 +161,7 @@ export class Lab {
     this.close();
     this.boots++;
     this.trialsOfBoot = 0;
+    this.trialsKeepingConnections = 0;
     this.hasRunOperation = false;
     this.boot = new Boot(this.scenario, kind === 'recorded', this.settings, (error) => {
       // If the idle servers' start-up changes cannot be undone, that costs only one more boot, and needs no warning.

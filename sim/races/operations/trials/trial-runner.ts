@@ -7,6 +7,7 @@ import { itemAt } from '../../../../runtime/collections/lists.js';
 import { required } from '../../../../runtime/assert.js';
 import { NO_ACCESSES, type Access, type AccessLog } from '../../access/access.js';
 import type { Boot } from './boot.js';
+import { watchPools } from './pool-watch.js';
 import { isRace, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
 
 /** An operation that takes longer counts as hung. */
@@ -63,6 +64,7 @@ export class TrialRunner {
     const startUs = run.nowMs * 1000;
     boot.onMessage = (message) => this.note(message);
     const stopWatching = boot.watchServers();
+    const keepingConnections = watchPools(run, boot.servers);
     this.runOperations();
     run.runFor(Math.max(this.waits.afterMs, earliestEndMs - run.nowMs));
     const endMs = run.nowMs;
@@ -91,9 +93,20 @@ export class TrialRunner {
       wasOnlyPaused: this.wasOnlyPaused,
       failure,
     };
-    return trial.later === undefined || failure !== undefined
-      ? ended
-      : { ...ended, laterAccesses: this.runLater(trial.later) };
+    if (failure !== undefined) return ended;
+    if (trial.later !== undefined) return { ...ended, laterAccesses: this.runLater(trial.later) };
+    return { ...ended, keepingConnections: this.awaitReleases(keepingConnections) };
+  }
+
+  /** A job may be using a connection at the moment, so this waits for it. Returns the servers that still keep one. */
+  private awaitReleases(keeping: () => readonly string[]): readonly string[] {
+    const { run } = this.boot;
+    if (keeping().length === 0) return [];
+    run.runUntil(() => keeping().length === 0, this.waits.healMs);
+    const servers = keeping();
+    // A change log undoes only what it has read.
+    this.readChanges();
+    return servers;
   }
 
   private runLater(operation: string): readonly Access[] {

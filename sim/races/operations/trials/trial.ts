@@ -94,6 +94,8 @@ export interface TrialRun extends Outcome, Partial<ServerChanges> {
   readonly sessions?: readonly DatabaseSession[];
   /** Unset on a recorded boot. */
   readonly sessionValues?: SessionValues;
+  /** The servers that have more of their pools' connections in use than before the trial, even `healMs` after it. */
+  readonly keepingConnections?: readonly string[];
   /** The statements of the trial's `later` operation. */
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
