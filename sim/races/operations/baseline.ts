@@ -19,6 +19,7 @@ import { lifetimeMsOf } from './outcome/lifetimes.js';
 import { Noise } from './outcome/noise.js';
 import { ServerFiles } from './server-files.js';
 import { SessionState } from './session-state.js';
+import { writesCachedData } from './trials/cached-reads.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
 import { isSerial, statusesOf, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
@@ -123,6 +124,13 @@ export class Baseline {
     return this.lab.settleMs(name) > this.lab.settleMs();
   }
 
+  /** Whether each trial of these operations needs a fresh boot, because of what the servers remember. */
+  needFreshBoots(names: readonly string[]): boolean {
+    const alone = names.map((name) => this.aloneOf(name));
+    const runs = alone.map((one) => one.runs);
+    return alone.some((one) => one.needsFreshBoots) || (names.length > 1 && writesCachedData(runs, this.idle.polls));
+  }
+
   /** The runs of an operation by itself. `watchAlone` must have been called for it. */
   aloneOf(name: string): Repetition {
     return required(this.aloneByOperation.get(name), 'the run of an operation by itself');
@@ -154,8 +162,8 @@ export class Baseline {
 
   /** Learns what a refused request writes, from the serial orders in which the first operation makes the second one fail. */
   async learnRefusals(serial: readonly TrialRun[], kind: BootKind): Promise<void> {
-    const isRefusal = ({ results: [first, second] }: TrialRun): boolean =>
-      first?.isRefused === false && second?.isRefused === true;
+    const isRefusal = ({ results: [first, second, third] }: TrialRun): boolean =>
+      first?.isRefused === false && second?.isRefused === true && third === undefined;
     for (const { trial } of serial.filter(isRefusal)) {
       const name = lastOf(trial.operations);
       if (this.refused.has(name) || trial.isBrief) continue;
@@ -169,7 +177,7 @@ export class Baseline {
   async catchUp(): Promise<void> {
     for (const [pair, orders] of this.unseenOrders) {
       for (const order of orders) {
-        const kind = order.operations.some((name) => this.aloneOf(name).needsFreshBoots) ? 'fresh' : 'used';
+        const kind = this.needFreshBoots(order.operations) ? 'fresh' : 'used';
         await this.learnRefusals([await this.run(order, kind)], kind);
       }
       this.unseenOrders.delete(pair);

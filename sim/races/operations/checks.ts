@@ -1,14 +1,18 @@
 // The kinds of check that a test with `operations` makes. Each pair of operations runs concurrently (`pay + refund`). An
 // operation is interrupted (`pay interrupted`), gets late replies (`pay delayed`), or is sent twice (`pay repeated`).
+// `triples.ts` has the checks of three operations.
 //
 // Throughout, `isAcross` means that the second operation goes to another replica than the first.
 import { ERROR_CODES } from '../access/access.js';
 import { changesData } from '../access/conflicts.js';
-import { firstOf, getOrInsert, itemAt, lastOf } from '../../../runtime/collections/lists.js';
+import { firstOf, getOrInsert, itemAt } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
+import type { Budgets } from './budgets.js';
 import type { Operation } from './definition.js';
+import { permutationsOf } from './outcome/check-names.js';
 import { effectProblem, raceProblem, type Problem, type Reference } from './outcome/problems.js';
 import { ConflictIndex } from './trials/conflict-index.js';
+import { deepTrials } from './trials/deep-orders.js';
 import {
   holdsOf,
   lateCommitsOf,
@@ -18,7 +22,6 @@ import {
   type Plan,
   type Rival,
 } from './trials/interruptions.js';
-import type { Lab } from './trials/lab.js';
 import { hasWritten } from './trials/periodic-jobs.js';
 import type { Trial, TrialRun } from './trials/trial.js';
 
@@ -28,11 +31,14 @@ export interface Check {
   readonly name: string;
   readonly operations: readonly string[];
   /** A `brief` check repeats a `pair` check with shorter trials, to compare the Redis keys that expire during an ordinary trial. */
-  readonly kind: 'pair' | 'brief' | EffectKind;
+  readonly kind: 'pair' | 'triple' | 'brief' | EffectKind;
   /** The serial orders, as trials. */
   orders(isAcross: boolean): readonly Trial[];
-  /** The concurrent or interrupted trials. `serial` has the runs of `orders`. */
-  trials(serial: readonly TrialRun[], isAcross: boolean): readonly Trial[];
+  /** The concurrent or interrupted trials. `serial` has the runs of `orders`. `untried` counts the deep orders beyond the budget. */
+  trials(
+    serial: readonly TrialRun[],
+    isAcross: boolean,
+  ): { readonly trials: readonly Trial[]; readonly untried: number };
   /** Compares the run of one of `trials` with the serial runs. Returns undefined if its outcome is allowed. */
   problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
 }
@@ -46,20 +52,8 @@ const PROBLEM_KINDS = { interrupted: 'half-finished', delayed: 'late-reply', rep
 const DISK_DELAY_MS_MAX = 100;
 
 /** Holds each of two operations at its conflicts with the other, while the other runs. */
-export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): Check {
-  const { idle } = baseline;
-  const orders = [[a, b]];
-  if (a !== b) orders.push([b, a]);
-  const rivalOf = (name: string, asFirst: TrialRun, asSecond: TrialRun): Rival => {
-    // The operation's run alone may have been its slowest, because the first run of all had to open the connections.
-    const [alone] = baseline.aloneOf(name).runs;
-    const spans = [firstOf(asFirst.spans), itemAt(asSecond.spans, 1), firstOf(alone.spans)];
-    return {
-      steps: [stepsOf(asFirst, 0, idle.polls), stepsOf(asSecond, 1, idle.polls)],
-      durationMs: Math.max(...spans.map(({ startMs, endMs }) => endMs - startMs)),
-      settleMs: lab.settleMs(name),
-    };
-  };
+export function pairCheck(a: string, b: string, baseline: Baseline, budgets: Budgets): Check {
+  const orders = permutationsOf([a, b]);
   return {
     name: `${a} + ${b}`,
     operations: [a, b],
@@ -67,11 +61,13 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
     orders: (isAcross) => orders.map((operations) => ({ operations, isAcross })),
     trials(serial, isAcross) {
       // In each order, the first operation is held. The other one is its *rival*, which runs during the hold.
-      const held = orders.flatMap((operations, index) => {
-        const heldFirst = itemAt(serial, index);
-        const rivalFirst = itemAt(serial, orders.length - 1 - index);
-        const rival = rivalOf(lastOf(operations), rivalFirst, heldFirst);
-        const plan = holdsOf(stepsOf(heldFirst, 0, idle.polls), rival, isAcross);
+      const starts = orders.map((operations, index) => {
+        const [heldFirst, rivalFirst] = [itemAt(serial, index), itemAt(serial, orders.length - 1 - index)];
+        const rival = rivalOf(rivalFirst, heldFirst, 1, baseline);
+        return { operations, steps: stepsOf(heldFirst, 0, baseline.idle.polls), rivals: [rival] };
+      });
+      const held = starts.flatMap(({ operations, steps, rivals }) => {
+        const plan = holdsOf(steps, firstOf(rivals), isAcross);
         if (plan.skipsRounds) baseline.longLoops.add(`${a} + ${b}`);
         return plan.interruptions.map((interruption) => ({ operations, isAcross, interruption }));
       });
@@ -79,24 +75,51 @@ export function pairCheck(a: string, b: string, baseline: Baseline, lab: Lab): C
       held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
       // Starting both operations together can also find a race in the servers' memory, which no statement shows.
       const together = { operations: [a, b], isAcross, startsTogether: true };
-      if (isAcross || !baseline.files.areCompared) return [...held, together];
       // A call on a file cannot be held. It overlaps with the other operation's calls if it lasts longer than that operation.
       const durationsMs = serial.flatMap(({ spans }) => spans.map(({ startMs, endMs }) => endMs - startMs));
-      return [
-        ...held,
-        together,
-        { ...together, diskDelayMs: Math.min(DISK_DELAY_MS_MAX, 2 * Math.max(...durationsMs)) },
-      ];
+      const diskDelayMs = Math.min(DISK_DELAY_MS_MAX, 2 * Math.max(...durationsMs));
+      const onSlowDisk = isAcross || !baseline.files.areCompared ? [] : [{ ...together, diskDelayMs }];
+      const deep = deepTrials(starts, isAcross, budgets.forPair([a, b], held.length));
+      return { trials: [...held, together, ...onSlowDisk, ...deep.trials], untried: deep.untried };
     },
-    problemOf: (run, serial) =>
-      raceProblem(baseline, {
-        outcome: run,
-        serial: serial.map(referenceOf),
-        alone: run.trial.operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0])),
-        observers: [...(observes(a, b, baseline) ? [a] : []), ...(observes(b, a, baseline) ? [b] : [])],
-        wasAborted: run.accesses.some(({ reply }) => ERROR_CODES.serialization.includes(reply?.errorCode)),
-      }),
+    problemOf(run, serial) {
+      const observers = [...(observes(a, b, baseline) ? [a] : []), ...(observes(b, a, baseline) ? [b] : [])];
+      return problemOfRace(run, serial, observers, baseline);
+    },
   };
+}
+
+/** Describes the operation that `asFirst` runs first, and that `asLater` runs at `slot`. */
+export function rivalOf(asFirst: TrialRun, asLater: TrialRun, slot: number, baseline: Baseline): Rival {
+  const name = firstOf(asFirst.trial.operations);
+  // The operation's run alone may have been its slowest, because the first run of all had to open the connections.
+  const [alone] = baseline.aloneOf(name).runs;
+  const spans = [firstOf(asFirst.spans), itemAt(asLater.spans, slot), firstOf(alone.spans)];
+  return {
+    steps: [stepsOf(asFirst, 0, baseline.idle.polls), stepsOf(asLater, slot, baseline.idle.polls)],
+    durationMs: Math.max(...spans.map(({ startMs, endMs }) => endMs - startMs)),
+    settleMs: baseline.lab.settleMs(name),
+  };
+}
+
+/** @param serial The orders of all operations of the run, and those of two if it has three. */
+export function problemOfRace(
+  run: TrialRun,
+  serial: readonly TrialRun[],
+  observers: readonly string[],
+  baseline: Baseline,
+): Problem | undefined {
+  const { operations } = run.trial;
+  const isWhole = ({ trial }: TrialRun): boolean => trial.operations.length === operations.length;
+  return raceProblem(baseline, {
+    outcome: run,
+    serial: serial.filter(isWhole).map(referenceOf),
+    shorter: serial.filter((order) => !isWhole(order)).map(referenceOf),
+    alone: operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0])),
+    observers,
+    wasThirdLast: run.wasThirdLast === true,
+    wasAborted: run.accesses.some(({ reply }) => ERROR_CODES.serialization.includes(reply?.errorCode)),
+  });
 }
 
 /** Whether `reader` has no effect, and reads data that the background work of `writer` writes after its response. */
@@ -117,7 +140,8 @@ function observes(reader: string, writer: string, baseline: Baseline): boolean {
  * Repeats a pair with trials that end early. Returns undefined unless the pair sets a key that expires during an ordinary
  * trial, such as a rate limit.
  */
-export function briefCheck(pair: Check, baseline: Baseline, lab: Lab): Check | undefined {
+export function briefCheck(pair: Check, baseline: Baseline): Check | undefined {
+  const { lab } = baseline;
   const shortLifetimesMs = ({ accesses }: TrialRun): number[] =>
     accesses.flatMap(({ expiry }) => expiry?.afterMs ?? []).filter((afterMs) => afterMs <= lab.period.lengthMs);
   if (!pair.operations.some((name) => shortLifetimesMs(baseline.aloneOf(name).runs[0]).length > 0)) return undefined;
@@ -143,7 +167,8 @@ export function briefCheck(pair: Check, baseline: Baseline, lab: Lab): Check | u
     orders: (isAcross) => brief(pair.orders(isAcross)),
     trials(serial, isAcross) {
       limitMs = fleetingMs(serial);
-      return serial.map(withoutFleeting).some(leavesKey) ? brief(pair.trials(serial, isAcross)) : [];
+      const trials = serial.map(withoutFleeting).some(leavesKey) ? pair.trials(serial, isAcross).trials : [];
+      return { trials: brief(trials), untried: 0 };
     },
     problemOf(run, serial) {
       // Other data may differ only because background work was cut short.
@@ -178,7 +203,8 @@ export function effectCheck(operation: Operation, kind: EffectKind, baseline: Ba
       const trial = { operations, isAcross: isAcross && isRepeated, waitsFully: true };
       // With replicas, this method is called for both values of `isAcross`, and only one call needs the interruptions.
       const interruptions = isAcross === hasReplicas ? interruptionsOf(firstOf(serial)) : [];
-      return [...(isRepeated ? [trial] : []), ...interruptions.map((interruption) => ({ ...trial, interruption }))];
+      const interrupted = interruptions.map((interruption) => ({ ...trial, interruption }));
+      return { trials: [...(isRepeated ? [trial] : []), ...interrupted], untried: 0 };
     },
     problemOf(run, serial) {
       if (run.wasOnlyPaused) return undefined;

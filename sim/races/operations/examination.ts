@@ -33,6 +33,8 @@ interface ExaminationHost {
   /** Called once, with the first trial that never releases a connection of a pool. */
   onUnreleased(run: TrialRun): void;
   onTrial(run: TrialRun): void;
+  /** Called with the number of deep orders that the budget leaves out. */
+  onUntried(count: number): void;
 }
 
 /** `cannot-compare` means that a serial order failed or does not repeat. */
@@ -76,7 +78,9 @@ export class Examination {
   private async runTrials(serial: readonly TrialRun[], isAcross: boolean): Promise<Ending> {
     const { check, kind, baseline, host } = this;
     let hasRepeatedOrders = false;
-    for (const trial of check.trials(serial, isAcross)) {
+    const { trials, untried } = check.trials(serial, isAcross);
+    host.onUntried(untried);
+    for (const trial of trials) {
       // Only rows tell `Lab` how long background work takes, so a late write to a file or to exempt data needs the full wait.
       const waitsFully = baseline.files.areCompared || baseline.idle.hasRoutines;
       const run = await baseline.run(waitsFully ? { ...trial, waitsFully } : trial, kind);

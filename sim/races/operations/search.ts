@@ -13,7 +13,7 @@ import type { RunResult } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { assert } from '../../../runtime/assert.js';
 import { Baseline } from './baseline.js';
-import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
+import type { Check } from './checks.js';
 import { readOperations, type Operation, type OperationsDefinition } from './definition.js';
 import { Examination } from './examination.js';
 import {
@@ -30,8 +30,9 @@ import {
   type Gap,
 } from './gaps.js';
 import { allRows } from './outcome/collector.js';
+import { planChecks } from './plan.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
-import type { Coverage, SearchResult } from './report/result.js';
+import { hasFailedPair, type Coverage, type SearchResult } from './report/result.js';
 import { select, type Selection } from './selection.js';
 import {
   addsTo,
@@ -43,7 +44,7 @@ import {
   type Suspect,
 } from './suspects.js';
 import { Lab, TrialsLengthened, type BootKind } from './trials/lab.js';
-import { hasFailed, type TrialRun } from './trials/trial.js';
+import { hasFailed, isDeep, type TrialRun } from './trials/trial.js';
 
 export interface SearchHost {
   readonly selection: Selection;
@@ -82,6 +83,7 @@ export class OperationSearch {
   /** The trials of the latest examination, if they are needed to compare files. */
   private trialRuns: TrialRun[] = [];
   private hasAnnouncedFiles = false;
+  private conflictingTriples = 0;
   private failedRestores = 0;
   private shareDone = 0;
   private status = 'running setup';
@@ -111,6 +113,7 @@ export class OperationSearch {
       operations: this.operations.map(({ name }) => name),
       hasReplicas: this.hasReplicas,
       checks: this.checkNames,
+      conflictingTriples: this.conflictingTriples,
       findings: this.findings,
       gaps: [...this.gaps.values()],
       warnings: [...this.warnings],
@@ -142,7 +145,12 @@ export class OperationSearch {
     const failed = await this.baseline.idle.watch((trial) => this.baseline.run(trial, 'used'));
     if (failed !== undefined) return this.reportError('setup', failed);
     const usable = await this.usableOperations();
-    const all = this.checksOf(usable);
+    const { checks: all, conflictingTriples } = planChecks(usable, this.baseline, {
+      hasFaults: typeof this.definition.faults === 'object',
+      hasReplicas: this.hasReplicas,
+      only: this.host.selection.only,
+    });
+    this.conflictingTriples = conflictingTriples;
     this.checkNames = [...new Set(all.map(({ name }) => name))];
     const selected = new Set(select(this.checkNames, this.host.selection));
     const checks = all.filter(({ name }) => selected.has(name));
@@ -151,7 +159,7 @@ export class OperationSearch {
         this.baseline.unseenOrders.set(name, orders(this.hasReplicas));
     for (const [index, check] of checks.entries()) {
       const id = `${check.kind} ${check.name}`;
-      if (this.completed.has(id)) continue;
+      if (this.completed.has(id) || hasFailedPair(check.name, [...this.findings, ...this.gaps.values()])) continue;
       this.baseline.unseenOrders.delete(check.name);
       this.status = `${check.name} (${index + 1} of ${checks.length})`;
       this.shareDone = index / checks.length;
@@ -190,25 +198,6 @@ export class OperationSearch {
     return usable;
   }
 
-  /** All checks in the order in which they run: each pair, the pairs again with shorter trials, and then single operations. */
-  private checksOf(operations: readonly Operation[]): readonly Check[] {
-    const { baseline, lab, hasReplicas } = this;
-    const hasFaults = typeof this.definition.faults === 'object';
-    const pairs = operations.flatMap((a, index) =>
-      operations.slice(index).map((b) => pairCheck(a.name, b.name, baseline, lab)),
-    );
-    return [
-      ...pairs,
-      ...pairs.flatMap((pair) => briefCheck(pair, baseline, lab) ?? []),
-      ...operations.flatMap((operation) => [
-        ...(hasFaults || operation.atomic ? [effectCheck(operation, 'interrupted', baseline, hasReplicas)] : []),
-        ...(operation.idempotent ? [effectCheck(operation, 'repeated', baseline, hasReplicas)] : []),
-      ]),
-      // These come last, because they can make all later trials on fresh boots longer.
-      ...(hasFaults ? operations.map((operation) => effectCheck(operation, 'delayed', baseline, hasReplicas)) : []),
-    ];
-  }
-
   /**
    * Runs a check as cheaply as possible. It tries the current boot, and then one new shared boot. It falls back to a
    * fresh boot for each trial if the servers' memory distorts the results: the operations no longer do what they did at
@@ -216,7 +205,7 @@ export class OperationSearch {
    */
   private async complete(check: Check): Promise<void> {
     const { baseline } = this;
-    const needsFreshBoots = check.operations.some((name) => baseline.aloneOf(name).needsFreshBoots);
+    const needsFreshBoots = baseline.needFreshBoots(check.operations);
     for (let attempt = 0; attempt < USED_BOOTS_MAX && !needsFreshBoots && !this.filesNeedFreshBoots(); attempt++) {
       const suspects = await this.examine(check, 'used');
       if (this.filesNeedFreshBoots()) break;
@@ -245,7 +234,7 @@ export class OperationSearch {
   /** Collects the suspects of a check, and counts its trials for the report. */
   private examine(check: Check, kind: BootKind): Promise<readonly Suspect[] | 'needs-fresh-boots'> {
     const { baseline, hasReplicas, findings, failedRestores } = this;
-    const coverage = { trials: 0, missed: 0, usedFreshBoots: kind === 'fresh' };
+    const coverage = { trials: 0, missed: 0, deep: 0, untried: 0, usedFreshBoots: kind === 'fresh' };
     // A *brief* check repeats a pair with shorter trials. It has the pair's name, and must not replace the pair's numbers.
     if (check.kind !== 'brief') this.coverage.set(check.name, coverage);
     this.trialRuns = [];
@@ -257,10 +246,12 @@ export class OperationSearch {
       onUnstable: (entries) => this.reportUnstable(check.name, entries),
       onLeak: (state) => this.addUnlessAccepted(leakGap(check.name, state)),
       onUnreleased: (run) => this.addUnlessAccepted(unreleasedGap(check.name, run)),
+      onUntried: (count) => void (coverage.untried += count),
       onTrial: (run) => {
         const { trial, interrupted } = run;
         if (baseline.files.areCompared) this.trialRuns.push(run);
         coverage.trials++;
+        coverage.deep += Number(isDeep(trial));
         coverage.usedFreshBoots ||= this.failedRestores > failedRestores;
         if (trial.interruption !== undefined && interrupted === undefined) coverage.missed++;
       },

@@ -1,6 +1,6 @@
 // Chooses the checks that one search runs, so that a hunt can share them among shards and threads, or repeat one.
 import { EFFECT_KINDS } from './checks.js';
-import { bothOrders } from './outcome/accept-list.js';
+import { spellingsOf, triplesOf } from './outcome/check-names.js';
 
 export interface Selection {
   /** The name of a finding, such as `pay + refund` or `pay interrupted`. An operation's name selects all of its checks. */
@@ -10,19 +10,20 @@ export interface Selection {
 }
 
 export function select(checks: readonly string[], { only, shares = [] }: Selection): readonly string[] {
-  const named = only === undefined ? checks : checks.filter((name) => isNamed(name, only));
+  const named = only === undefined ? checks : checks.filter(isNamed(only));
   return shares.reduce((left, { index, of }) => left.filter((_, at) => at % of === index - 1), named);
 }
 
-function isNamed(check: string, name: string): boolean {
-  if (bothOrders(name).includes(check) || check.split(' + ').includes(name)) return true;
-  return EFFECT_KINDS.some((kind) => check === `${name} ${kind}`);
+function isNamed(name: string): (check: string) => boolean {
+  const names = new Set([...spellingsOf(name), ...EFFECT_KINDS.map((kind) => `${name} ${kind}`)]);
+  return (check) => names.has(check) || check.split(' + ').includes(name);
 }
 
 /** The names that the checks of these operations can have. */
 export function possibleChecks(operations: readonly string[]): readonly string[] {
-  return operations.flatMap((a, index) => [
+  const usual = operations.flatMap((a, index) => [
     ...operations.slice(index).map((b) => `${a} + ${b}`),
     ...EFFECT_KINDS.map((kind) => `${a} ${kind}`),
   ]);
+  return [...usual, ...triplesOf(operations).map((triple) => triple.join(' + '))];
 }

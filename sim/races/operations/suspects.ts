@@ -44,7 +44,7 @@ export function dependsOnOtherPairs(
   const known = serial.flatMap(({ results }) => results).filter(({ isRefused }) => isRefused);
   const isNew = ({ operation, status = 0 }: Result): boolean =>
     !RETRY_STATUSES.has(status) && !known.some((one) => one.operation === operation);
-  return check.kind === 'pair' && refused.some(isNew);
+  return (check.kind === 'pair' || check.kind === 'triple') && refused.some(isNew);
 }
 
 export function errorSuspect(name: string, run: TrialRun): Suspect {
@@ -52,8 +52,8 @@ export function errorSuspect(name: string, run: TrialRun): Suspect {
 }
 
 /**
- * Failed assertions count only in a pair's check. The other checks interrupt the operation, which may rightly break an
- * assertion.
+ * Failed assertions count only in a pair's check. An interruption may rightly break an assertion, and so may a third operation
+ * that finds the stock used up.
  */
 export function assertionSuspects({ name, kind }: Check, run: TrialRun): readonly Suspect[] {
   return kind === 'pair' ? assertionProblems(run).map((problem) => named(name, run, problem)) : [];

@@ -33,6 +33,7 @@ const document = z.object({
   operations: texts,
   hasReplicas: z.boolean(),
   checks: texts,
+  conflictingTriples: count,
   findings: z.array(
     failure.extend({
       operations: texts,
@@ -46,7 +47,10 @@ const document = z.object({
   gaps: z.array(failure.extend({ text: z.string(), details: texts.optional() })),
   warnings: texts,
   unusedEntries: texts,
-  coverage: z.record(z.string(), z.object({ trials: count, missed: count, usedFreshBoots: z.boolean() })),
+  coverage: z.record(
+    z.string(),
+    z.object({ trials: count, missed: count, deep: count, untried: count, usedFreshBoots: z.boolean() }),
+  ),
   acceptedChecks: texts,
   tested: texts,
   trials: count,

@@ -50,7 +50,7 @@ export async function huntOperations(
       `--only ${only}: expected a name such as "A", "A + B" or "A interrupted"; the operations are ${operations.join(', ')}`,
     );
   const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
-  const pairs = Math.max(1, named.filter((name) => name.includes(' + ')).length / (shard?.of ?? 1));
+  const pairs = Math.max(1, named.filter((name) => name.split(' + ').length === 2).length / (shard?.of ?? 1));
   const workers = Math.ceil(
     Math.min(pairs, flags.workers ?? Math.min(defaultWorkers(false), pairs / PAIRS_PER_WORKER)),
   );

@@ -1,4 +1,5 @@
 import { POSITION, withoutColumns, type Row } from '../../changes/change-log.js';
+import { pairsWithin, spellingsOf } from './check-names.js';
 
 /**
  * The entries of the `accept` option, which name findings and data to ignore: `pay + refund: orders`, `users.seen_at` or `rate:*`. It
@@ -33,13 +34,13 @@ export class AcceptList {
   /** Returns whether all findings of a check are accepted. `name` has a form such as `a + b` or `a interrupted`. */
   applyToFinding(name: string): boolean {
     // `order*` is meant for tables, and must not hide the findings of an operation called `order`.
-    return this.useEntries(bothOrders(name), (entry) => / \+ | (interrupted|delayed|repeated)$/.test(entry));
+    return this.useEntries(namesCovering(name), (entry) => / \+ | (interrupted|delayed|repeated)$/.test(entry));
   }
 
   /** Returns whether one part of a finding is accepted, such as `a + b: items.stock` or `a: assertions`. */
   applyToPart(given: string): boolean {
     const [name = '', part] = given.split(/: (.*)/s);
-    const names = bothOrders(name).map((each) => `${each}: ${part}`);
+    const names = namesCovering(name).map((each) => `${each}: ${part}`);
     return this.useEntries(names, (entry) => entry.includes(': '));
   }
 
@@ -67,7 +68,7 @@ export class AcceptList {
   }
 }
 
-/** A pair has the same findings under either order of its names. */
-export function bothOrders(name: string): readonly string[] {
-  return [name, name.split(' + ').reverse().join(' + ')];
+/** What is accepted for a pair is accepted for the triples that contain it. */
+function namesCovering(name: string): readonly string[] {
+  return [...spellingsOf(name), ...pairsWithin(name)];
 }

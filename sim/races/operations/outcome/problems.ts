@@ -4,9 +4,9 @@
 // lost a conflict or was interrupted may be left out of that order, if it was refused and had no effect (see `Effects`).
 // An entry of a cache counts only if a later operation reads it, which takes another trial (see `Problem.cacheMatches`).
 //
-// `raceProblem` applies the rule to two concurrent operations, and `effectProblem` to one that was interrupted or repeated.
+// `raceProblem` applies the rule to concurrent operations, and `effectProblem` to one that was interrupted or repeated.
 // A `Difference` is a row that the trial has and the reference lacks (`count > 0`), or the reverse. A `slot` is an
-// operation's index in the trial, so `1 - slot` is the other operation.
+// operation's index in the trial.
 import type { Row } from '../../changes/change-log.js';
 import { firstOf, itemAt, lastOf, uniqueBy } from '../../../../runtime/collections/lists.js';
 import type { Result } from '../programs/protocol.js';
@@ -27,7 +27,7 @@ export interface Match extends Mismatch {
   readonly nearest: Reference;
 }
 
-/** A serial order without one or both of its operations. */
+/** A serial order without some of its operations. */
 interface PartialOrder extends Match {
   /** Whether the trial's responses are right for this order. See `withoutRefused`. */
   readonly explainsResponses: boolean;
@@ -53,16 +53,17 @@ export interface Knowledge {
   readonly effects: Effects;
 }
 
-/**
- * The outcome of two concurrent operations, and the outcomes of their serial orders. `alone` has each one's run by itself, by
- * slot.
- */
+/** The outcome of concurrent operations, and the outcomes of their serial orders. `alone` has each one's run by itself, by slot. */
 export interface Race {
   readonly outcome: Outcome;
   readonly serial: readonly Reference[];
+  /** For three operations: the serial orders of any two. */
+  readonly shorter?: readonly Reference[];
   readonly alone: readonly Reference[];
   /** The operations that only read what the other one's background work writes. They may see any stage of that work. */
   readonly observers: readonly string[];
+  /** See `TrialRun.wasThirdLast`. */
+  readonly wasThirdLast?: boolean;
   /** Whether PostgreSQL reported a serialization failure, which asks for a retry. */
   readonly wasAborted: boolean;
 }
@@ -84,8 +85,10 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
     nearest,
     ...mismatchOf(comparison.differences(outcome.rows, nearest.rows)),
   }));
-  const withSameResponses = orders.filter(({ nearest }) =>
-    areAlike(comparison, race, outcome.results, nearest.results),
+  const areAlikeFrom = (slot: number, { results }: Reference): boolean =>
+    areAlike(comparison, race, outcome.results.slice(slot), results.slice(slot));
+  const withSameResponses = orders.filter(
+    ({ nearest }) => areAlikeFrom(0, nearest) && (race.wasThirdLast !== true || areAlikeFrom(2, nearest)),
   );
   if (withSameResponses.some(hasSameData)) return undefined;
   const partial = withoutRefused(knowledge, race);
@@ -111,11 +114,11 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
 }
 
 /**
- * The orders that leave out one refused operation, or both. Such an order explains the responses if each refusal is allowed,
- * and the remaining operation responds as it does when it runs first.
+ * The orders that leave out some refused operations. Such an order explains the responses if each of those refusals is allowed,
+ * and the remaining operations respond as they do in it.
  */
 function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonly PartialOrder[] {
-  const { outcome, serial, alone } = race;
+  const { outcome, serial, shorter = [], alone } = race;
   const operations = outcome.results.map((result, slot) => {
     const { rows, results } = itemAt(alone, slot);
     const isLike = (other: Result): boolean => areAlike(comparison, race, [result], [other]);
@@ -125,23 +128,38 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
     // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
     const isRefused = result.isRefused ? !isRefusedAloneToo : !isInSerialOrder && isRefusal(result.value);
     return {
+      result,
+      slot,
       rows,
       isRefused,
       mayBeRefused: isInSerialOrder || mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted),
       respondsAsFirst: serial.some((order) => isLike(firstOf(order.results))),
     };
   });
-  const match = (nearest: Reference, own: readonly Row[], explainsResponses: boolean): PartialOrder => ({
-    nearest,
-    explainsResponses,
-    ...effects.withoutTraces(comparison.differences(outcome.rows, nearest.rows), own),
-  });
-  const partial = operations.flatMap(({ rows, isRefused, mayBeRefused }, slot) =>
-    isRefused ? match(itemAt(alone, 1 - slot), rows, mayBeRefused && itemAt(operations, 1 - slot).respondsAsFirst) : [],
+  const ordersOf = (rest: typeof operations): readonly (readonly [Reference, respondsAlike: boolean])[] => {
+    if (rest.length === 0) return [[NOTHING, true]];
+    if (rest.length === 1) return [[itemAt(alone, firstOf(rest).slot), firstOf(rest).respondsAsFirst]];
+    const results = rest.map(({ result }) => result);
+    return shorter
+      .filter((order) => namesOf(order.results) === namesOf(results))
+      .map((order) => [order, areAlike(comparison, race, results, order.results)]);
+  };
+  return subsetsOf(operations.filter(({ isRefused }) => isRefused)).flatMap((leftOut) =>
+    ordersOf(operations.filter((one) => !leftOut.includes(one))).map(([nearest, respondsAlike]) => ({
+      nearest,
+      explainsResponses: respondsAlike && leftOut.every(({ mayBeRefused }) => mayBeRefused),
+      ...effects.withoutTraces(comparison.differences(outcome.rows, nearest.rows), firstOf(leftOut).rows),
+    })),
   );
-  if (partial.length < operations.length) return partial;
-  const mayAllBeRefused = operations.every(({ mayBeRefused }) => mayBeRefused);
-  return [...partial, match(NOTHING, firstOf(operations).rows, mayAllBeRefused)];
+}
+
+/** The subsets that are not empty. */
+function subsetsOf<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
+  return items.reduce<Item[][]>((all, item) => [...all, [item], ...all.map((subset) => [...subset, item])], []);
+}
+
+function namesOf(results: readonly Result[]): string {
+  return JSON.stringify(results.map(({ operation }) => operation).sort());
 }
 
 /**

@@ -50,7 +50,7 @@ export function nestedNameOf({ label, connection }: Work): string | undefined {
  */
 export function layoutOf(run: TrialRun, tables: ReadonlySet<string>, accesses: readonly Access[]): Layout {
   const columns = byOperation(run, accesses);
-  if (!isRace(run.trial) || tables.size === 0) return { columns, notes: [] };
+  if (!isRace(run.trial) || tables.size === 0 || columns.length > 2) return { columns, notes: [] };
   for (const [slot, own] of columns.entries()) {
     const callback = racingCallbackOf(own.accesses.filter((access) => usesAny(access, tables)));
     const ofCallback = own.accesses.filter(({ work }) => work === callback);
@@ -85,7 +85,8 @@ function byOperation(run: TrialRun, accesses: readonly Access[]): readonly Colum
   const areTogether = trial.startsTogether === true || (roots.size > 1 && roots.values().every(isLate));
   const slotOf = ({ work }: Access): number => {
     const root = rootOf(work, run);
-    return (areTogether ? root !== firstRoot : isLate(root)) ? 1 : 0;
+    if (areTogether) return Number(root !== firstRoot);
+    return spans.findLastIndex(({ startMs }, slot) => slot === 0 || root.started.atUs >= startMs * 1000);
   };
   return spans.map((_, slot) => {
     const own = accesses.filter((access) => slotOf(access) === slot);

@@ -1,6 +1,7 @@
 // Formats the result of a test with `operations`: the gaps, the findings by cause, the warnings, and a table of what was tried.
 import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { EFFECT_KINDS } from '../checks.js';
+import { isTriple } from '../outcome/check-names.js';
 import { headline, printable, type Finding } from './finding.js';
 import { isEmpty, type SearchResult } from './result.js';
 
@@ -45,7 +46,7 @@ export function reportLines(result: SearchResult): readonly string[] {
   if (warnings.length > 0) lines.push('', ...warnings.map((warning) => `Warning: ${warning}`));
   if (findings.length + gaps.length === 0 && !checks.some((name) => name.endsWith(' delayed')))
     lines.push('', 'Add faults: {} to also interrupt each operation and delay its replies.');
-  if (Object.keys(result.coverage).length > 0) lines.push('', ...tableLines(result));
+  if (Object.keys(result.coverage).length > 0) lines.push('', ...tableLines(result), ...depthLines(result));
   return lines.map(printable);
 }
 
@@ -92,6 +93,26 @@ function tableLines(result: SearchResult): readonly string[] {
     `Interleavings tried for each pair, on one replica${hasReplicas ? ' and across two' : ' (set replicas: 2 to try two)'}:`,
     ...rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(itemAt(widths, column))).join(' ')}`.trimEnd()),
     ...legend.map(([, text]) => `  ${text}`),
+  ];
+}
+
+/** Says how many of the deep orders were tried. */
+function depthLines({ coverage, conflictingTriples }: SearchResult): readonly string[] {
+  const { pairs = [], triples = [] } = Object.groupBy(Object.entries(coverage), ([name]) =>
+    isTriple(name) ? 'triples' : 'pairs',
+  );
+  const share = (checks: typeof pairs): string => {
+    const sum = (field: 'deep' | 'untried'): number => checks.reduce((total, [, one]) => total + one[field], 0);
+    return `${sum('deep')} of ${sum('deep') + sum('untried')}`;
+  };
+  const ofTriples = `${triples.length} of ${counted(conflictingTriples, 'conflicting triple')}`;
+  return [
+    ...(pairs.some(([, { deep, untried }]) => deep + untried > 0)
+      ? [`These include ${share(pairs)} deeper orders, such as those with two interruptions.`]
+      : []),
+    ...(conflictingTriples > 0
+      ? [`Three requests: tried ${ofTriples}${triples.length > 0 ? `, with ${share(triples)} orders` : ''}.`]
+      : []),
   ];
 }
 

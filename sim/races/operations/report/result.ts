@@ -1,6 +1,7 @@
 // The result of a test with `operations`, as plain data. A hunt's threads and shards each give one, and they add up to the whole.
 import { firstOf, groupBy, type NonEmpty } from '../../../../runtime/collections/lists.js';
 import type { Gap } from '../gaps.js';
+import { pairsWithin } from '../outcome/check-names.js';
 import { addsTo } from '../suspects.js';
 import type { Finding } from './finding.js';
 
@@ -9,6 +10,9 @@ export interface Coverage {
   readonly trials: number;
   /** The trials in which the operation never got to the place of its interruption. */
   readonly missed: number;
+  /** How many of the trials were deep orders, and how many further ones the budget left out. */
+  readonly deep: number;
+  readonly untried: number;
   readonly usedFreshBoots: boolean;
 }
 
@@ -17,6 +21,8 @@ export interface SearchResult {
   readonly hasReplicas: boolean;
   /** The names of all checks of the test in their order, including those that other shards run. */
   readonly checks: readonly string[];
+  /** How many triples of operations conflict. Only some of them have a check. */
+  readonly conflictingTriples: number;
   /** Each finding and each gap fails the test. */
   readonly findings: readonly Finding[];
   readonly gaps: readonly Gap[];
@@ -41,10 +47,14 @@ export function mergeResults(parts: Readonly<NonEmpty<SearchResult>>): SearchRes
   const checks = union((part) => part.checks);
   const inOrder = <Item extends { readonly name: string }>(items: readonly Item[]): Item[] =>
     items.toSorted((a, b) => checks.indexOf(a.name) - checks.indexOf(b.name));
+  const failures = parts.flatMap((part) => [...part.findings, ...part.gaps]);
+  const counts = ({ name }: { readonly name: string }): boolean => !hasFailedPair(name, failures);
   const findings: Finding[] = [];
-  for (const finding of inOrder(parts.flatMap((part) => part.findings)))
+  for (const finding of inOrder(parts.flatMap((part) => part.findings).filter(counts)))
     if (addsTo(findings, finding)) findings.push(finding);
-  const gaps = groupBy(inOrder(parts.flatMap((part) => part.gaps)), ({ entries }) => JSON.stringify(entries));
+  const gaps = groupBy(inOrder(parts.flatMap((part) => part.gaps).filter(counts)), ({ entries }) =>
+    JSON.stringify(entries),
+  );
   return {
     ...firstOf(parts),
     checks,
@@ -54,13 +64,21 @@ export function mergeResults(parts: Readonly<NonEmpty<SearchResult>>): SearchRes
     unusedEntries: firstOf(parts).unusedEntries.filter((entry) =>
       parts.every((one) => one.unusedEntries.includes(entry)),
     ),
-    coverage: Object.fromEntries(parts.flatMap((part) => Object.entries(part.coverage))),
+    coverage: Object.fromEntries(
+      parts.flatMap((part) => Object.entries(part.coverage)).filter(([name]) => counts({ name })),
+    ),
     acceptedChecks: union((part) => part.acceptedChecks),
     tested: union((part) => part.tested),
     trials: parts.reduce((sum, { trials }) => sum + trials, 0),
     boots: parts.reduce((sum, { boots }) => sum + boots, 0),
     stoppedAt: parts.find(({ stoppedAt }) => stoppedAt !== undefined)?.stoppedAt,
   };
+}
+
+/** Whether a check is a triple, and one of its pairs has failed. It would only show that failure again. */
+export function hasFailedPair(name: string, failures: readonly { readonly name: string }[]): boolean {
+  const pairs = pairsWithin(name);
+  return failures.some((failure) => pairs.includes(failure.name));
 }
 
 /** Whether the search has ended without a failure, although it had nothing to try. */

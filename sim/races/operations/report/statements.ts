@@ -6,6 +6,7 @@ import { isBefore, startOf, type Access } from '../../access/access.js';
 import type { StatementTable } from '../../access/cause.js';
 import { endsTransaction, isWrite } from '../../access/conflicts.js';
 import { cut } from '../../../explanation/format/short-value.js';
+import type { Write } from '../../ordering/messages.js';
 import { ConflictIndex } from '../trials/conflict-index.js';
 import { hasWritten } from '../trials/periodic-jobs.js';
 import { isRace, type Polls, type Trial, type TrialRun } from '../trials/trial.js';
@@ -16,6 +17,9 @@ import { storedTable } from './stored-table.js';
 
 /** A trial, and the tables in which it left wrong rows. */
 type Case = { readonly run: TrialRun; readonly tables: ReadonlySet<string>; readonly polls: Polls };
+
+/** The statements in `TrialRun.interrupted` and in `TrialRun.secondHeld`. */
+type Faulted = readonly [Access | undefined, Access | undefined];
 
 /** Consecutive lines (`cells`) in the column of a statement. `order` is their moment's position in the run, by which they are sorted. */
 interface Entry {
@@ -42,6 +46,10 @@ function interruptionNote({ interruption }: Trial, subject: string): string {
   return `${place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[kind]}`;
 }
 
+function secondNote({ secondHeld }: TrialRun, subject: string): string {
+  return `${secondHeld?.type === 'socket:request' ? '' : 'the reply to '}${subject} was delayed too`;
+}
+
 function wrapped(text: string, width: number, lines: number): readonly string[] {
   if (lines === 1 || text.length <= width) return [text];
   const end = text.lastIndexOf(' ', width) + 1 || width;
@@ -49,11 +57,14 @@ function wrapped(text: string, width: number, lines: number): readonly string[] 
 }
 
 /** The first statement in the interrupted message, or the one whose reply it was. */
-export function interruptedAccess({ interrupted, trial }: TrialRun, accesses: readonly Access[]): Access | undefined {
-  if (interrupted === undefined) return undefined;
+export function interruptedAccess({ interrupted }: TrialRun, accesses: readonly Access[]): Access | undefined {
+  return interrupted && accessIn(interrupted, accesses);
+}
+
+function accessIn(message: Write, accesses: readonly Access[]): Access | undefined {
   return accesses.find((access) => {
-    const offset = trial.interruption?.place.isReply ? access.reply?.offset : access.offset;
-    return access.connection === interrupted.connection && offset !== undefined && offset >= interrupted.offset;
+    const offset = message.type === 'socket:request' ? access.offset : access.reply?.offset;
+    return access.connection === message.connection && offset !== undefined && offset >= message.offset;
   });
 }
 
@@ -81,13 +92,9 @@ function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[
  * writes are. The candidates with the lowest `RANK` are picked. Any write may be the decisive one, so the first
  * of each shape in each column is picked too.
  */
-function select(
-  { run, tables }: Case,
-  columns: readonly (readonly Access[])[],
-  faultedAccess: Access | undefined,
-): Access[] {
+function select({ run, tables }: Case, columns: readonly (readonly Access[])[], faulted: Faulted): Access[] {
   const rankOf = (access: Access): number => {
-    if (access === faultedAccess) return RANK.interrupted;
+    if (faulted.includes(access)) return RANK.interrupted;
     if (access.wait) return RANK.waiting;
     return usesAny(access, tables) ? RANK.onWrongTable : RANK.other;
   };
@@ -95,7 +102,7 @@ function select(
   const isNestedOnWrongTable = (access: Access): boolean =>
     nestedNameOf(access.work) !== undefined && rankOf(access) === RANK.onWrongTable;
   const candidates = columns.flatMap((own, column) => {
-    const rivals = new ConflictIndex(columns[1 - column] ?? []);
+    const rivals = new ConflictIndex(columns.toSpliced(column, 1).flat());
     // The inserts of duplicate rows need not conflict with anything.
     const races = (access: Access): boolean =>
       changesAny(access, tables) || rivals.conflictsWith(access) || isNestedOnWrongTable(access);
@@ -158,7 +165,12 @@ function entriesOf(access: Access, shown: readonly Access[], notes: readonly str
 }
 
 /** The remarks above a statement: who sent it, unless its column's title says so, and whether it was interrupted. */
-function notesOf(access: Access, run: TrialRun, layout: Layout, faultedAccess: Access | undefined): readonly string[] {
+function notesOf(
+  access: Access,
+  run: TrialRun,
+  layout: Layout,
+  [faultedAccess, secondAccess]: Faulted,
+): readonly string[] {
   const { kind, node } = access.work;
   const notes: string[] = [];
   const isInTitle = layout.columns.some(({ work }) => work === access.work);
@@ -166,6 +178,7 @@ function notesOf(access: Access, run: TrialRun, layout: Layout, faultedAccess: A
   if (isBackground(access, run)) notes.push(`${kind === 'job' ? 'a job' : 'background work'} on ${node}`);
   else if (nestedName !== undefined) notes.push(nestedName);
   if (access === faultedAccess) notes.push(interruptionNote(run.trial, 'this'));
+  if (access === secondAccess) notes.push(secondNote(run, 'this'));
   return notes;
 }
 
@@ -183,10 +196,11 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
   const ofTrial = all.filter(({ sent }) => sent.atUs >= run.startMs * 1000);
   const accesses = withoutPollers(wrong, ofTrial);
   const faultedAccess = interruptedAccess(run, accesses);
+  const faulted = [faultedAccess, run.secondHeld && accessIn(run.secondHeld, accesses)] as const;
   const layout = layoutOf(run, tables, accesses);
   const columns = layout.columns.map((column) => column.accesses);
   const columnOf = (access: Access): number => columns.findIndex((own) => own.includes(access));
-  const shown = select(wrong, columns, faultedAccess);
+  const shown = select(wrong, columns, faulted);
   if (shown.length === 0) return { shown, lines: [], stored: { ...storedTable([], []), notes: [] } };
 
   const width = (COLUMN_WIDTH * 2) / spans.length;
@@ -198,7 +212,7 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
   const titles = layout.columns.map(({ title }) => title);
   const placed = shown
     .toSorted((a, b) => orderOf(a) - orderOf(b) || a.offset - b.offset)
-    .map((access) => ({ access, column: columnOf(access), notes: notesOf(access, run, layout, faultedAccess) }));
+    .map((access) => ({ access, column: columnOf(access), notes: notesOf(access, run, layout, faulted) }));
   const lines = placed
     .flatMap(({ access, notes }) => entriesOf(access, shown, notes, width))
     .sort((a, b) => a.order - b.order)
@@ -211,7 +225,9 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
     run.interrupted && !faultedAccess
       ? [interruptionNote(trial, `the request to ${trial.interruption?.place.subject}`)]
       : [];
-  const sentences = [...layout.notes, ...elsewhere];
+  const secondElsewhere =
+    run.secondHeld && !faulted[1] ? [`then ${secondNote(run, `a request to ${run.secondHeld.peer}`)}`] : [];
+  const sentences = [...layout.notes, ...elsewhere, ...secondElsewhere];
   return {
     shown,
     lines: [

@@ -13,7 +13,7 @@ interface Placed {
 export function storedTable(titles: readonly string[], statements: readonly Placed[]): StatementTable {
   const rows = statements.map(rowOf);
   return {
-    titles: rows.length === 0 ? [] : titles.map((title, column) => `${'AB'[column]}: ${title}`),
+    titles: rows.length === 0 ? [] : titles.map((title, column) => `${'ABC'[column]}: ${title}`),
     rows,
     keySteps: rows.map(({ step }) => step),
   };

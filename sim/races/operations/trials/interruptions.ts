@@ -40,7 +40,7 @@ const BACKGROUND_WAIT_MS_MAX = 4_000;
 const LATE_COMMIT_MAX_MS = 31_000;
 
 /**
- * The steps of a serial run's first (`slot` 0) or second operation, without the polls that found nothing.
+ * The steps of one operation of a serial run, without the polls that found nothing.
  * @param afterMs Leaves out the steps that come more than this long after the operation has returned.
  */
 export function stepsOf(
@@ -78,7 +78,7 @@ export function stepsOf(
 
 /** What is known about the operation that runs while another is held. */
 export interface Rival {
-  /** Its steps when it runs first, and when it runs second. */
+  /** Its steps when it runs first, and when it runs later. */
   readonly steps: readonly [readonly Step[], readonly Step[]];
   readonly durationMs: number;
   readonly settleMs: number;
@@ -86,39 +86,56 @@ export interface Rival {
 
 /**
  * Returns a hold before each step that conflicts with the rival, except the first. A hold there would only give a serial order.
- * A step conflicts if its statements do. A request to another server conflicts if the rival uses that server too.
  *
  * A *meeting* also holds a statement of the rival, and releases both statements together. It is added where both steps commit
  * by themselves and one reads what the other writes, also at the first step.
  */
 export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): Plan {
-  const rivalSteps = rival.steps.flat();
-  const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
-  const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
-  const conflicting = steps.filter((step) =>
-    step.accesses.length === 0 ? rivalPeers.has(step.peer) : rivalData.conflictsWith(footprintOf(step)),
-  );
   const rivalCommits = rival.steps[0].filter(commitsItself);
-  // A lock in Redis must not expire during the hold.
-  const lifetimesMs = steps.flatMap(({ accesses }) => accesses).flatMap(({ expiry }) => expiry?.afterMs ?? []);
-  // The rival gets twice its observed duration, plus time for a cold start and for its background work.
-  const foregroundMs = COLD_START_MS + 2 * rival.durationMs;
-  const neededMs = foregroundMs + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX);
-  const longestMs = lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / 2)), neededMs);
-  return planFor(conflicting, (step, index) => {
+  const longestMs = holdLimitMs(steps, [rival], 1);
+  return planFor(conflictingSteps(steps, rival.steps.flat()), (step, index) => {
     // Waiting for background work there would only test the call's timeout, which is the job of `lateRepliesOf`.
-    const limitMs = step.isSinkPost ? Math.min(longestMs, foregroundMs) : longestMs;
+    const limitMs = step.isSinkPost ? Math.min(longestMs, foregroundMsOf(rival)) : longestMs;
     const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
     // One statement can race with another that starts before it has committed.
     const partner = commitsItself(step) && rivalCommits.find((other) => mayOverlap(step, other));
     const meetings = partner ? [{ ...hold, meeting: partner.place }] : [];
-    if (index === 0) return meetings;
-    if (isAcross || !usesRedis(step)) return [hold, ...meetings];
-    // A replica has one connection to Redis, so the rival's commands would queue behind a held one. Hold the reply to
-    // the previous step instead, so that this command is not sent yet.
-    const previous = itemAt(steps, steps.indexOf(step) - 1);
-    return [{ ...hold, place: { ...previous.place, isReply: true } }];
+    const place = placeBefore(step, steps, isAcross);
+    return index === 0 || place === undefined ? meetings : [{ ...hold, place }, ...meetings];
   });
+}
+
+/** A step conflicts if its statements do. A request to another server conflicts if the rivals use that server too. */
+export function conflictingSteps(steps: readonly Step[], rivalSteps: readonly Step[]): readonly Step[] {
+  const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
+  const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
+  return steps.filter((step) =>
+    step.accesses.length === 0 ? rivalPeers.has(step.peer) : rivalData.conflictsWith(footprintOf(step)),
+  );
+}
+
+/**
+ * The message to hold so that an operation stops before a step. A replica has one connection to Redis, so a rival's commands
+ * would queue behind a held one. The reply to the previous step is held then, if there is one.
+ */
+export function placeBefore(step: Step, steps: readonly Step[], isAcross: boolean): Place | undefined {
+  if (isAcross || !usesRedis(step)) return step.place;
+  const previous = steps[steps.indexOf(step) - 1];
+  return previous && { ...previous.place, isReply: true };
+}
+
+/** How long one turn of the rivals may last. A lock that `steps` take in Redis must outlast all `turns`. */
+export function holdLimitMs(steps: readonly Step[], rivals: readonly Rival[], turns: number): number {
+  const lifetimesMs = steps.flatMap(({ accesses }) => accesses).flatMap(({ expiry }) => expiry?.afterMs ?? []);
+  const neededMs = Math.max(
+    ...rivals.map((rival) => foregroundMsOf(rival) + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX)),
+  );
+  return lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / (2 * turns))), neededMs);
+}
+
+/** A rival gets twice its observed duration, plus time for a cold start. */
+function foregroundMsOf({ durationMs }: Rival): number {
+  return COLD_START_MS + 2 * durationMs;
 }
 
 /**

@@ -95,11 +95,12 @@ export class Lab {
 
   /** A full wait for background work lasts `healMs`. A trial on a used boot, or a brief one, usually waits only for `settleMs`. */
   private waitsFor(trial: Trial, kind: BootKind): Waits {
+    const earlier = trial.operations.slice(0, Math.max(1, trial.operations.length - 1));
     const waitsFully = !trial.isBrief && (trial.waitsFully || kind !== 'used');
     return {
       // Keep the pause of a serial order short. An application may reject a double click only for a few seconds. After a
       // long pause both calls would succeed, and that outcome would then excuse a race in the guard.
-      betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...trial.operations.slice(0, 1)),
+      betweenMs: trial.interruption && waitsFully ? this.healMs : this.settleMs(...earlier),
       afterMs: waitsFully ? this.healMs : this.settleMs(...trial.operations),
       healMs: this.healMs,
       leastMs: trial.leastMs ?? (kind === 'used' || trial.isBrief ? 0 : this.period.lengthMs),

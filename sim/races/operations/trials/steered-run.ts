@@ -101,10 +101,10 @@ export class SteeredRun {
     this.world.ledger.schedule.addTriggered(fault, this.faults.length, startMs * 1000, activity?.nodeIndex, activity);
   }
 
-  /** Ends the open faults now. Each gets the `forMs` that it turned out to have, so that a replay ends it at the same time. */
-  endFaults(): void {
+  /** Ends the oldest open faults now. Each gets the `forMs` that it turned out to have, so that a replay ends it at the same time. */
+  endFaults(count = Infinity): void {
     const { active, schedule } = this.world.ledger;
-    for (const { fault, startMs } of this.openFaults.splice(0)) {
+    for (const { fault, startMs } of this.openFaults.splice(0, count)) {
       fault.forMs = Math.max(1, this.nowMs - startMs);
       const started = active.find(({ planned }) => planned === fault);
       if (started !== undefined) schedule.planEnd(started, startMs * 1000);

@@ -8,7 +8,16 @@ import { required } from '../../../../runtime/assert.js';
 import { NO_ACCESSES, type Access, type AccessLog } from '../../access/access.js';
 import type { Boot } from './boot.js';
 import { watchPools } from './pool-watch.js';
-import { isRace, type Interruption, type Place, type Span, type Trial, type TrialRun } from './trial.js';
+import {
+  isDeep,
+  isRace,
+  type Hold,
+  type Interruption,
+  type Place,
+  type Span,
+  type Trial,
+  type TrialRun,
+} from './trial.js';
 
 /** An operation that takes longer counts as hung. */
 const RESPONSE_MS_MAX = 120_000;
@@ -18,8 +27,6 @@ const VARIED = { laterMs: 1_100, extraMs: 3 };
 const ARRIVAL_MS = 3;
 /** No caller is assumed to have a shorter timeout. */
 const TIMEOUT_MS_MIN = 100;
-
-type Hold = Interruption & { readonly kind: 'hold' };
 
 /**
  * How long a trial waits for background work: after its first operation (`betweenMs`), and after its last one (`afterMs`). It
@@ -36,13 +43,14 @@ export class TrialRunner {
   /** The next fault. If its place is a reply, `replyConnection` is set once the request has been sent. */
   private awaited: { readonly kind: Interruption['kind']; readonly place: Place; replyConnection?: string } | undefined;
   /**
-   * The messages that got a fault. The first belongs to the first operation. A hold with a `meeting` adds one of the second
-   * operation.
+   * The messages that got a fault. The first belongs to the first operation. A meeting or a deep order adds one of the
+   * second operation.
    */
   private readonly interrupted: Message[] = [];
   /** Once an operation has timed out, the trial waits for no other. */
   private isStuck = false;
   private wasOnlyPaused = false;
+  private wasThirdLast = false;
 
   constructor(
     private readonly boot: Boot,
@@ -90,6 +98,8 @@ export class TrialRunner {
       spans,
       ...(failure === undefined ? statements : { accesses: [] }),
       interrupted: this.interrupted[0],
+      secondHeld: isDeep(trial) ? this.interrupted[1] : undefined,
+      wasThirdLast: this.wasThirdLast,
       wasOnlyPaused: this.wasOnlyPaused,
       failure,
     };
@@ -156,6 +166,7 @@ export class TrialRunner {
     const { run } = this.boot;
     if (interruption !== undefined) this.awaited = { kind: interruption.kind, place: interruption.place };
     if (interruption?.kind === 'hold' && operations.length === 1) this.holdReply(interruption);
+    else if (interruption?.kind === 'hold' && interruption.deep) this.takeTurns(interruption, interruption.deep);
     else if (interruption?.kind === 'hold') this.interleave(interruption);
     else if (this.trial.startsTogether) for (const slot of operations.keys()) this.start(slot);
     else {
@@ -198,26 +209,63 @@ export class TrialRunner {
   }
 
   /** Runs the first operation up to its hold, then the second one, and then releases the first. */
-  private interleave({ limitMs, settleMs, meeting }: Hold): void {
-    const { interrupted } = this;
+  private interleave(hold: Hold): void {
     const { run } = this.boot;
-    this.runUntilHeld();
-    if (meeting !== undefined && interrupted.length > 0) this.awaited = { kind: 'hold', place: meeting };
-    this.start(1);
-    const untilMs = run.nowMs + limitMs;
-    const haveMet = (): boolean => interrupted.length > 1;
-    run.runUntil(() => haveMet() || this.hasEnded(1), limitMs);
-    // Wait for the second operation's background work too. If it reaches the meeting, let that message arrive.
-    if (run.runUntil(haveMet, Math.min(untilMs - run.nowMs, settleMs))) run.runFor(ARRIVAL_MS);
+    this.startSecond(hold.meeting);
+    // If the second operation reaches the meeting, let that message arrive.
+    if (this.runTurn(1, hold)) run.runFor(ARRIVAL_MS);
     this.awaited = undefined;
     run.endFaults();
+  }
+
+  /** Runs a deep order. The first operation finishes while the second is held, and a third runs before or after that. */
+  private takeTurns(hold: Hold, { isNested, second }: Required<Hold>['deep']): void {
+    const { run } = this.boot;
+    this.startSecond(second?.place);
+    this.runTurn(1, hold);
+    if (isNested) this.runThird(hold);
+    // The second operation may be waiting for a lock of the first, and reach its place only afterwards.
+    if (this.awaited && second) {
+      const { place, skips } = second;
+      this.awaited = { ...this.awaited, place: { ...place, occurrence: place.occurrence + skips } };
+    }
+    run.endFaults(1);
+    this.runTurn(0, hold);
+    this.runTurn(1, hold);
+    if (!isNested) this.runThird(hold);
+    this.awaited = undefined;
+    run.endFaults();
+  }
+
+  /** Runs the first operation up to its hold, and starts the second one, which will be held at `place`. */
+  private startSecond(place: Place | undefined): void {
+    this.runUntilHeld();
+    if (place !== undefined && this.interrupted.length > 0) this.awaited = { kind: 'hold', place };
+    this.start(1);
+  }
+
+  private runThird(hold: Hold): void {
+    if (this.trial.operations.length < 3) return;
+    this.awaited = undefined;
+    this.wasThirdLast = this.hasEnded(0) && this.hasEnded(1);
+    this.start(2);
+    this.runTurn(2, hold);
+  }
+
+  /** Waits for an operation and its background work, unless it is blocked or held. Returns whether it is the second, and held. */
+  private runTurn(slot: number, { limitMs, settleMs }: Hold): boolean {
+    const { run } = this.boot;
+    const untilMs = run.nowMs + limitMs;
+    const isHeld = (): boolean => slot === 1 && this.interrupted.length > 1;
+    run.runUntil(() => isHeld() || this.hasEnded(slot), limitMs);
+    return run.runUntil(isHeld, Math.min(untilMs - run.nowMs, settleMs));
   }
 
   private start(slot: number): void {
     const { boot, trial } = this;
     this.counts.clear();
     this.spans.push({ startMs: boot.run.nowMs, messages: [] });
-    const replica = trial.isOnSecondReplica || (trial.isAcross && slot > 0) ? 2 : 1;
+    const replica = trial.isOnSecondReplica || (trial.isAcross && slot === 1) ? 2 : 1;
     boot.command({ operation: itemAt(trial.operations, slot), slot, replica });
   }
 

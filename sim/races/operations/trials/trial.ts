@@ -1,4 +1,4 @@
-// A trial is one way to run one or two operations, such as "hold the UPDATE of `pay` while `refund` runs". `TrialRun` is its result.
+// A trial is one way to run up to three operations, such as "hold the UPDATE of `pay` while `refund` runs". `TrialRun` is its result.
 import type { Access, DatabaseSession } from '../../access/access.js';
 import type { Message, Write } from '../../ordering/messages.js';
 import type { Outcome } from '../outcome/collector.js';
@@ -18,29 +18,36 @@ export interface Place {
   readonly isReply?: boolean;
 }
 
+/**
+ * The message at `place` is held while the second operation runs. The hold ends when that operation sends the message at
+ * `meeting`, or `settleMs` after it has returned, and after `limitMs` at the latest.
+ *
+ * Without a second operation, the place is a reply. It is held until its caller gives up, for at most `limitMs`.
+ */
+export interface Hold {
+  readonly kind: 'hold';
+  readonly place: Place;
+  readonly limitMs: number;
+  readonly settleMs: number;
+  readonly meeting?: Place;
+  /** The trial counts only if the caller gives up. See `TrialRun.wasOnlyPaused`. */
+  readonly needsTimeout?: boolean;
+  /** Makes this a deep order (`deep-orders.ts`), in which `limitMs` applies to each turn. */
+  readonly deep?: {
+    /** Whether the third operation runs while the first is held. Otherwise it runs after the first has finished. */
+    readonly isNested: boolean;
+    /** Where the second operation is held. After its own hold, the first one sends `skips` messages with the same subject. */
+    readonly second?: { readonly place: Place; readonly skips: number };
+  };
+}
+
 /** What happens to the first operation of a trial. */
-export type Interruption =
-  | { readonly kind: 'reset' | 'crash'; readonly place: Place }
-  /**
-   * The message at `place` is held while the second operation runs. The hold ends when that operation sends the message at
-   * `meeting`, or `settleMs` after it has returned, and after `limitMs` at the latest.
-   *
-   * Without a second operation, the place is a reply. It is held until its caller gives up, for at most `limitMs`.
-   */
-  | {
-      readonly kind: 'hold';
-      readonly place: Place;
-      readonly limitMs: number;
-      readonly settleMs: number;
-      readonly meeting?: Place;
-      /** The trial counts only if the caller gives up. See `TrialRun.wasOnlyPaused`. */
-      readonly needsTimeout?: boolean;
-    };
+export type Interruption = Hold | { readonly kind: 'reset' | 'crash'; readonly place: Place };
 
 /** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
 export interface Trial {
   readonly operations: readonly string[];
-  /** Whether the second operation goes to another replica. */
+  /** Whether the second operation goes to another replica than the first and third. */
   readonly isAcross?: boolean;
   /** Whether all operations go to the second replica. */
   readonly isOnSecondReplica?: boolean;
@@ -100,6 +107,10 @@ export interface TrialRun extends Outcome, Partial<ServerChanges> {
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
   readonly interrupted: Write | undefined;
+  /** The message of the second operation that a deep order has held. */
+  readonly secondHeld?: Write | undefined;
+  /** Whether the third operation started after both others had returned. It must then come last in a serial order too. */
+  readonly wasThirdLast?: boolean;
   /**
    * Set if the operation waited out a hold that `needsTimeout`. Its outcome is not compared, because a pause alone changes
    * durations and the rounds of periodic jobs.
@@ -121,9 +132,13 @@ export function statusesOf({ results }: Outcome): string {
   return results.map(({ status, isRefused }) => status ?? isRefused).join();
 }
 
-/** Whether two operations run concurrently. */
+/** Whether the operations run concurrently. */
 export function isRace({ operations, interruption, startsTogether }: Trial): boolean {
   return operations.length > 1 && (interruption?.kind === 'hold' || startsTogether === true);
+}
+
+export function isDeep({ interruption }: Trial): boolean {
+  return interruption?.kind === 'hold' && interruption.deep !== undefined;
 }
 
 export function hasFailed({ failure }: TrialRun): boolean {

@@ -1,0 +1,53 @@
+// How many deep trials a test runs (`trials/deep-orders.ts`). Together they cost less than the ordinary trials of the pairs. A
+// small test gets a few more, because most of its time goes into starting the servers.
+import type { Baseline } from './baseline.js';
+
+/** A pair gets this share of its ordinary holds. The pairs of a small test also share a minimum. */
+const PAIR = Object.freeze({ share: 1 / 3, leastOfTest: 24 });
+/** The trials of all triples, and the fewest with which one triple is worth its serial orders. */
+const TRIPLES = Object.freeze({ ofTest: 48, perPair: 2, leastOfTriple: 12 });
+/** If each trial needs a boot, a check gets at most this many from the budgets of the whole test. */
+const WITH_BOOTS_MAX = 6;
+/** A check that the user has selected by its name gets this many times its budget. */
+const SELECTED_FACTOR = 10;
+
+export class Budgets {
+  /** How many triples are checked. */
+  readonly triples: number;
+  private readonly pairs: number;
+  private readonly ofTriple: number;
+
+  /** @param isSelected Whether the search runs only one check. */
+  constructor(
+    operations: number,
+    conflictingTriples: number,
+    private readonly hasReplicas: boolean,
+    private readonly isSelected: boolean,
+    private readonly baseline: Baseline,
+  ) {
+    this.pairs = (operations * (operations + 1)) / 2;
+    const trials = TRIPLES.ofTest + TRIPLES.perPair * this.pairs;
+    this.triples = Math.min(conflictingTriples, Math.floor(trials / TRIPLES.leastOfTriple));
+    this.ofTriple = trials / Math.max(1, this.triples);
+  }
+
+  /** @param holds How many ordinary holds the pair has, with one choice of replicas. */
+  forPair(operations: readonly string[], holds: number): number {
+    return this.scaled(Math.max(PAIR.share * holds, this.shareOf(PAIR.leastOfTest / this.pairs, operations)));
+  }
+
+  forTriple(operations: readonly string[]): number {
+    return this.scaled(this.shareOf(this.ofTriple, operations));
+  }
+
+  /** With replicas, a check runs its trials twice: on one replica, and across two. */
+  private shareOf(trials: number, operations: readonly string[]): number {
+    const { baseline } = this;
+    const needsBoots = baseline.files.needingFreshBoots.length > 0 || baseline.needFreshBoots(operations);
+    return Math.min(trials, needsBoots ? WITH_BOOTS_MAX : Infinity) / (this.hasReplicas ? 2 : 1);
+  }
+
+  private scaled(trials: number): number {
+    return Math.round(trials) * (this.isSelected ? SELECTED_FACTOR : 1);
+  }
+}

@@ -1,0 +1,85 @@
+import { describe, expect, test } from 'vitest';
+import { hasDatabases } from '../../database/database.fixture.js';
+import { postgres } from '../../database/databases.js';
+import { entriesIn, NEXT_TURN, report, TURNS } from './service.fixture.js';
+
+const SCHEMA = `${TURNS} CREATE TABLE mistakes ();`;
+const MISTAKE = "await pool.query('INSERT INTO mistakes DEFAULT VALUES')";
+const RAISE = "await pool.query('UPDATE turns SET n = $1', [(await turn('TABLE turns')) + 1])";
+/** Its first holder forgets the lock, although the second one waits for it. */
+const mutex = (isFixed: boolean): string => `let tail;
+  async function handle() {
+    const [before, { promise, resolve }] = [tail, Promise.withResolvers()];
+    tail = promise;
+    await before;
+    ${RAISE};
+    if (${!isFixed} || tail === promise) tail = undefined;
+    resolve();
+  }`;
+
+const run = (code: string, options = {}, files = {}) =>
+  report(code, { db: postgres({ init: SCHEMA }) }, 1, options, files);
+
+describe.skipIf(!hasDatabases)('two interruptions', () => {
+  test('find a bug that needs both requests to stop halfway', async () => {
+    const text = await run(`async function handle() {
+      const turns = [${NEXT_TURN}, ${NEXT_TURN}, ${NEXT_TURN}, ${NEXT_TURN}];
+      if (turns.join() === '3,4,7,8') ${MISTAKE};
+    }`);
+    expect(entriesIn(text), text).toEqual(['send + send: mistakes']);
+    expect(text).toMatch(/this was delayed +\|[^]*\| -- .*this was delayed too/);
+  });
+});
+
+describe.skipIf(!hasDatabases)('three requests', () => {
+  test('find a lock that the third one does not wait for, and the fix passes', async () => {
+    const text = await run(mutex(false));
+    expect(entriesIn(text), text).toEqual(['send + send + send: turns.n']);
+    expect(text).toMatch(/send: GET \/ on api +\| send: GET \/ on api +\| send: GET \/ on api/);
+    expect(await run(mutex(true))).toMatch(
+      /^0 failures and 0 warnings[^]*tried 1 of 1 conflicting triple, with \d+ of/,
+    );
+  });
+
+  test.each([
+    ['two whole requests run inside the first', '1,6'],
+    ['the third runs while both others wait, and they go on in their order', '2,6'],
+  ])('find a bug for which %s', async (_, turns) => {
+    const text = await run(`async function handle() {
+      if ([${NEXT_TURN}, ${NEXT_TURN}].join() === '${turns}') ${MISTAKE};
+    }`);
+    expect(entriesIn(text), text).toEqual(['send + send + send: mistakes']);
+  });
+
+  test('find a stale value in memory that only a later request shows', async () => {
+    const code = `let cached;
+      async function handle(response) {
+        if (response.req.url === '/read') return void response.write(String((cached ??= await turn('TABLE turns'))));
+        await pool.query('UPDATE turns SET n = 1');
+        cached = undefined;
+      }`;
+    const files = {
+      'api.test.mjs': `import { simulateServers } from 'orrery/vitest';
+        const read = async () => (await fetch('http://api/read')).text();
+        simulateServers('api', { operations: { read, write: () => fetch('http://api/write') } });`,
+    };
+    const text = await run(code, { operations: { read() {}, write() {} } }, files);
+    expect(entriesIn(text), text).toEqual(['read + read + write: responses']);
+  });
+
+  test('may lose conflicts, or find the stock used up', async () => {
+    const text = await run(`async function handle(response) {
+      const n = await turn('TABLE turns');
+      const { rowCount } = await pool.query('UPDATE turns SET n = n + 1 WHERE n = $1 AND n < 2', [n]);
+      if (rowCount === 0) response.statusCode = 409;
+    }`);
+    expect(text).toMatch(/^0 failures and 0 warnings[^]*tried 1 of 1 conflicting triple/);
+  });
+
+  test("do not repeat a pair's finding, whether it is accepted or not", async () => {
+    const code = `async function handle() { ${RAISE}; }`;
+    const entries = entriesIn(await run(code));
+    expect(entries).toEqual(['send + send: turns.n']);
+    expect(await run(code, { accept: entries })).toMatch(/^0 failures and 0 warnings/);
+  });
+});

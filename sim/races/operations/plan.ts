@@ -1,0 +1,42 @@
+// Lists the checks of a test in the order in which they run: each pair, the pairs again with shorter trials, some triples, and
+// then single operations.
+import type { Baseline } from './baseline.js';
+import { Budgets } from './budgets.js';
+import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
+import type { Operation } from './definition.js';
+import { isTriple, spellingsOf } from './outcome/check-names.js';
+import { conflictingTriples, tripleCheck } from './triples.js';
+
+interface PlanOptions {
+  readonly hasFaults: boolean;
+  readonly hasReplicas: boolean;
+  /** See `Selection.only`. A triple that it names is checked even if the budget would leave it out. */
+  readonly only: string | undefined;
+}
+
+export function planChecks(
+  operations: readonly Operation[],
+  baseline: Baseline,
+  { hasFaults, hasReplicas, only = '' }: PlanOptions,
+): { readonly checks: readonly Check[]; readonly conflictingTriples: number } {
+  const names = operations.map(({ name }) => name);
+  const conflicting = conflictingTriples(names, baseline);
+  const budgets = new Budgets(names.length, conflicting.length, hasReplicas, only.includes(' + '), baseline);
+  const pairs = names.flatMap((a, index) => names.slice(index).map((b) => pairCheck(a, b, baseline, budgets)));
+  const selected = new Set(spellingsOf(only));
+  const triples = isTriple(only)
+    ? conflicting.filter((triple) => selected.has(triple.join(' + ')))
+    : conflicting.slice(0, budgets.triples);
+  const checks = [
+    ...pairs,
+    ...pairs.flatMap((pair) => briefCheck(pair, baseline) ?? []),
+    ...triples.map((triple) => tripleCheck(triple, baseline, () => budgets.forTriple(triple))),
+    ...operations.flatMap((operation) => [
+      ...(hasFaults || operation.atomic ? [effectCheck(operation, 'interrupted', baseline, hasReplicas)] : []),
+      ...(operation.idempotent ? [effectCheck(operation, 'repeated', baseline, hasReplicas)] : []),
+    ]),
+    // These come last, because they can make all later trials on fresh boots longer.
+    ...(hasFaults ? operations.map((operation) => effectCheck(operation, 'delayed', baseline, hasReplicas)) : []),
+  ];
+  return { checks, conflictingTriples: conflicting.length };
+}

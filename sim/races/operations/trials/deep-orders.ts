@@ -1,0 +1,129 @@
+// Derives the *deep* orders of two or three operations: those that one hold between two conflicts cannot give. There are far
+// more of them than a test can run, so the most promising ones come first, and the rest are sampled. See decision 0157.
+//
+// The first operation is always held at a conflict, and the second one then starts. It may be held at a conflict of its own. A
+// third one runs either while the first is still held, or after the first has finished.
+import { hash } from 'node:crypto';
+import { isWrite } from '../../access/conflicts.js';
+import { firstOf, uniqueBy } from '../../../../runtime/collections/lists.js';
+import { conflictingSteps, holdLimitMs, placeBefore, type Rival, type Step } from './interruptions.js';
+import type { Hold, Place, Trial } from './trial.js';
+
+/** One order in which the operations start. */
+export interface Start {
+  readonly operations: readonly string[];
+  /** The steps of the first operation. */
+  readonly steps: readonly Step[];
+  /** The reads whose results the first operation keeps in memory. */
+  readonly cached?: readonly Step[];
+  readonly rivals: readonly Rival[];
+}
+
+/** A place at which an operation can be held. */
+interface Stop {
+  readonly place: Place;
+  readonly rank: number;
+  /** The steps that the operation sends after the hold. */
+  readonly rest: readonly Step[];
+}
+
+interface Order {
+  readonly operations: readonly string[];
+  readonly interruption: Hold;
+  readonly rank: number;
+}
+
+/** Outside of two conflicts, a hold matters only for what a server keeps in its memory. A cached read is known to end up there. */
+const RANK = Object.freeze({ cachedRead: -1, betweenConflicts: 0, elsewhere: 1, secondHold: 0.5 });
+/** Bounds the work of ranking. The orders of further stops count as untried. */
+const STOPS_MAX = 30;
+
+/** Returns the best `budget` trials, and how many others there are. */
+export function deepTrials(
+  starts: readonly Start[],
+  isAcross: boolean,
+  budget: number,
+): { readonly trials: readonly Trial[]; readonly untried: number } {
+  const all = starts.map((start) => ordersOf(start, isAcross));
+  const keyOf = ({ operations, interruption: { place, deep } }: Order): unknown => [operations, place, deep];
+  const orders = all.flatMap((one) => one.orders);
+  const trials = best(orders, budget, keyOf).map(({ rank: _, ...trial }) => ({ ...trial, isAcross }));
+  return { trials, untried: all.reduce((sum, { count }) => sum + count, 0) - trials.length };
+}
+
+/** The `count` items of the lowest rank. Among equals, the choice is random but always the same. */
+export function best<Item extends { readonly rank: number }>(
+  items: readonly Item[],
+  count: number,
+  keyOf: (item: Item) => unknown,
+): Item[] {
+  return items
+    .map((item) => ({ item, digest: hash('sha1', JSON.stringify(keyOf(item))) }))
+    .sort((a, b) => a.item.rank - b.item.rank || (a.digest < b.digest ? -1 : 1))
+    .slice(0, count)
+    .map(({ item }) => item);
+}
+
+function ordersOf(
+  { operations, steps, cached = [], rivals }: Start,
+  isAcross: boolean,
+): { orders: Order[]; count: number } {
+  const [second, third] = [firstOf(rivals), rivals[1]];
+  const stepsOf = (rival: Rival | undefined): readonly Step[] => rival?.steps.flat() ?? [];
+  const firsts = stopsOf(steps, rivals.flatMap(stepsOf), isAcross, cached);
+  // The second operation may take either path, because it sees a part of the first one's effect.
+  const ofSecond = second.steps.flatMap((path) => stopsOf(path, [...steps, ...stepsOf(third)], isAcross));
+  const seconds = uniqueBy(
+    ofSecond.filter(({ place, rank }) => rank === RANK.betweenConflicts || !place.isReply),
+    ({ place }) => JSON.stringify(place),
+  );
+  // An operation can hold a lock during the turns of all operations.
+  const limitMs = holdLimitMs([...steps, ...stepsOf(second)], rivals, operations.length + 1);
+  const settleMs = Math.max(...rivals.map((rival) => rival.settleMs));
+  const nestings = third === undefined ? [false] : [true, false];
+  // The ordinary trials of a pair have the single holds between two conflicts.
+  const alone = firsts.filter(({ rank }) => third !== undefined || rank !== RANK.betweenConflicts);
+  const sample = (stops: readonly Stop[]): Stop[] => best(stops, STOPS_MAX, ({ place }) => place);
+  const order = ({ place }: Stop, deep: Required<Hold>['deep'], rank: number): Order => ({
+    operations,
+    interruption: { kind: 'hold', place, limitMs, settleMs, deep },
+    rank,
+  });
+  const orders = nestings.flatMap((isNested) => [
+    // A third operation that comes after both others can only show what they have left in memory.
+    ...sample(alone).map((one) =>
+      order(one, { isNested }, third && !isNested && one.rank === RANK.betweenConflicts ? RANK.elsewhere : one.rank),
+    ),
+    ...sample(firsts).flatMap((one) =>
+      sample(seconds).map(({ place, rank }) => {
+        const skips = one.rest.filter((step) => step.place.subject === place.subject).length;
+        return order(one, { isNested, second: { place, skips } }, RANK.secondHold + one.rank + rank);
+      }),
+    ),
+  ]);
+  return { orders, count: nestings.length * (alone.length + firsts.length * seconds.length) };
+}
+
+/** An operation can stop before each step that conflicts, and before the reply to each such read or outside call. */
+function stopsOf(
+  steps: readonly Step[],
+  rivalSteps: readonly Step[],
+  isAcross: boolean,
+  cached: readonly Step[] = [],
+): readonly Stop[] {
+  const conflicting = conflictingSteps(steps, rivalSteps).filter(({ isLatePoll }) => !isLatePoll);
+  const stops = conflicting.flatMap((step, index) => {
+    const rest = steps.slice(steps.indexOf(step) + 1);
+    const before = placeBefore(step, steps, isAcross);
+    const isCached = cached.some(({ accesses }) => firstOf(accesses).shape === step.accesses[0]?.shape);
+    const reply = { place: { ...step.place, isReply: true }, rank: isCached ? RANK.cachedRead : RANK.elsewhere, rest };
+    return [
+      ...(before === undefined
+        ? []
+        : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, rest }]),
+      ...(step.accesses.some(isWrite) ? [] : [reply]),
+    ];
+  });
+  const byRank = stops.toSorted((a, b) => a.rank - b.rank);
+  return uniqueBy(byRank, ({ place }) => JSON.stringify(place));
+}
