@@ -95,7 +95,29 @@ export interface Service {
   readonly hasRedis?: boolean;
   readonly redisSettings?: Readonly<Record<string, string>>;
   readonly hasTwoReplicas?: boolean;
+  /** Leaves out the database. */
+  readonly hasNoDatabase?: boolean;
+  /** The routes of a sink called `outside`. The server's routes can then use `call` too. */
+  readonly outside?: string;
 }
+
+const SERVE = `
+  load('http').createServer(async ({ url }, response) => {
+    const [name, argument] = url.slice(1).split('?');
+    try {
+      response.end(JSON.stringify((await routes[name](argument)) ?? null));
+    } catch (error) {
+      response.writeHead(500).end(error.message);
+    }
+  }).listen(80);`;
+
+const callTo = (host: string): string => `
+  async function call(name, argument = '') {
+    const response = await new Promise((done, fail) => load('http').get('http://${host}/' + name + '?' + argument, done).on('error', fail));
+    const body = await load('stream/consumers').text(response);
+    if (response.statusCode !== 200) throw new Error(body);
+    return JSON.parse(body);
+  }`;
 
 /** An HTTP server called `api` with its databases, and one client. It has the default faults. */
 export function serviceScenario(service: Service, options: Partial<ScenarioDefinition> = {}): Scenario {
@@ -118,27 +140,18 @@ export function serviceScenario(service: Service, options: Partial<ScenarioDefin
         }
       }
       const routes = { ${routes} };
-      load('http').createServer(async ({ url }, response) => {
-        const [name, argument] = url.slice(1).split('?');
-        try {
-          response.end(JSON.stringify((await routes[name](argument)) ?? null));
-        } catch (error) {
-          response.writeHead(500).end(error.message);
-        }
-      }).listen(80);
+      ${SERVE}
+      ${service.outside === undefined ? '' : callTo('outside')}
       ${background}`,
+    'outside.mjs': `${PRELUDE} const state = {}, routes = { ${service.outside} }; ${SERVE}`,
     'client.mjs': `${PRELUDE}
-      async function call(name, argument = '') {
-        const response = await new Promise((done, fail) => load('http').get('http://api/' + name + '?' + argument, done).on('error', fail));
-        const body = await load('stream/consumers').text(response);
-        if (response.statusCode !== 200) throw new Error(body);
-        return JSON.parse(body);
-      }
+      ${callTo('api')}
       ${client}
       process.exit(0);`,
   });
   const programs = {
-    db: () => [(isMysql ? mysql : postgres)({ init })],
+    ...(!service.hasNoDatabase && { db: () => [(isMysql ? mysql : postgres)({ init })] }),
+    ...(service.outside !== undefined && { outside: () => [nodeProcess(join(folder, 'outside.mjs'))] }),
     ...(hasRedis && { cache: () => [redis({ settings: redisSettings })] }),
     api: () => [nodeProcess(join(folder, 'api.mjs'))],
     client: () => [nodeProcess(join(folder, 'client.mjs'))],
@@ -146,6 +159,7 @@ export function serviceScenario(service: Service, options: Partial<ScenarioDefin
   const nodes = Object.keys(programs).flatMap((id): NodeDefinition[] => {
     if (id === 'api' && service.hasTwoReplicas)
       return [1, 2].map((n) => ({ id: `api-${n}`, program: id, hostName: id }));
+    if (id === 'outside') return [{ id, role: 'sink' }];
     return [id === 'client' ? { id, role: 'client' } : { id }];
   });
   return scenario({ name: 'service', programs, setup: () => ({ nodes }), ...options });

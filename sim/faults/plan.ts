@@ -90,6 +90,8 @@ export interface FaultPlan {
     readonly order?: number;
     /** Sends all connections to a host's first replica, or to each replica in turn. Default: to a random one. */
     readonly replicas?: 'first' | 'rotate';
+    /** Lets `hold-message` hold the asynchronous file operations of servers. Each then takes a little longer. */
+    readonly holdsFiles?: boolean;
     /** The run takes its workload and random choices from its seed plus this number. Default 0. */
     readonly seedOffset?: number;
     /** Has no effect. */

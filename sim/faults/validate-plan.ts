@@ -45,6 +45,7 @@ const planType = t.object({
       searches: t.optional(t.bool),
       order: t.optional(wholeNumber('an integer from 0 to 1000000', 0, 1_000_000)),
       replicas: t.optional(t.oneOf('first', 'rotate')),
+      holdsFiles: t.optional(t.bool),
       seedOffset: t.optional(t.int),
       version: t.optional(t.int),
     }),

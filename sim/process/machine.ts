@@ -10,6 +10,7 @@ import { copyPlain, type Message, type Plain } from '../../runtime/schema/data.j
 import type { MessageOf } from '../../runtime/schema/schema.js';
 import type { CrashKind } from '../disk/index.js';
 import type { Activity } from '../faults/aiming/activity.js';
+import { FileHolds } from './fs/file-holds.js';
 import type { ConnectionFault } from '../faults/world-control.js';
 import type { TcpSegment } from '../network/tcp-segments.js';
 import type {
@@ -231,6 +232,7 @@ export class SimulatedMachine implements Machine, OperatingSystem {
 
   controlConnection(fault: ConnectionFault): void {
     this.network?.control(fault);
+    (this.devices.get(FileHolds) as FileHolds | undefined)?.control(fault);
   }
 
   waits(): readonly string[] {

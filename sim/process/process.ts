@@ -7,7 +7,7 @@ import type { Random } from '../../runtime/ports.js';
 import type { Message } from '../../runtime/schema/data.js';
 import type { Attribution } from '../races/access/records.js';
 import type { CrashKind } from '../disk/index.js';
-import type { Activity } from '../faults/aiming/activity.js';
+import type { Activity, Sender } from '../faults/aiming/activity.js';
 import type { MachineHost, RanLine } from '../world/host/machine.js';
 import type { Callback, CallbackQueue, EventLoop } from './event-loop.js';
 import type { ProcessParams } from './messages.js';
@@ -210,6 +210,7 @@ export interface OriginTracker {
   idOf(resource?: object): number;
   ofWrite(): Attribution;
   ofCall(): { readonly forRequest?: number };
+  sender(): Sender | undefined;
   enterReply(connection: string): Attribution;
   enterRequest(handle: object, connection: string): void;
   enterHttp(channel: object, label?: string, connection?: string): void;

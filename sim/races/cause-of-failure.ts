@@ -2,6 +2,7 @@
 import { isMainThread } from 'node:worker_threads';
 import type { Cause } from './access/cause.js';
 import type { ExecuteRun } from '../explanation/what-if/no-return.js';
+import { hasService } from '../faults/aiming/process-plan.js';
 import { lateReply } from '../faults/kinds/database.js';
 import { isInputError } from '../loading/input-error.js';
 import type { RunCase, TargetViolation } from '../minimise/run-case.js';
@@ -23,7 +24,7 @@ interface CauseOptions {
 }
 
 /**
- * Finds out why a run failed, by repeating it. Returns undefined for a run with neither a database nor a late reply. If this
+ * Finds out why a run failed, by repeating it. Without a database or a late reply, it returns only a proven race. If this
  * machine has no database server, no experiment can run, and the result has only the facts of the recorded run.
  */
 export async function causeOfFailure(
@@ -33,7 +34,8 @@ export async function causeOfFailure(
   { budgetMs = 300_000, maxSteps, onRun }: CauseOptions = {},
 ): Promise<Cause | undefined> {
   const hasDatabase = runCase.setup.nodes.some((node) => databaseOf(scenario, node));
-  if (!hasDatabase && !runCase.plan.faults.some(({ fault }) => fault === lateReply.name)) return undefined;
+  const hasLateReply = runCase.plan.faults.some(({ fault }) => fault === lateReply.name);
+  if (!hasDatabase && !hasLateReply && !hasService(scenario, runCase.setup)) return undefined;
   const { findCause } = await import('./cause/find-cause.js');
   const placed = PlacedRun.inline(scenario, false);
   const untilMs = performance.now() + budgetMs;

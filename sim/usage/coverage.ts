@@ -1,14 +1,16 @@
 import type { Usage } from '../properties/usage.js';
 
-/** What the search for races between database accesses tried in a hunt that passed. */
+/** What the search for races tried in a hunt that passed. */
 export interface RaceCoverage {
   /** The orders in which one request, job or background task is interrupted at a conflict. */
   readonly orders: { readonly tried: number; readonly total: number };
+  /** The orders with a second interruption that the search derived from the most promising `orders`. `left` omits them. */
+  readonly deeperOrders: { readonly tried: number; readonly total: number };
   /** The places at which a reset or a crash can end a connection. There are none without the fault `reset`. */
   readonly lostConnections: { readonly tried: number; readonly total: number };
   /** The replies of sinks that can come after their caller's timeout. There are none without the fault `reset`. */
   readonly lateReplies: { readonly tried: number; readonly total: number };
-  /** Without a database, the search tries only late replies. */
+  /** Without a database, the search interrupts requests only at outside calls and file operations. */
   readonly hasDatabase: boolean;
   /** How many HTTP requests of the clients can overlap with another. */
   readonly requests: number;
@@ -80,11 +82,12 @@ export function coverageOf(usage: Usage): RaceCoverage | undefined {
   };
   const impossible = usage.names('impossible-trial').filter((name) => !tried.has(name));
   const isImpossible = new Set(impossible);
-  const open = trials.filter((name) => !tried.has(name) && !isImpossible.has(name));
+  const open = trials.filter((name) => !tried.has(name) && !isImpossible.has(name) && !name.startsWith('deep'));
   const describe = (names: readonly string[]): string[] =>
     [...new Set(names.map((name) => name.split('\n')[1] ?? ''))].slice(0, LEFT_MAX / 2);
   return {
     orders: count('order'),
+    deeperOrders: count('deep'),
     lostConnections: count('loss'),
     lateReplies: count('late'),
     hasDatabase: !usage.names('search').includes(NO_DATABASE),
@@ -119,13 +122,14 @@ function describeOrders({ orders, requests }: RaceCoverage): string[] {
 }
 
 export function describeCoverage(coverage: RaceCoverage): string[] {
-  const { orders, lostConnections, lateReplies, ruledOut, left } = coverage;
-  const lines = coverage.hasDatabase ? describeOrders(coverage) : [];
+  const { orders, deeperOrders, lostConnections, lateReplies, ruledOut, left } = coverage;
+  const lines = coverage.hasDatabase || orders.total > 0 ? describeOrders(coverage) : [];
   if (lostConnections.total > 0) lines.push(share(lostConnections, 'lost connection'));
   if (lateReplies.total > 0) lines.push(share(lateReplies, 'late reply', 'late replies'));
   const untried = [orders, lostConnections, lateReplies].reduce((sum, { tried, total }) => sum + total - tried, 0);
   const open = untried - ruledOut;
   if (ruledOut > 0) lines.push(`skipped ${ruledOut} that would need a larger faultMs or maxFaults, such as ${left[0]}`);
   if (open > 0) lines.push(`left ${open} untried (raise \`seeds\` or --seeds), such as ${left.at(-1)}`);
+  if (deeperOrders.total > 0) lines.push(`${share(deeperOrders, 'order')} with two interruptions`);
   return lines;
 }

@@ -9,6 +9,7 @@ export const ACTIVITY_VERBS = Object.freeze({
   'socket:read': 'read data from',
   'socket:close': 'closed its connection to',
   'lock:wait': 'started to wait for a lock for',
+  'file:call': 'made a system call for',
   'file:write': 'changed',
   'file:sync': 'started to sync',
   'timer:set': 'set a timer of',
@@ -43,6 +44,22 @@ export interface Activity {
   readonly delayUs?: number;
   /** For `timer:wake`: when the timer was set. */
   readonly setUs?: number;
+  /** Only in a run that keeps its accesses: the first line of an HTTP message, or a file operation with its paths. */
+  readonly text?: string | undefined;
+  /** Only in such a run: on whose behalf a server calls another, or uses a file. */
+  readonly sender?: Sender | undefined;
+  /** For `file:call`: the paths of the operation. */
+  readonly paths?: readonly string[];
+}
+
+/** A server's code that works for a request. */
+export interface Sender {
+  /** The connection on which the request arrived, and when its handler started. */
+  readonly connection: string;
+  readonly startUs: number;
+  readonly step: number;
+  /** The application's lines, innermost first. They are only known in a narrated run. */
+  readonly frames: readonly { readonly place: string; readonly source: string }[];
 }
 
 /** When a program asked for a request. On a new connection, the request leaves later and can be overtaken. */
@@ -66,7 +83,7 @@ export function isActivityType(type: string): type is ActivityType {
 
 /** Whether the activity only shows that a process waits or has stopped waiting. Random faults are not aimed at it. */
 export function isAboutWaiting({ type }: Activity): boolean {
-  return type === 'lock:wait' || type === 'socket:close' || type === 'timer:wake';
+  return type === 'lock:wait' || type === 'socket:close' || type === 'timer:wake' || type === 'file:call';
 }
 
 /** Whether an activity starts the fault, and the fault ends by itself. */

@@ -38,6 +38,7 @@ const WEIGHTS: Readonly<Record<ActivityType, Partial<Record<Move['side'], Weight
   'socket:close': {},
   'lock:wait': {},
   'file:write': { caller: { reset: 4 }, self: FILE },
+  'file:call': {},
   'file:sync': { self: FILE },
   'timer:set': { caller: { reset: 4 }, self: TIMER },
   'timer:fire': { self: TIMER },

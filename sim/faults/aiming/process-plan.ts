@@ -31,6 +31,12 @@ export function hasOnlyProcesses(scenario: Scenario, { nodes }: Setup): boolean 
   });
 }
 
+/** Whether all nodes are processes, and they include a client and a server. Requests may then race in the server's memory. */
+export function hasService(scenario: Scenario, setup: Setup): boolean {
+  const has = (wanted: NodePlan['role']): boolean => setup.nodes.some(({ role }) => role === wanted);
+  return has('client') && has('server') && hasOnlyProcesses(scenario, setup);
+}
+
 /** The part of a generated plan that concerns processes. It is empty if the cluster has none. */
 export function processPlanOf(scenario: Scenario, setup: Setup): Pick<FaultPlan, 'processes'> {
   if (!setup.nodes.some((node) => runsProcess(scenario, node))) return {};

@@ -37,7 +37,7 @@ export const holdMessage: FaultEntry = {
   ...forMessages,
   name: 'hold-message',
   describes:
-    'one statement, reply or request waits on its connection, while other connections go on. It is the message that triggered the fault, or else the next one to the node',
+    'one statement, reply or request waits on its connection, while other connections go on. It is the message that triggered the fault, or else the next one to the node. With `processes.holdsFiles`, it can also hold a step of a file operation',
   parameters: {
     until: t.optional({
       ...t.object({ on: t.string, subject: t.string, occurrence: t.int, node: t.string }),

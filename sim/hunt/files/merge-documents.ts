@@ -65,6 +65,7 @@ const document = z.object({
   races: z
     .object({
       orders: tried,
+      deeperOrders: tried.default({ tried: 0, total: 0 }),
       lostConnections: tried,
       lateReplies: tried.default({ tried: 0, total: 0 }),
       hasDatabase: z.boolean().default(true),

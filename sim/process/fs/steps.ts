@@ -1,12 +1,11 @@
 // Each function of `node:fs` is written once, as a generator that yields its system calls. This file runs such a
 // generator synchronously, with a callback, or as a promise.
-import { isAbsolute } from 'node:path';
 import { types } from 'node:util';
-import { shortPath } from '../modules/source-places.js';
 import type { Process } from '../process.js';
 import { Durations } from '../durations.js';
 import { callingPackageLines } from '../stacks/package-lines.js';
 import { Errno, systemError } from '../host/file-errors.js';
+import { FileHolds, shownPath } from './file-holds.js';
 import { FileSystem, type Sync } from './file-system.js';
 
 const LATENCIES_US = {
@@ -68,7 +67,7 @@ export function runSync<T>(process: Process, steps: Steps<T>): T {
     const delayUs = Math.min(faultDelayUs(process, step), BLOCKING_FAULT_US_MAX - files.faultDelayUs);
     files.faultDelayUs += delayUs;
     // A crash can only come between two synchronous changes if they take time.
-    const extraUs = step.kind === 'write' || step.kind === 'directory' ? slownessUs(process, step) : 0;
+    const extraUs = changesFiles(step) ? slownessUs(process, step) : 0;
     if (delayUs + extraUs > 0) files.block(delayUs + extraUs);
     const outcome = attempt(step);
     if ('value' in outcome && types.isPromise(outcome.value)) {
@@ -98,6 +97,7 @@ export function runAsync<T>(
 ): void {
   const first = steps.next();
   const narrateEnd = narrateCall(process, cause, first.done === true ? [] : first.value.paths);
+  const gate = first.done === true ? undefined : FileHolds.gateFor(process, cause, first.value.paths);
   const advance = (outcome: Outcome): void => {
     let next: IteratorResult<Step, T>;
     try {
@@ -106,13 +106,23 @@ export function runAsync<T>(
       narrateEnd?.({ error });
       return reject(error);
     }
-    if (next.done !== true) return start(process, cause, next.value, advance);
+    if (next.done !== true) return take(next.value);
     narrateEnd?.({ value: next.value });
     resolve(next.value);
   };
+  const take = (step: Step): void => {
+    // A hold before a later read would look the same as one before or after the whole operation.
+    const canBeHeld = step === first.value || changesFiles(step) || step.syscall === 'close';
+    if (gate !== undefined && canBeHeld) gate(step.syscall, () => start(process, cause, step, advance));
+    else start(process, cause, step, advance);
+  };
   process.system.device(FileSystem).reportLosses();
   if (first.done === true) process.loop.after(0, cause, () => resolve(first.value));
-  else start(process, cause, first.value, advance);
+  else take(first.value);
+}
+
+function changesFiles({ kind }: Step): boolean {
+  return kind === 'write' || kind === 'directory';
 }
 
 /**
@@ -126,7 +136,7 @@ function narrateCall(
 ): ((outcome: Outcome) => void) | undefined {
   const packageLines = system.isNarrated && paths.length > 0 ? callingPackageLines() : [];
   if (packageLines.length === 0) return undefined;
-  const call = { call: cause, paths: paths.map((path) => (isAbsolute(path) ? shortPath(path) : path)) };
+  const call = { call: cause, paths: paths.map(shownPath) };
   const startStep = system.host.step();
   system.narrate({ type: 'package-call', ...call, packageLines });
   return (outcome) => system.narrate({ type: 'package-result', ...call, startStep, result: describeOutcome(outcome) });

@@ -1,11 +1,13 @@
 import { Buffer } from 'node:buffer';
 import { statementNames, type StatementNames } from '../../faults/aiming/statement-names.js';
 import { withoutIds, type Activity, type ActivityType, type Call } from '../../faults/aiming/activity.js';
+import { FileHolds } from '../fs/file-holds.js';
 import type { OperatingSystem } from '../process.js';
 import { labelOf, Network, type Endpoint } from './network.js';
 
 const HEAD_BYTES = 200;
 const HTTP_REQUEST = /^[A-Z]{3,7} \/[!->@-~]*/;
+const HTTP_STATUS = /(?<=^HTTP\/1\.\d )[ -~]+/;
 /** Simulated HTTP/2 sends its headers uncompressed. */
 const HTTP2_PATH = /(?<=:path[^])\/[!->@-~]*/;
 /** A Redis command, an SQL statement or a similar keyword, or the first string value of a JSON object. */
@@ -40,6 +42,7 @@ export class SocketActivity {
     const database = system.host.databaseAt(peer);
     this.statements = database && statementNames(database);
     if (this.isClient) this.report('socket:connect');
+    else FileHolds.noteConnection(system);
   }
 
   write(bytes: Uint8Array): void {
@@ -55,6 +58,7 @@ export class SocketActivity {
       statement,
       offset,
       call: isHttpRequest ? this.takeCall() : undefined,
+      ...this.detailsOf(bytes),
     });
   }
 
@@ -73,6 +77,14 @@ export class SocketActivity {
     system.host.report({ type: 'socket:close', subject, connection, peer: endpoint.peer }, system.host.timeAfterUs(0));
   }
 
+  /** What the search for races needs to know about a call to a server that is not a database, or about its reply. */
+  private detailsOf(bytes: Uint8Array): Pick<Activity, 'text' | 'sender'> | undefined {
+    const origins = this.endpoint.owner?.process?.origins;
+    if (origins === undefined || this.statements !== undefined) return undefined;
+    if (!this.isClient) return { text: HTTP_STATUS.exec(headOf(bytes))?.[0] };
+    return { text: HTTP_REQUEST.exec(headOf(bytes))?.[0], sender: origins.sender() };
+  }
+
   private takeCall(): Call {
     const { call = this.system.device(Network).newCall(this.endpoint.owner!.process!) } = this.endpoint;
     this.endpoint.call = undefined;
@@ -81,7 +93,7 @@ export class SocketActivity {
 
   /** Returns the start of the bytes. */
   private nameAfter(bytes: Uint8Array): string {
-    const head = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, HEAD_BYTES)).toString('latin1');
+    const head = headOf(bytes);
     const request = (HTTP_REQUEST.exec(head) ?? HTTP2_PATH.exec(head))?.[0];
     if (request === undefined && this.isHttp) return head;
     this.isHttp = request !== undefined;
@@ -90,7 +102,10 @@ export class SocketActivity {
     return head;
   }
 
-  private report(type: ActivityType, write?: Pick<Activity, 'statement' | 'offset' | 'call'>): void {
+  private report(
+    type: ActivityType,
+    write?: Pick<Activity, 'statement' | 'offset' | 'call' | 'text' | 'sender'>,
+  ): void {
     const { subject, resource, connection, isClient, endpoint } = this;
     this.system.report({
       type,
@@ -102,4 +117,8 @@ export class SocketActivity {
       isLast: isClient && type === 'socket:read',
     });
   }
+}
+
+function headOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, HEAD_BYTES)).toString('latin1');
 }

@@ -1,6 +1,7 @@
 import { executionAsyncId, executionAsyncResource } from 'node:async_hooks';
 import { types } from 'node:util';
 import { promiseHooks } from 'node:v8';
+import type { Sender } from '../../faults/aiming/activity.js';
 import type { Attribution, Origin, PoolRecord, RequestRecord, SettledRecord } from '../../races/access/records.js';
 import { runningProcess } from '../globals.js';
 import { StackTraces } from '../stacks/stack-traces.js';
@@ -48,6 +49,8 @@ export class Origins implements OriginTracker {
   private scope: Context | undefined;
   /** The request that each incoming connection, or stream of one, is receiving. */
   private readonly requests = new WeakMap<object, Origin>();
+  /** By request id: where and when it arrived. */
+  private readonly arrivals = new Map<number | undefined, Pick<Sender, 'connection' | 'startUs'>>();
   /** The incoming connection that was read last. An HTTP/2 stream does not know its own. */
   private connection = '';
   /** The `reply` of recent contexts, by their id. */
@@ -99,6 +102,15 @@ export class Origins implements OriginTracker {
   ofCall(): { readonly forRequest?: number } {
     const { request } = this.current().origin;
     return request === undefined ? {} : { forRequest: request };
+  }
+
+  /** Returns undefined if the running code works for no request. */
+  sender(): Sender | undefined {
+    const { origin } = this.current();
+    const arrival = this.arrivals.get(origin.request);
+    if (arrival === undefined) return undefined;
+    const { step = this.process.system.host.step(), frames = [] } = this.withStack(origin).stack ?? {};
+    return { ...arrival, step, frames };
   }
 
   /** Call this before a driver gets bytes from its database, and `leave` afterwards. */
@@ -254,7 +266,9 @@ export class Origins implements OriginTracker {
     const id = ++this.ids.last;
     const place = { connection: connection ?? this.connection, isStream: connection === undefined };
     const record: RequestRecord = { type: 'process-request', id, ...place, ...(label !== undefined && { label }) };
-    this.process.system.narrate(record);
+    const { system } = this.process;
+    system.narrate(record);
+    this.arrivals.set(id, { connection: place.connection, startUs: system.host.timeAfterUs(0) });
     return { request: id };
   }
 

@@ -1,7 +1,7 @@
 // The result of `cause/`. The types are here because artifacts and reports use them, and those are in lower layers.
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 
-/** Why a run with a database failed. Finding it takes a server, so an artifact stores it. */
+/** Why a run failed. Finding it takes further runs and perhaps a database server, so an artifact stores it. */
 export interface Cause extends StatementTable {
   /** The property whose violation it explains. */
   readonly property: string;

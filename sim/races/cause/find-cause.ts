@@ -1,7 +1,8 @@
-// Finds out why a run with a database failed, by repeating it with fewer faults and in other orders. See decision 0099.
+// Finds out why a run failed, by repeating it with fewer faults and in other orders. See decision 0099.
 //
 // The first of these that holds is the cause: a deadlock or another wait that never ends (`waits.ts`), a race
-// (`race-search.ts`), or an injected fault (`faults.ts`). Otherwise the result lists facts, and says that nothing was proven.
+// between two statements (`race-search.ts`), an interrupted request (`interruptions.ts`), or an injected fault (`faults.ts`).
+// Otherwise the result lists facts, and says that nothing was proven.
 //
 // `investigate` decides, and the rest of the file writes the sentences. `table.mention(access)` returns a name such as "A's
 // SELECT (api.js:5)". It also adds the statement to the report's table, so the sequence of the `describe…` calls matters.
@@ -33,6 +34,8 @@ import {
   isDelay,
   lostAccesses,
 } from './faults.js';
+import { addCalls, describeInterruptions, describeNeededWaits, wasInterruptedAt } from './interruption-text.js';
+import { findInterruption, proveInterruptions, type InterruptionProof } from './interruptions.js';
 import { describeLateReplies, isLateReply } from './late-replies.js';
 import type { Order, Pair } from './order.js';
 import { hasOtherReply, RaceSearch, type Proof } from './race-search.js';
@@ -48,7 +51,7 @@ const FEW_RUNS = 12;
 const NAMES_MAX = 3;
 const RESULT_LENGTH_MAX = 120;
 
-/** Returns undefined if the run does not fail, or had neither a statement nor a late reply. */
+/** Returns undefined if the run does not fail, or if it had neither a statement nor a late reply and no race was proven. */
 export function findCause(
   scenario: Scenario,
   runCase: RunCase,
@@ -58,9 +61,14 @@ export function findCause(
   const trials = new Trials(scenario, runCase, target, execute);
   const original = trials.run(runCase.plan);
   if (original?.outcome !== 'fails') return undefined;
-  if (original.order.log.accesses.length === 0 && !runCase.plan.faults.some(isLateReply)) return undefined;
+  const interrupted = proveInterruptions(trials, original);
+  if (interrupted?.log === original.io) return raceAtCalls(trials, interrupted, target);
+  if (original.order.log.accesses.length === 0 && !runCase.plan.faults.some(isLateReply))
+    return findRaceAtCalls(trials, target);
   const table = new Table(original.order.log, trials.settleMs * 1000);
-  const finding = investigate(trials, original, table);
+  const finding = investigate(trials, original, table, interrupted);
+  const atCalls = finding.kind === 'unknown' ? findRaceAtCalls(trials, target) : undefined;
+  if (atCalls !== undefined) return atCalls;
   addContext(table, original.order, { showsWrites: finding.kind === 'fault' });
   // The experiments are cut short if no database server is available. No schema can be read then, so omit that note.
   const unread = trials.isCutShort ? [] : (original.order.log.unreadSchemas ?? []);
@@ -69,8 +77,48 @@ export function findCause(
   return { ...cause, ...(trials.isCutShort && { isCutShort: true }), ...table.finish() };
 }
 
+/** Tries to reproduce a failure by holding one I/O call. That needs two requests that overlapped, and no fault but delays. */
+function findRaceAtCalls(trials: Trials, target: TargetViolation): Cause | undefined {
+  const { original } = trials;
+  const requests = original.io.works.filter(({ connection }) => original.clientConnections.has(connection));
+  const hasOverlap = requests.some(({ started }, index) => index > 0 && !isBefore(requests[index - 1]?.ended, started));
+  if (!hasOverlap || !original.plan.faults.every(isDelay)) return undefined;
+  const proof = findInterruption(trials, (held) => wasInterruptedAt(held, trials.narrate(original)));
+  return proof && raceAtCalls(trials, proof, target);
+}
+
+function raceAtCalls(trials: Trials, proof: InterruptionProof, { property }: TargetViolation): Cause {
+  const table = new Table(proof.log, trials.settleMs * 1000);
+  const finding = describeInterrupted(proof, table);
+  if (proof.failing === trials.original) {
+    addCalls(proof, trials.run({ ...proof.failing.plan, faults: [] })?.io.accesses ?? [], table);
+    const { rows, ...rest } = table.finish();
+    // The report would call the hidden rows statements, and would count each system call.
+    return { property, ...finding, ...rest, rows: rows.map((row) => ({ ...row, folded: 0 })) };
+  }
+  // The rows would point at the steps of another run.
+  const notes = [...finding.notes, 'The experiments reproduced this failure with requests that take turns.'];
+  return { property, ...finding, notes, titles: table.finish().titles, rows: [], keySteps: [] };
+}
+
+function describeInterrupted(proof: InterruptionProof, table: Table): Finding {
+  const summary = `Cause: a race. ${describeInterruptions(proof, table)}.`;
+  return { kind: 'race', summary, notes: describeNeededWaits(proof, table) };
+}
+
+/** Names the interruptions, unless one request let one other in. A race between two statements already implies that. */
+function describeFurther(proof: InterruptionProof | undefined, table: Table): readonly string[] {
+  if (proof === undefined || proof.interruptions.flatMap(({ meanwhile }) => meanwhile).length === 1) return [];
+  return [`${describeInterruptions(proof, table)}.`, ...describeNeededWaits(proof, table)];
+}
+
 /** Looks for a wait, then for a race, and then blames the needed faults, if there are any. */
-function investigate(trials: Trials, original: Trial, table: Table): Finding {
+function investigate(
+  trials: Trials,
+  original: Trial,
+  table: Table,
+  interrupted: InterruptionProof | undefined,
+): Finding {
   const { order } = original;
   const faults = findNeededFaults(trials, original);
   const passing = trials.which('passes')[0] ?? findSerialPass(trials, original);
@@ -91,6 +139,10 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
   const search = new RaceSearch(trials, original);
   const proof = search.findProof();
   if (proof === undefined) {
+    // A fact, such as a key that expired, says more than a single interruption does.
+    const hasFacts = (): boolean => describeFacts(original, passing, new Table(order.log)).length > 0;
+    if (interrupted && (interrupted.interruptions.length > 1 || !hasFacts()))
+      return describeInterrupted(interrupted, table);
     if (faults.length === 0) return unproven(trials, search.remainingPairs(), passing, table);
     const sentences = describeFaults(trials, faults, required(passing, 'the run without a needed fault'), table);
     if (isFaultEnough)
@@ -99,9 +151,11 @@ function investigate(trials: Trials, original: Trial, table: Table): Finding {
       'No cause was proven. This run needs a fault, but perhaps only because the fault changes the timing.';
     return { kind: 'fault', summary, notes: sentences };
   }
+  // This comes first, so that the requests get their letters in the order in which they started.
+  const further = describeFurther(interrupted, table);
   const summary = describePair(order, proof.pair, table);
   const notes = [describeProof(original, proof, table), ...describeFacts(original, proof.passing, table)];
-  return { kind: 'race', summary, notes: [...notes, ...alsoFaults()] };
+  return { kind: 'race', summary, notes: [...notes, ...further, ...alsoFaults()] };
 }
 
 /** Describes what the faults did. The first sentence is the most important one, and becomes the summary. */

@@ -2,7 +2,7 @@
 // request again.
 import { lateReply } from '../../faults/kinds/database.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { routeOf } from '../ordering/messages.js';
+import { isSameTrigger, routeOf } from '../ordering/messages.js';
 import { durationText } from './table.js';
 import { periodOf, type Trial } from './trials.js';
 
@@ -13,7 +13,7 @@ export function isLateReply({ fault }: PlannedFault): boolean {
 /** For example `bank got api's POST /refunds, but its reply came late: api had none for 5 s, and sent the request again.` */
 export function describeLateReplies(faults: readonly PlannedFault[], failing: Trial, passing: Trial): string[] {
   return faults.filter(isLateReply).flatMap(({ name, at }) => {
-    const reply = failing.messages.find((message) => 'on' in at && isSameTrigger(message.at, at));
+    const reply = failing.messages.find((message) => isSameTrigger(message.at, at));
     if (reply?.type !== 'socket:response') return [];
     const request = failing.messages.findLast(
       ({ type, connection, atUs }) => type === 'socket:request' && connection === reply.connection && atUs < reply.atUs,
@@ -26,11 +26,4 @@ export function describeLateReplies(faults: readonly PlannedFault[], failing: Tr
     const [sink, caller] = [reply.at.node, reply.peer];
     return `${sink} got ${caller}'s ${routeOf(request) || 'request'}, but its reply came late: ${caller} had none for ${durationText(endUs - startUs)}${hasRepeated ? ', and sent the request again' : ''}.`;
   });
-}
-
-/** The start of a fault that is given by an activity, and not by a time. */
-type Aim = Extract<PlannedFault['at'], { on: string }>;
-
-function isSameTrigger(a: Aim, b: Aim): boolean {
-  return a.on === b.on && a.node === b.node && a.subject === b.subject && a.occurrence === b.occurrence;
 }

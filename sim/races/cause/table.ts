@@ -18,6 +18,10 @@ export function verbOf({ text }: Access): string {
   return cut(/^(?!with\b)\w+/i.exec(text)?.[0].toUpperCase() ?? 'statement', NAME_LENGTH_MAX);
 }
 
+export function withoutFolder(place: string): string {
+  return place.replace(/.*[\\/]/, '');
+}
+
 export function durationText(us: number): string {
   return us < 1e6 ? `${Math.round(us / 1000)} ms` : `${Number((us / 1e6).toFixed(1))} s`;
 }
@@ -63,7 +67,7 @@ export class Table {
   mention(access: Access): string {
     this.mark(access);
     const { work, caller } = access;
-    const place = caller === undefined ? '' : ` (${caller.place.replace(/.*[\\/]/, '')})`;
+    const place = caller === undefined ? '' : ` (${withoutFolder(caller.place)})`;
     return `${this.nameOf(work)}'s ${verbOf(access)}${place}`;
   }
 

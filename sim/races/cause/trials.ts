@@ -3,7 +3,10 @@
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
 import { NO_ACCESSES } from '../access/access.js';
-import { isMessage, logActivities, settleMsOf, type Message } from '../ordering/messages.js';
+import { isMessage, logActivities, type Message } from '../ordering/messages.js';
+import { ioLogOf, type IoLog } from '../search/io-calls.js';
+import { searchOptionsOf, type SearchOptions } from '../search/options.js';
+import type { ObservedRun } from '../search/timeline.js';
 import type { FaultPlan } from '../../faults/plan.js';
 import { findTarget, type RunCase, type TargetViolation } from '../../minimise/run-case.js';
 import type { Violation } from '../../properties/property.js';
@@ -24,6 +27,12 @@ export interface Trial {
   /** The run's statements, and which of them saw which commit. */
   readonly order: Order;
   readonly messages: readonly Message[];
+  /** The calls to other servers and the file operations that requests have made. */
+  readonly io: IoLog;
+  /** The run in the form from which the search for races derives its trials. */
+  readonly observed: Omit<ObservedRun, 'routing'>;
+  /** The connections on which the test's clients sent requests. */
+  readonly clientConnections: ReadonlySet<string | undefined>;
   /** When the client of each connection last read from it. */
   readonly lastReadUs: ReadonlyMap<string | undefined, number>;
   /** By name: when each fault that started was active. */
@@ -68,6 +77,7 @@ export class Trials {
   readonly all: Trial[] = [];
   /** The longest time from one statement of a busy request to the next. */
   readonly settleMs: number;
+  readonly searchOptions: SearchOptions;
   /**
    * Whether `execute` has refused a run, for lack of time or of a server. Unlike the limits on runs and steps, that depends on
    * the machine.
@@ -84,7 +94,8 @@ export class Trials {
     private readonly target: TargetViolation,
     private readonly execute: ExecuteRun,
   ) {
-    this.settleMs = settleMsOf(scenario, runCase.setup);
+    this.searchOptions = searchOptionsOf(scenario, runCase.setup);
+    this.settleMs = this.searchOptions.settleMs;
   }
 
   get original(): Trial {
@@ -109,6 +120,12 @@ export class Trials {
     return this.execute(this.wholeRun(plan), { narrate: true })?.narration ?? [];
   }
 
+  /** Repeats a run, so that its accesses have the application's lines. */
+  withLines(plan: FaultPlan): Trial | undefined {
+    const { result, activities } = this.observe(this.wholeRun(plan), { narrate: true });
+    return result && this.trialOf(plan, result, activities);
+  }
+
   /**
    * Runs a plan, or returns the earlier trial with the same plan. Returns undefined if no more runs are possible. The first
    * call must have the failing run's own plan.
@@ -128,7 +145,7 @@ export class Trials {
     if (isOriginal) this.throwPlace = this.placeOf(result);
     this.runsLeft--;
     this.stepsLeft -= result.steps;
-    const trial = this.trialOf(plan, result, new Order(result.accessLog ?? NO_ACCESSES), activities);
+    const trial = this.trialOf(plan, result, activities);
     this.all.push(trial);
     return trial;
   }
@@ -144,7 +161,7 @@ export class Trials {
     return placeOfFailure(failures, this.target.property);
   }
 
-  private trialOf(plan: FaultPlan, result: RunResult, order: Order, activities: readonly PlacedActivity[]): Trial {
+  private trialOf(plan: FaultPlan, result: RunResult, activities: readonly PlacedActivity[]): Trial {
     const violation = this.placeOf(result) === this.throwPlace ? findTarget(result.violations, this.target) : undefined;
     // A liveness property is not checked if the run owed no progress, so such a pass proves nothing.
     const isSkipped = this.target.kind === 'eventually' && result.progressNotOwed !== undefined;
@@ -157,10 +174,26 @@ export class Trials {
       const startUs = faults.get(record.name)?.startUs ?? record.atUs;
       faults.set(record.name, { startUs, endUs: record.what === 'undo' ? record.atUs : endUs });
     }
-    const messages = logActivities(activities, result.setup).filter(isMessage);
+    const { clients } = this.searchOptions;
+    const log = result.accessLog ?? NO_ACCESSES;
+    const logged = logActivities(activities, result.setup);
+    const messages = logged.filter(isMessage);
+    const fromClients = messages.filter(({ call, at }) => call !== undefined && clients.has(at.node));
     const reads = activities.filter(({ type, isLast }) => type === 'socket:read' && isLast === true);
     const lastReadUs = new Map(reads.map(({ connection, atUs }) => [connection, atUs]));
-    return { plan, lastReadUs, outcome, violation, order, messages, faults, endUs };
+    return {
+      plan,
+      lastReadUs,
+      outcome,
+      violation,
+      order: new Order(log),
+      messages,
+      io: ioLogOf(logged, clients),
+      observed: { log, activities: logged, hasFailed: outcome !== 'passes' },
+      clientConnections: new Set(fromClients.map(({ connection }) => connection)),
+      faults,
+      endUs,
+    };
   }
 
   /**

@@ -22,7 +22,7 @@ export type Trigger = {
   readonly node: NodeId;
 };
 
-/** One write to a socket: a request, a statement or a reply. */
+/** One write to a socket: a request, a statement or a reply. With `holdsFiles`, a system call for a file counts too. */
 export interface Write extends PlacedActivity {
   /** The receiver. */
   readonly peer: NodeId;
@@ -68,6 +68,12 @@ export function routeOf({ subject, peer }: Write): string {
 /** Activities with the same key are counted together. */
 export function countKey({ on, node, subject }: Omit<Trigger, 'occurrence'>): string {
   return `${node} ${on} ${subject}`;
+}
+
+/** Whether a fault that starts `at` this point is aimed at the activity with this trigger. */
+export function isSameTrigger(trigger: Trigger, at: PlannedFault['at']): boolean {
+  if (!('on' in at) || at.on !== trigger.on || at.node !== trigger.node) return false;
+  return at.subject === trigger.subject && at.occurrence === trigger.occurrence;
 }
 
 /** Sorts the activities from `RunHooks.onActivity` by time, and gives each its trigger. `counts` holds earlier ones. */

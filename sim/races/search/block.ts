@@ -10,10 +10,8 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { omitsDuration } from '../../define-scenario.js';
 import { drawSetup } from '../../draw-setup.js';
 import type { PlacedActivity } from '../../faults/aiming/activity.js';
-import { slowSinksOf } from '../../faults/aiming/process-plan.js';
 import { NO_ACCESSES } from '../access/access.js';
-import { logActivities, settleMsOf } from '../ordering/messages.js';
-import { paletteOf } from '../../faults/palette.js';
+import { logActivities } from '../ordering/messages.js';
 import type { FaultPlan } from '../../faults/plan.js';
 import type { Scenario } from '../../scenario.js';
 import type { Setup } from '../../setup.js';
@@ -22,12 +20,14 @@ import { databaseOf } from '../../process-nodes.js';
 import type { Observe, SearchedSeed } from '../../world/inputs/searched-run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
 import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
-import { required } from '../../../runtime/assert.js';
 import { TIER } from './candidate.js';
-import { requestsOf, type ObservedRun, type Routing } from './timeline.js';
+import { isScripted, searchOptionsOf } from './options.js';
+import { assignSeeds } from './seats.js';
+import { secondHoldsOf } from './second-holds.js';
+import { requestsOf, type ObservedRun, type Routing, type RunWith } from './timeline.js';
 import { timeoutTrialsOf } from './timeouts.js';
-import { trialsOf, type Trial } from './trials.js';
-import { Workload, type SearchOptions } from './workload.js';
+import { byRank, failedRunsOf, ioTrialsOf, trialsOf, type Trial } from './trials.js';
+import { Workload } from './workload.js';
 
 /** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
 const BLOCK_SEEDS = 40;
@@ -38,17 +38,16 @@ const BLOCK_SEEDS = 40;
 const SHARED_ORDERS = [2, 3, 4, 5] as const;
 const WORKLOADS_MAX = 3;
 /**
- * How long a hold may wait for a key to expire, if the scenario injects only delays or also failures. A longer wait would make
- * the clients of correct programs time out. A scenario with failures can pause a node for 40 s anyway.
- */
-const EXPIRY_MAX_MS = Object.freeze({ delays: 5_000, failures: 40_000 });
-/**
  * Which of every five seeds stay random: `[0, 2]` means the first and the third. More stay random if the scenario has
- * failures or scripted faults, because the search injects only one failure at a time, and no scripted ones.
+ * failures or scripted faults, because the search injects only one failure at a time, and no scripted ones. Without a
+ * database, it loses no connections and crashes no server, so that is left to the random seeds.
  */
-const RANDOM_PLACES = Object.freeze({ delays: [0], failures: [0, 2], scripted: [0, 1, 2, 4] });
-/** At most this share of the planned seeds runs the same trials in every block. */
-const FIXED_SHARE_MAX = 0.75;
+const RANDOM_PLACES = Object.freeze({
+  delays: [0],
+  failures: [0, 2],
+  failuresWithoutDatabase: [0, 2, 4],
+  scripted: [0, 1, 2, 4],
+});
 
 interface SeededTrial extends Trial {
   /** The seed on which its run was observed. Another seed of the block may run it. */
@@ -59,8 +58,9 @@ interface SeededTrial extends Trial {
 
 interface ObservedWorkload {
   readonly workload: Workload;
-  /** The trials with a late reply. Deriving them takes further runs. */
-  readonly timeouts: readonly Trial[];
+  readonly trials: readonly Trial[];
+  /** The trials that get only the seeds that the others leave, and a reserve (`seats.ts`). */
+  readonly extras: readonly Trial[];
   /** Whether other seeds may send other requests. */
   readonly isRandom: boolean;
 }
@@ -80,8 +80,8 @@ export class Block {
   private readonly firstSeed: number;
   /** The seeds that the search may plan. */
   private readonly seeds: readonly number[];
-  /** Without a database, the search tries only late replies, and requests do not take turns. */
   private readonly hasDatabase: boolean;
+  private readonly maxFaults: number;
   /** The result of `derive`, once a seed has needed it. */
   private plans: BlockPlans | undefined;
 
@@ -93,8 +93,11 @@ export class Block {
     this.firstSeed = index * BLOCK_SEEDS + 1;
     const setup = this.setupOf(this.firstSeed);
     this.hasDatabase = setup.nodes.some((node) => databaseOf(scenario, node));
-    const { losesConnections } = this.optionsFor(setup);
-    const random = RANDOM_PLACES[isScripted(scenario) ? 'scripted' : faultKindOf(losesConnections)];
+    const { losesConnections, maxFaults } = searchOptionsOf(scenario, setup);
+    this.maxFaults = maxFaults;
+    const withFailures = this.hasDatabase ? RANDOM_PLACES.failures : RANDOM_PLACES.failuresWithoutDatabase;
+    const unscripted = losesConnections ? withFailures : RANDOM_PLACES.delays;
+    const random = isScripted(scenario) ? RANDOM_PLACES.scripted : unscripted;
     const all = Array.from({ length: BLOCK_SEEDS }, (_, place) => this.firstSeed + place);
     this.seeds = all.filter((_, place) => !random.includes(place % 5));
   }
@@ -117,30 +120,31 @@ export class Block {
    * until it has enough trials.
    */
   derive(observe: Observe): BlockPlans {
-    const { scenario, firstSeed, seeds } = this;
+    const { firstSeed, seeds } = this;
     const trials: SeededTrial[] = [];
+    const extras: SeededTrial[] = [];
     const requests: string[] = [];
     const unreadSchemas: string[] = [];
     let hasStatements = false;
     for (let seed = firstSeed; seed < firstSeed + WORKLOADS_MAX; seed++) {
-      const { workload, timeouts, isRandom } = this.observeWorkload(seed, observe);
+      const observed = this.observeWorkload(seed, observe);
+      const { workload, isRandom } = observed;
       unreadSchemas.push(...workload.timelines.flatMap(({ log }) => log.unreadSchemas ?? []));
       requests.push(...workload.concurrentRequests);
       hasStatements ||= workload.timelines.some(({ statements }) => statements.length > 0);
-      for (const trial of named([...timeouts, ...trialsOf(workload)], seed, isRandom)) trials.push(trial);
+      for (const trial of named(observed.trials, seed, isRandom)) trials.push(trial);
+      for (const trial of named(observed.extras, seed, isRandom)) extras.push(trial);
       // Stop once the trials of the first two tiers fill more than half of the seeds.
       const hasEnough = trials.filter(({ rank }) => rank < TIER.third).length > seeds.length / 2;
       if (!isRandom || hasEnough) break;
     }
 
     // Give the trials that the scenario allows to the seeds. The coverage report lists the others as impossible.
-    const { maxFaults } = this.paletteFor(this.setupOf(firstSeed));
-    const isInFaultPhase = (atUs: number): boolean =>
-      omitsDuration(scenario, 'faultMs') || atUs < scenario.faultMs * 1000;
-    const isPossible = ({ faults, atUs }: Trial): boolean =>
-      faults !== undefined && faults.length <= maxFaults && isInFaultPhase(atUs);
+    const isPossible = (trial: Trial): boolean => this.isPossible(trial);
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
-    const assigned = this.assign(trials.filter(isPossible).sort((a, b) => a.rank - b.rank));
+    const all = [...trials, ...extras];
+    const ranked = (list: readonly SeededTrial[]): SeededTrial[] => list.filter(isPossible).sort(byRank);
+    const assigned = assignSeeds(ranked(trials), ranked(extras), seeds.length, this.index);
     return {
       // A trial must repeat the observed run, whichever seed runs it. So its plan has a `seedOffset`: if seed 7 runs a
       // trial that was observed on seed 1, the offset is -6.
@@ -154,64 +158,61 @@ export class Block {
         hasDatabase: this.hasDatabase,
         hasStatements,
         requests,
-        trials: lastNames(namesOf(trials)),
-        impossible: namesOf(trials.filter((one) => !isPossible(one))),
+        trials: lastNames(namesOf(all)),
+        impossible: namesOf(all.filter((one) => !isPossible(one))),
       },
     };
   }
 
-  /**
-   * Returns the trial of each seed, best first. Undefined leaves a seed random. If there are too few trials, the other seeds
-   * alternate between random and spare. If there are too many, the less promising ones take turns from block to block.
-   */
-  private assign(trials: readonly SeededTrial[]): readonly (SeededTrial | undefined)[] {
-    const seedCount = this.seeds.length;
-    // The coverage counts all trials but the spares.
-    const counted = trials.filter(({ name }) => name !== undefined);
-    // Each block takes the next `size` items, and wraps around. With size 3, block 1 gets the items 3 to 5.
-    const shareOfBlock = (list: readonly SeededTrial[], size: number): SeededTrial[] =>
-      list.slice(0, size).map((_, n) => itemAt(list, (Math.abs(this.index) * size + n) % list.length));
-    if (counted.length <= seedCount) {
-      const allSpares = trials.filter(({ isSpare }) => isSpare);
-      const spares = shareOfBlock(allSpares, Math.floor((seedCount - counted.length) / 2));
-      return [...counted, ...spares.flatMap((spare) => [undefined, spare])];
-    }
-    // The promising trials are those whose rank is still within the third tier.
-    const promising = counted.filter(({ rank }) => rank < TIER.third + 1);
-    const fixedCount = Math.min(FIXED_SHARE_MAX * seedCount, promising.length);
-    return [...counted.slice(0, fixedCount), ...shareOfBlock(counted.slice(fixedCount), seedCount - fixedCount)];
+  private isPossible({ faults, atUs }: Trial): boolean {
+    const { scenario } = this;
+    const isInFaultPhase = omitsDuration(scenario, 'faultMs') || atUs < scenario.faultMs * 1000;
+    return faults !== undefined && faults.length <= this.maxFaults && isInFaultPhase;
   }
 
   /** Runs a seed's requests one at a time, in several orders. Also finds out whether other seeds send other requests. */
   private observeWorkload(seed: number, observe: Observe): ObservedWorkload {
     const setup = this.setupOf(seed);
-    const options = this.optionsFor(setup);
+    const options = searchOptionsOf(this.scenario, setup);
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
     // The workload is also random if a client calls `Math.random`.
     const machineRandom = watchMathRandom(options.clients, () => (isRandom = true));
     const hasReplicas = setup.nodes.some(({ hostName }) => hostName !== undefined);
-    const runWith = (routing: Routing, ...faults: FaultPlan['faults']): ObservedRun => {
+    const runWith: RunWith = (routing, ...faults) => {
       const activities: PlacedActivity[] = [];
       const hooks = { machineRandom, onActivity: (activity: PlacedActivity) => void activities.push(activity) };
       const { accessLog: log = NO_ACCESSES, verdict } = observe(planOf(faults, routing, seed), hooks);
       return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
     const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun =>
-      runWith({ order, ...(hasReplicas && { replicas }) });
-    const runs = [this.hasDatabase ? run(0) : runWith({})];
+      runWith({ order, holdsFiles: true, ...(hasReplicas && { replicas }) });
+    const runs = [run(0)];
+    const { activities } = firstOf(runs);
     // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.
-    const batches = groupBy(requestsOf(firstOf(runs).activities, options.clients), ({ batch }) => batch);
-    const concurrency = this.hasDatabase
-      ? [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1)
-      : 1;
+    const batches = groupBy(requestsOf(activities, options.clients), ({ batch }) => batch);
+    const canBeHeld = this.hasDatabase || activities.some(({ sender }) => sender !== undefined);
+    const concurrency = canBeHeld ? [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1) : 1;
     for (const order of this.furtherOrders(concurrency)) runs.push(run(order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
     if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));
     const workload = new Workload(runs, options);
+    return { workload, ...this.trialsFrom(workload, runWith), isRandom };
+  }
+
+  /** Some trials take further runs to derive. */
+  private trialsFrom(workload: Workload, runWith: RunWith): Pick<ObservedWorkload, 'trials' | 'extras'> {
     const timeouts = timeoutTrialsOf(workload, (routing, fault) => runWith(routing, fault).activities);
-    return { workload, timeouts, isRandom };
+    const atCalls = ioTrialsOf(workload.timelines, workload.options);
+    const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
+    // With a database, most races are between statements, so the holds at I/O calls are extras.
+    const others = this.hasDatabase ? atCalls : [];
+    const failed = this.hasDatabase || atCalls.length > 0 ? failedRunsOf(workload) : [];
+    const isPossible = (trial: Trial): boolean => this.isPossible(trial);
+    const bases = failed.length === 0 && this.maxFaults > 1 ? [...usual, ...others].filter(isPossible) : [];
+    const deep = secondHoldsOf(bases, runWith).filter(isPossible);
+    return { trials: [...timeouts, ...failed, ...usual], extras: [...others, ...deep] };
   }
 
   /**
@@ -228,32 +229,6 @@ export class Block {
   private setupOf(seed: number): Setup {
     return drawSetup(this.scenario, seed, this.params);
   }
-
-  private paletteFor(setup: Setup): NonNullable<ReturnType<typeof paletteOf>> {
-    return required(paletteOf(this.scenario, setup), 'the palette of a searched scenario');
-  }
-
-  private optionsFor(setup: Setup): SearchOptions {
-    const { scenario } = this;
-    const { nodes } = setup;
-    const { entries, maxDown } = this.paletteFor(setup);
-    const losesConnections = entries.some(({ name }) => name === 'reset');
-    const hasCrashes = maxDown > 0 && entries.some(({ name }) => name === 'crash');
-    // With scripted faults, `faultMs` covers the whole workload, so it is no limit for the length of one delay.
-    const holdMaxMs = isScripted(scenario) ? Math.min(scenario.faultMs, EXPIRY_MAX_MS.delays) : scenario.faultMs;
-    const usualExpiryMs = EXPIRY_MAX_MS[faultKindOf(losesConnections)];
-    return {
-      clients: new Set(nodes.filter(({ role }) => role === 'client').map(({ id }) => id)),
-      pipelined: new Set(nodes.filter((node) => databaseOf(scenario, node) === 'redis').map(({ id }) => id)),
-      settleMs: settleMsOf(scenario, setup),
-      holdMaxMs,
-      expiryMaxMs: omitsDuration(scenario, 'faultMs') ? Math.max(holdMaxMs, usualExpiryMs) : holdMaxMs,
-      losesConnections,
-      crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
-      sinks: new Set(slowSinksOf(scenario, setup).map(({ id }) => id)),
-      callers: new Set(nodes.filter(({ role }) => role === 'server' || role === 'store').map(({ id }) => id)),
-    };
-  }
 }
 
 /** A hook that reports each call of `Math.random` on these nodes, and leaves the values as they are. */
@@ -268,14 +243,6 @@ function watchMathRandom(nodes: ReadonlySet<string>, onCall: () => void): NonNul
   };
 }
 
-function faultKindOf(losesConnections: boolean): 'failures' | 'delays' {
-  return losesConnections ? 'failures' : 'delays';
-}
-
-function isScripted({ faults }: Scenario): boolean {
-  return faults !== 'none' && faults.scripted !== undefined;
-}
-
 function planOf(faults: FaultPlan['faults'], routing: Routing, seedOffset: number): FaultPlan {
   return { faults, processes: { ...routing, seedOffset } };
 }
@@ -284,7 +251,7 @@ function planOf(faults: FaultPlan['faults'], routing: Routing, seedOffset: numbe
 function named(trials: readonly Trial[], seed: number, isRandom: boolean): readonly SeededTrial[] {
   const counts = new Map<string, number>();
   return trials.map((trial) => {
-    if (trial.isSpare === true) return { ...trial, seed, name: undefined };
+    if (trial.isSpare === true || trial.isUncounted === true) return { ...trial, seed, name: undefined };
     const number = (counts.get(trial.description) ?? 0) + 1;
     counts.set(trial.description, number);
     return { ...trial, seed, name: trialName(trial, isRandom ? seed : 0, number) };

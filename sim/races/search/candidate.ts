@@ -24,7 +24,7 @@ export interface Candidate {
   readonly faults: readonly PlannedFault[] | undefined;
 }
 
-/** For example `UPDATE items`. */
+/** For example `UPDATE items`, or `bank (POST /refunds)` for an I/O call. */
 export function shortName({ message }: Statement): string {
-  return message.statement ?? 'a statement';
+  return message.statement ?? (message.sender === undefined ? 'a statement' : message.subject);
 }

@@ -18,7 +18,11 @@ export function interruptionsAt(place: Place): readonly Candidate[] {
 }
 
 function spareAt(place: Place): Candidate {
-  return place.candidate(HELD_BEFORE, TIER.spare, place.hold(place.statement.message), 'spare');
+  const { message, reply = message } = place.statement;
+  // What a request does in memory around an I/O call is unknown, so each call counts. A held reply also makes its result stale.
+  if (place.workload.isIo)
+    return place.candidate('held at {statement} while {rivals} can run', TIER.third, place.hold(reply));
+  return place.candidate(HELD_BEFORE, TIER.spare, place.hold(message), 'spare');
 }
 
 function holdBefore(place: Place): Candidate {

@@ -4,7 +4,7 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Access, AccessLog, Touch, Work } from '../access/access.js';
 import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { inCallOrder } from '../ordering/request-queue.js';
-import type { ProcessPlan } from '../../faults/plan.js';
+import type { FaultPlan, ProcessPlan } from '../../faults/plan.js';
 import { countUpTo, groupBy, lastOf, getOrInsert } from '../../../runtime/collections/lists.js';
 import { withWorkerTasks } from './worker-tasks.js';
 
@@ -12,7 +12,7 @@ import { withWorkerTasks } from './worker-tasks.js';
 const EARLIER_TURNS_MAX = 4;
 
 /** The part of a plan in which the observed runs of a workload differ. */
-export type Routing = Pick<ProcessPlan, 'order' | 'replicas'>;
+export type Routing = Pick<ProcessPlan, 'order' | 'replicas' | 'holdsFiles'>;
 
 /** A run in which the requests took turns, and nothing was interrupted. */
 export interface ObservedRun {
@@ -21,6 +21,9 @@ export interface ObservedRun {
   readonly activities: readonly LoggedActivity[];
   readonly hasFailed: boolean;
 }
+
+/** Repeats an observed run with these faults. */
+export type RunWith = (routing: Routing, ...faults: FaultPlan['faults']) => ObservedRun;
 
 export interface ClientRequest {
   /** The id is the same in all runs of a workload, such as `POST /orders #2`. */
@@ -78,7 +81,7 @@ export function timelineOf(run: ObservedRun, clients: ReadonlySet<NodeId>): Time
     requests[countUpTo(requests, ({ startUs }) => startUs, atUs) - 1];
   for (const access of withWorkerTasks(run.log.accesses, turnAt)) {
     const { work, connection, offset, database, shape, reply } = access;
-    const message = messageAt('socket:request', connection, offset);
+    const message = messageAt('socket:request', connection, offset) ?? messageAt('file:call', connection, offset);
     if (message === undefined) continue;
     const chain = getOrInsert(chains, work.id, () => []);
     let statement = chain.at(-1);

@@ -9,9 +9,10 @@ import { giveUpUsOf, lateReplyFault, requestsLike, type UsualCall } from '../ord
 import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { countUpTo, groupBy, itemAt, uniqueBy } from '../../../runtime/collections/lists.js';
 import { TIER } from './candidate.js';
+import type { SearchOptions } from './options.js';
 import type { ClientRequest, Routing, Timeline } from './timeline.js';
 import { REPEAT_PENALTY, type Trial } from './trials.js';
-import type { SearchOptions, Workload } from './workload.js';
+import type { Workload } from './workload.js';
 
 /** Repeats an observed run with one fault. */
 export type Probe = (routing: Routing, fault: PlannedFault) => readonly LoggedActivity[];

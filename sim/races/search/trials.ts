@@ -4,27 +4,44 @@ import { firstOf, groupBy, uniqueBy } from '../../../runtime/collections/lists.j
 import { TIER, type Candidate } from './candidate.js';
 import { expiriesAt, expiriesOf } from './expiries.js';
 import { interruptionsAt } from './interruptions.js';
+import { withIoCalls } from './io-calls.js';
 import { lossesOf } from './losses.js';
 import { meetingsAt } from './meetings.js';
+import type { SearchOptions } from './options.js';
 import { Place } from './place.js';
-import type { ClientRequest, Routing, Timeline } from './timeline.js';
-import type { Workload } from './workload.js';
+import type { ClientRequest, ObservedRun, Routing, Statement, Timeline } from './timeline.js';
+import { Workload, type Rivals } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
 export interface Trial extends Pick<Candidate, 'description' | 'faults'> {
-  /** `late` is a late reply of a sink. */
-  readonly kind: Candidate['kind'] | 'late';
+  /** `late` is a late reply of a sink, and `deep` an order with two interruptions. */
+  readonly kind: Candidate['kind'] | 'late' | 'deep';
   readonly routing: Routing;
   /** Lower ranks are tried first. See `TIER`. */
   readonly rank: number;
   readonly isSpare?: boolean;
   /** When its first fault starts, at the latest. */
   readonly atUs: number;
+  /** Set if it repeats another trial, so that the coverage must not count it. */
+  readonly isUncounted?: boolean;
+  /** Set if it holds one statement while other work runs. */
+  readonly interruption?: Interruption | undefined;
+}
+
+export interface Interruption {
+  readonly workload: Workload;
+  readonly timeline: Timeline;
+  readonly statement: Statement;
+  readonly rivals: Rivals;
+  /** The group and the tier of its candidate. */
+  readonly group: string;
+  readonly rank: number;
 }
 
 /** A candidate, with the observed run that it changes. */
 interface Proposal extends Candidate {
   readonly timeline: Timeline;
+  readonly interruption?: Interruption;
 }
 
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
@@ -49,13 +66,12 @@ export function trialsOf(workload: Workload): readonly Trial[] {
   const byTier = candidatesOf(workload).sort((a, b) => a.tier - b.tier);
   const distinct = uniqueBy(byTier, keyOf);
   const groups = groupBy(distinct, ({ group }) => group);
-  const ranked = [...groups.values()].flatMap((group) =>
-    withoutRepeatedPolls(group).map((one, repeat) => ({ ...one, rank: one.tier + REPEAT_PENALTY * repeat })),
-  );
-  const families = groupBy(ranked.sort(byRank), familyOf);
+  const kept = [...groups.values()].flatMap(withoutRepeatedPolls);
+  const families = groupBy(withRepeatsLater(kept.map((one) => ({ ...one, rank: one.tier }))), familyOf);
   const trials = [...families.values()].flatMap((family) =>
-    family.map(({ kind, description, faults, rank, tier, timeline, statement }, index) => ({
+    family.map(({ kind, description, faults, rank, tier, timeline, statement, interruption }, index) => ({
       kind,
+      interruption,
       description,
       faults,
       routing: timeline.routing,
@@ -64,9 +80,31 @@ export function trialsOf(workload: Workload): readonly Trial[] {
       isSpare: tier >= TIER.spare,
     })),
   );
-  const failed = workload.timelines.filter(({ hasFailed }) => hasFailed);
+  return trials.sort(byRank);
+}
+
+/** The trials that hold a request at an I/O call while others run. */
+export function ioTrialsOf(runs: readonly ObservedRun[], options: SearchOptions): readonly Trial[] {
+  const workload = new Workload(withIoCalls(runs, options.clients), options, true);
+  return workload.concurrentRequests.size === 0 ? [] : trialsOf(workload);
+}
+
+/** The trials that repeat the observed runs that failed by themselves. */
+export function failedRunsOf({ timelines }: Workload): readonly Trial[] {
   const serial = { kind: 'order', description: 'one request at a time', faults: [], atUs: 0 } as const;
-  return [...failed.map(({ routing }) => ({ ...serial, routing, rank: FAILED_RUN_RANK })), ...trials.sort(byRank)];
+  const failed = timelines.filter(({ hasFailed }) => hasFailed);
+  return failed.map(({ routing }) => ({ ...serial, routing, rank: FAILED_RUN_RANK }));
+}
+
+/** Sorts by rank, after each item has dropped by `penalty` for each better one of its group. */
+export function withRepeatsLater<T extends { readonly group: string; readonly rank: number }>(
+  items: readonly T[],
+  penalty = REPEAT_PENALTY,
+): T[] {
+  const groups = groupBy(items.toSorted(byRank), ({ group }) => group);
+  return [...groups.values()]
+    .flatMap((group) => group.map((one, repeat) => ({ ...one, rank: one.rank + penalty * repeat })))
+    .sort(byRank);
 }
 
 function familyOf({ kind, statement: { work, database, endUs }, timeline: { requests } }: Proposal): string {
@@ -83,7 +121,7 @@ function withoutRepeatedPolls(group: readonly Proposal[]): readonly Proposal[] {
   return [...rounds.values()].flatMap((alike) => alike.slice(0, POLLS_MAX));
 }
 
-function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
+export function byRank(a: Pick<Trial, 'rank'>, b: Pick<Trial, 'rank'>): number {
   return a.rank - b.rank;
 }
 
@@ -106,21 +144,28 @@ function candidatesOf(workload: Workload): Proposal[] {
   /** Candidates that need no rival are alike in all observed runs, so only the first run that has a group supplies it. */
   const suppliedGroups = new Set<string>();
   for (const timeline of workload.timelines) {
+    for (const candidate of withRivals(timeline, workload)) proposals.push(candidate);
+    if (workload.isIo) continue;
     const losses = workload.options.losesConnections ? lossesOf(timeline, workload) : [];
     const alone = [...expiriesOf(timeline, workload), ...losses].filter(({ group }) => !suppliedGroups.has(group));
     for (const { group } of alone) suppliedGroups.add(group);
-    for (const candidate of [...withRivals(timeline, workload), ...alone]) proposals.push({ ...candidate, timeline });
+    for (const candidate of alone) proposals.push({ ...candidate, timeline });
   }
   return proposals;
 }
 
-function withRivals(timeline: Timeline, workload: Workload): readonly Candidate[] {
+function withRivals(timeline: Timeline, workload: Workload): readonly Proposal[] {
   return timeline.statements
     .filter((statement) => !workload.isIdleWait(statement))
     .flatMap((statement) =>
       workload.rivalsOf(statement, timeline).flatMap((rivals) => {
         const place = new Place(workload, timeline, statement, rivals);
-        return [...interruptionsAt(place), ...meetingsAt(place), ...expiriesAt(place)];
+        const interruptions = interruptionsAt(place).map((one) => ({
+          ...one,
+          interruption: { workload, timeline, statement, rivals, group: one.group, rank: one.tier },
+        }));
+        const others = workload.isIo ? [] : [...meetingsAt(place), ...expiriesAt(place)];
+        return [...interruptions, ...others].map((one) => ({ ...one, timeline }));
       }),
     );
 }

@@ -4,31 +4,12 @@
 // There are two kinds. A *request rival* waits for its turn, so the hold lasts for a number of turns. A *background
 // rival*, such as a poller, runs by the clock, so the hold lasts until its next *round*: one burst of its statements.
 // Lengths of holds are generous estimates from the observed runs. Too short a hold misses the race.
-import type { NodeId } from '../../../runtime/actor/address.js';
 import { conflicts, endsTransaction, isWrite } from '../access/conflicts.js';
 import { withoutIds } from '../../faults/aiming/activity.js';
 import { httpCallOf, type HoldParams } from '../ordering/messages.js';
 import { countUpTo, firstOf, groupBy, itemAt, lastOf, uniqueBy } from '../../../runtime/collections/lists.js';
-import { required } from '../../../runtime/assert.js';
+import type { SearchOptions } from './options.js';
 import { timelineOf, type ClientRequest, type ObservedRun, type Statement, type Timeline } from './timeline.js';
-
-export interface SearchOptions {
-  readonly clients: ReadonlySet<NodeId>;
-  /** The Redis nodes. An application usually sends the commands of all its requests on one connection. */
-  readonly pipelined: ReadonlySet<NodeId>;
-  /** The longest silence of work that only waits for the network: a round trip, a late read and a disk sync. */
-  readonly settleMs: number;
-  /** The longest hold that waits for other work. `expiryMaxMs` is the longest hold that waits for a key to expire. */
-  readonly holdMaxMs: number;
-  readonly expiryMaxMs: number;
-  /** Whether the scenario allows the fault `reset`. */
-  readonly losesConnections: boolean;
-  /** The servers that the scenario allows to crash. */
-  readonly crashable: ReadonlySet<NodeId>;
-  /** The sinks whose replies may come late, and the servers whose calls to them count. */
-  readonly sinks: ReadonlySet<NodeId>;
-  readonly callers: ReadonlySet<NodeId>;
-}
 
 /** Other work that can run while a statement is held. */
 export interface Rivals {
@@ -93,9 +74,11 @@ export class Workload {
   private readonly paces = new Map<string, { readonly durationMs: number; readonly silenceMs: number }>();
   private readonly routineShapes = new Set<string>();
 
+  /** @param isIo Whether the statements of these runs are I/O calls (`io-calls.ts`). */
   constructor(
     runs: readonly ObservedRun[],
     readonly options: SearchOptions,
+    readonly isIo = false,
   ) {
     this.timelines = runs.map((run) => timelineOf(run, options.clients));
     const requests = this.timelines.flatMap((timeline) => timeline.requests);
@@ -170,13 +153,14 @@ export class Workload {
   }
 
   private footprintOf(requestId: string): readonly Statement[] {
-    return required(this.footprints.get(requestId), 'the footprint of an observed request');
+    // After an interruption, a client may send a request that no serial run has.
+    return this.footprints.get(requestId) ?? [];
   }
 
   /** The rivals in which these requests take their turns. */
-  private turnsOf({ message }: Statement, requests: readonly ClientRequest[]): Rivals {
+  turnsOf({ message }: Statement, requests: readonly ClientRequest[]): Rivals {
     const { settleMs } = this.options;
-    const paces = requests.map(({ route }) => required(this.paces.get(route), 'the pace of an observed route'));
+    const paces = requests.map(({ route }) => this.paces.get(route) ?? { durationMs: 0, silenceMs: 0 });
     const lastRequest = lastOf(requests);
     const marginMs = MARGIN_TRIPS.perRequest * settleMs;
     // The last rival cannot start before its client has sent it, nor before the other rivals have had their turns.

@@ -143,7 +143,7 @@ export interface MachineHost {
   readonly isTraced: boolean;
   /** Whether the narration is only wanted for `RunSettings.keepAccesses`, and so needs no lines or output. */
   readonly narratesOnlyAccesses: boolean;
-  /** Whether the run has a database, and narrates the accesses to it. */
+  /** Whether the run keeps its accesses, or has a database and is narrated. */
   narratesAccesses(): boolean;
   /** See `RunSettings.omitOwners`. */
   readonly omitsOwners: boolean;

@@ -88,8 +88,8 @@ export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<Mac
     isTraced: world.trace !== undefined,
     narratesOnlyAccesses: !world.isNarrated,
     narratesAccesses: () =>
-      (world.isNarrated || world.settings.keepAccesses === true) &&
-      world.nodes.some((node) => world.databaseAt(node.id)),
+      world.settings.keepAccesses === true ||
+      (world.isNarrated && world.nodes.some((node) => world.databaseAt(node.id))),
     omitsOwners: world.settings.omitOwners === true,
     recording: world.recordings?.[id],
     databaseAt: world.databaseAt,

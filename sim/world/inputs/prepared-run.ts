@@ -3,7 +3,7 @@ import { findNotPlain } from '../../../runtime/schema/data.js';
 import { randomStream } from '../../../runtime/random.js';
 import { validateLogOptions } from '../../../runtime/storage/index.js';
 import { drawSetup } from '../../draw-setup.js';
-import { allowsSearch, slowSinksOf, withProcessPlan } from '../../faults/aiming/process-plan.js';
+import { allowsSearch, hasService, slowSinksOf, withProcessPlan } from '../../faults/aiming/process-plan.js';
 import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
 import { drawPlan } from '../../faults/swarm.js';
 import { InvalidPlan, readPlan, readPlanShape } from '../../faults/validate-plan.js';
@@ -98,12 +98,12 @@ function givenPlan(scenario: Scenario, setup: Setup, spec: RunSpec): FaultPlan {
   return readPlan(plan, setup, { programs: Object.keys(scenario.programs) });
 }
 
-/** The search for races is for plain seeds of scenarios that have a database or a slow sink. */
+/** The search for races is for plain seeds of scenarios that have a database, a slow sink, or a client and a server. */
 function generatePlan(scenario: Scenario, setup: Setup, spec: RunSpec): FaultPlan {
   const plan = drawPlan(scenario, setup, spec.seed);
   if (!plan.processes || !allowsSearch(scenario) || (spec.setup ?? spec.arrivals ?? spec.phases)) return plan;
   const hasDatabase = setup.nodes.some((node) => databaseOf(scenario, node));
-  if (!hasDatabase && slowSinksOf(scenario, setup).length === 0) return plan;
+  if (!hasDatabase && !hasService(scenario, setup) && slowSinksOf(scenario, setup).length === 0) return plan;
   return { ...plan, processes: { ...plan.processes, searches: true } };
 }
 
