@@ -48,8 +48,6 @@ export const EFFECT_KINDS = ['interrupted', 'delayed', 'repeated'] as const;
 type EffectKind = (typeof EFFECT_KINDS)[number];
 
 const PROBLEM_KINDS = { interrupted: 'half-finished', delayed: 'late-reply', repeated: 'repeated' } as const;
-/** A slower disk would mostly test the timeouts of locks. */
-const DISK_DELAY_MS_MAX = 100;
 
 /** Holds each of two operations at its conflicts with the other, while the other runs. */
 export function pairCheck(a: string, b: string, baseline: Baseline, budgets: Budgets): Check {
@@ -75,12 +73,8 @@ export function pairCheck(a: string, b: string, baseline: Baseline, budgets: Bud
       held.sort((x, y) => Number('meeting' in x.interruption) - Number('meeting' in y.interruption));
       // Starting both operations together can also find a race in the servers' memory, which no statement shows.
       const together = { operations: [a, b], isAcross, startsTogether: true };
-      // A call on a file cannot be held. It overlaps with the other operation's calls if it lasts longer than that operation.
-      const durationsMs = serial.flatMap(({ spans }) => spans.map(({ startMs, endMs }) => endMs - startMs));
-      const diskDelayMs = Math.min(DISK_DELAY_MS_MAX, 2 * Math.max(...durationsMs));
-      const onSlowDisk = isAcross || !baseline.files.areCompared ? [] : [{ ...together, diskDelayMs }];
       const deep = deepTrials(starts, isAcross, budgets.forPair([a, b], held.length));
-      return { trials: [...held, together, ...onSlowDisk, ...deep.trials], untried: deep.untried };
+      return { trials: [...held, together, ...deep.trials], untried: deep.untried };
     },
     problemOf(run, serial) {
       const observers = [...(observes(a, b, baseline) ? [a] : []), ...(observes(b, a, baseline) ? [b] : [])];

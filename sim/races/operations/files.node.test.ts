@@ -84,7 +84,7 @@ test('an atomic operation that writes data files fails, because their calls are 
   expect(entriesIn(text), text).toEqual(['send: files']);
 });
 
-test('a lost update of a file does not pass if it needs an order of calls that no trial has', async () => {
+test('a lost update between two calls on a file fails', async () => {
   const code = `const { stat, readFile, writeFile } = load('fs').promises;
     load('fs').writeFileSync('/tmp/n', '0');
     async function handle({ req }) {
@@ -98,18 +98,25 @@ test('a lost update of a file does not pass if it needs an order of calls that n
       simulateServers('api', { operations: { raise: () => fetch('http://api/raise'), set: () => fetch('http://api/set') } });`,
   };
   const text = await report(code, BANK, 1, { operations: { raise() {}, set() {} } }, files);
-  expect(entriesIn(text), text).toEqual(['raise: files', 'set: files']);
+  expect(entriesIn(text), text).toEqual(['api:/tmp/n']);
+  expect(text).toMatch(/In raise, the call on n \(.*\) was delayed/);
 });
 
-test('an atomic update of a file passes once its calls are accepted as not checked', async () => {
+test('an atomic update of a file passes, and is not fully checked with faults', async () => {
   const code = "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))";
-  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
-  expect(await reportOf(code, '', BANK, { accept: ['send: files'] })).toMatch(/^0 failures and 0 warnings/);
+  expect(await reportOf(code)).toMatch(/^0 failures and 0 warnings/);
+  const update = "await fetch('http://bank').catch(() => {}); fs.writeFileSync('/tmp/n', String(count() + 1))";
+  expect(entriesIn(await reportOf(update, '', BANK, { faults: {} }))).toEqual(['send: files']);
 });
 
-test('a line that takes two calls does not pass, even if no trial tears it', async () => {
-  const code = "await fetch('http://bank'); for (const part of ['paid', ' 500\\n']) fs.appendFileSync('/tmp/n', part)";
-  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
+test('a temporary file that two requests share fails', async () => {
+  const code = `const path = '/tmp/upload', own = crypto.randomUUID();
+    await sleep(running++ * 50);
+    await fs.promises.writeFile(path, own);
+    const isOwn = (await fs.promises.readFile(path, 'utf8').catch(() => '')) === own;
+    await fs.promises.rm(path, { force: true });
+    await fetch('http://bank/' + isOwn, { method: 'POST' }).finally(() => running--);`;
+  expect(entriesIn(await reportOf(code))).toEqual(['send + send: POST bank/false', 'send + send: POST bank/true']);
 });
 
 test('a torn line in a file that a periodic job appends to fails', async () => {

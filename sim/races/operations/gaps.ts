@@ -7,7 +7,7 @@ import type { Operation } from './definition.js';
 import { resultsOf } from './report/finding.js';
 import type { FileChange } from './trials/file-watch.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
-import type { Trial, TrialRun } from './trials/trial.js';
+import { describePlace, type Trial, type TrialRun } from './trials/trial.js';
 
 export interface Gap {
   /** The name of the operation or check. */
@@ -75,19 +75,23 @@ export function earlyReturnGap(name: string, baseline: Baseline): Gap | undefine
 }
 
 /**
- * The gap of an operation that writes data files. No trial holds a single call on a file, or crashes between two.
- * Requests that each write a file of their own cannot race, so that file counts only for a marked operation.
+ * The gap of an operation that writes data files, if the test interrupts it. No trial crashes between two calls on files.
+ * A file with a new name for each request counts only for a marked operation.
  */
-export function uninterruptedFilesGap({ name, atomic, idempotent }: Operation, baseline: Baseline): Gap | undefined {
+export function uninterruptedFilesGap(
+  { name, atomic, idempotent }: Operation,
+  hasFaults: boolean,
+  baseline: Baseline,
+): Gap | undefined {
   const { runs } = baseline.aloneOf(name);
   const isMarked = atomic === true || idempotent === true;
   const changes = runs.flatMap(({ fileChanges = [] }) => fileChanges).filter(({ isOutput }) => !isOutput);
   const names = [...groupBy(changes, (file) => file.name)]
-    .filter(([, files]) => isMarked || !hasNewPaths(files))
+    .filter(([, files]) => isMarked || (hasFaults && !hasNewPaths(files)))
     .map(([entry]) => entry)
     .filter((entry) => !baseline.accepted.applyToName(entry) && !baseline.files.wrong.has(entry));
   if (names.length === 0) return undefined;
-  const reason = `it writes ${names.join(', ')}, and Orrery cannot delay or interrupt a single call on a file`;
+  const reason = `it writes ${names.join(', ')}, and Orrery cannot crash a server between two calls on files`;
   const text = `${name} was not fully checked, because ${reason}. Check that in a test with assertions and faults.`;
   return { name, text, entries: [`${name}: files`] };
 }
@@ -130,14 +134,10 @@ export function fileGaps({ files }: Baseline): readonly Gap[] {
 }
 
 /** A gap has no artifact, so this says how it came about. */
-function describeTrial({ operations: [name], interruption, diskDelayMs }: Trial): string {
-  if (diskDelayMs !== undefined) return 'Both started together on a slow disk, so their calls on files alternated.';
+function describeTrial({ operations: [name], interruption }: Trial): string {
   if (interruption === undefined) return 'No message was delayed or lost.';
-  const { subject, isReply } = interruption.place;
-  const event = { hold: 'was delayed', reset: 'lost its connection', crash: "met its server's crash" }[
-    interruption.kind
-  ];
-  return `In ${name}, the ${isReply ? 'reply from' : 'message to'} ${subject} ${event}.`;
+  const events = { hold: 'was delayed', reset: 'lost its connection', crash: "met its server's crash" };
+  return `In ${name}, ${describePlace(interruption.place)} ${events[interruption.kind]}.`;
 }
 
 export function warningsOf({ idle }: Baseline): readonly string[] {

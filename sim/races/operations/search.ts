@@ -74,6 +74,7 @@ export class OperationSearch {
   private readonly coverage = new Map<string, Coverage>();
   private readonly acceptedChecks = new Set<string>();
   private readonly hasReplicas: boolean;
+  private readonly hasFaults: boolean;
   private readonly lab: Lab;
   private readonly tested = new Set<string>();
   private checkNames: readonly string[] = [];
@@ -90,11 +91,12 @@ export class OperationSearch {
 
   constructor(
     scenario: Scenario,
-    private readonly definition: OperationsDefinition,
+    definition: OperationsDefinition,
     private readonly host: SearchHost,
   ) {
     this.operations = readOperations(definition);
     this.hasReplicas = drawSetup(scenario, 1, {}).nodes.some(({ hostName }) => hostName !== undefined);
+    this.hasFaults = typeof definition.faults === 'object';
     this.lab = new Lab(scenario, definition.healMs ?? HEAL_MS, (error) => this.noteFailedRestore(error));
     this.baseline = new Baseline(this.lab, definition.accept ?? [], () => {
       const status = `${this.status}, trial ${this.lab.trials + 1}`;
@@ -146,7 +148,7 @@ export class OperationSearch {
     if (failed !== undefined) return this.reportError('setup', failed);
     const usable = await this.usableOperations();
     const { checks: all, conflictingTriples } = planChecks(usable, this.baseline, {
-      hasFaults: typeof this.definition.faults === 'object',
+      hasFaults: this.hasFaults,
       hasReplicas: this.hasReplicas,
       only: this.host.selection.only,
     });
@@ -383,7 +385,7 @@ export class OperationSearch {
       const { name } = operation;
       const gap = untestedGap(name, baseline);
       if (gap === undefined) this.tested.add(name);
-      const found = gap ?? earlyReturnGap(name, baseline) ?? uninterruptedFilesGap(operation, baseline);
+      const found = gap ?? earlyReturnGap(name, baseline) ?? uninterruptedFilesGap(operation, this.hasFaults, baseline);
       if (found?.entries.every((entry) => baseline.accepted.applyToPart(entry)) === false) this.addGap(found);
     }
     for (const name of baseline.longLoops) this.addUnlessAccepted(longLoopGap(name));

@@ -142,9 +142,10 @@ export class ServerFiles {
         ...without(own, theirs).map((one) => ({ ...one, isExtra: true })),
         ...without(theirs, own).map((one) => ({ ...one, isExtra: false })),
       ]);
-    // A slow disk shifts the rounds of a periodic job, so it may write its usual text at other times.
+    // A held call on a file may be a periodic job's. That shifts its rounds, so it may write its usual text at other times.
     const isShifted = (one: FileText): boolean =>
-      run.trial.diskDelayMs !== undefined && this.idleTexts.has(timelessKey(one));
+      [run.interrupted, run.secondHeld].some((held) => held?.type === 'file:call') &&
+      this.idleTexts.has(timelessKey(one));
     return (all.sort((a, b) => a.length - b.length)[0] ?? []).filter((one) => !isShifted(one));
   }
 

@@ -46,8 +46,13 @@ function interruptionNote({ interruption }: Trial, subject: string): string {
   return `${place.isReply ? 'the reply to ' : ''}${subject} ${NOTES[kind]}`;
 }
 
+/** Names a message that has no statement. */
+function subjectOf(message: Write, subject = message.subject): string {
+  return `the ${message.type === 'file:call' ? 'call on' : 'request to'} ${subject}`;
+}
+
 function secondNote({ secondHeld }: TrialRun, subject: string): string {
-  return `${secondHeld?.type === 'socket:request' ? '' : 'the reply to '}${subject} was delayed too`;
+  return `${secondHeld?.type === 'socket:response' ? 'the reply to ' : ''}${subject} was delayed too`;
 }
 
 function wrapped(text: string, width: number, lines: number): readonly string[] {
@@ -223,10 +228,9 @@ export function sideBySide(wrong: Case, all: readonly Access[]): SideBySide {
   // An interrupted request to another server has no statement, so a sentence above the table names it.
   const elsewhere =
     run.interrupted && !faultedAccess
-      ? [interruptionNote(trial, `the request to ${trial.interruption?.place.subject}`)]
+      ? [interruptionNote(trial, subjectOf(run.interrupted, trial.interruption?.place.subject))]
       : [];
-  const secondElsewhere =
-    run.secondHeld && !faulted[1] ? [`then ${secondNote(run, `a request to ${run.secondHeld.peer}`)}`] : [];
+  const secondElsewhere = run.secondHeld && !faulted[1] ? [`then ${secondNote(run, subjectOf(run.secondHeld))}`] : [];
   const sentences = [...layout.notes, ...elsewhere, ...secondElsewhere];
   return {
     shown,

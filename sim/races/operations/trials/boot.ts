@@ -129,11 +129,15 @@ export class Boot {
     // Node loads the simulated machines itself. If vitest has transformed this file, an import would get other copies of their classes.
     const { watchFiles } = createRequire(import.meta.url)('./file-watch.js') as typeof FileWatch;
     const files = this.servers.map((node) => watchFiles(this.run, node));
-    return () => ({
-      changedActors: actors.flatMap((finish) => finish()),
-      hasAskedActors: this.hasAskedActors,
-      fileChanges: files.flatMap((finish) => finish()),
-    });
+    return () => {
+      const writes = files.map((finish) => finish());
+      return {
+        changedActors: actors.flatMap((finish) => finish()),
+        hasAskedActors: this.hasAskedActors,
+        fileChanges: writes.flatMap(({ changes }) => changes),
+        hasWrittenData: writes.some(({ hasWrittenData }) => hasWrittenData),
+      };
+    };
   }
 
   command(command: Command): void {

@@ -121,7 +121,7 @@ function stopsOf(
       ...(before === undefined
         ? []
         : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, rest }]),
-      ...(step.accesses.some(isWrite) ? [] : [reply]),
+      ...(step.accesses.some(isWrite) || step.place.isFileCall ? [] : [reply]),
     ];
   });
   const byRank = stops.toSorted((a, b) => a.rank - b.rank);

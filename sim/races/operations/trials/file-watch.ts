@@ -22,6 +22,12 @@ export interface FileChange {
   readonly isBinary?: boolean;
 }
 
+interface FileWrites {
+  readonly changes: readonly FileChange[];
+  /** See `ServerChanges.hasWrittenData`. */
+  readonly hasWrittenData: boolean;
+}
+
 /** What was at a path before a trial first changed it, and whether the trial has only created a file or appended whole lines. */
 interface Start {
   readonly inode: Inode | undefined;
@@ -30,9 +36,9 @@ interface Start {
 }
 
 /** Starts to watch a server. The returned function stops that, and lists the changes. */
-export function watchFiles(run: SteeredRun, node: NodePlan): () => readonly FileChange[] {
+export function watchFiles(run: SteeredRun, node: NodePlan): () => FileWrites {
   const machine = run.hostOf(node.id).machineHost?.machine;
-  if (!(machine instanceof SimulatedMachine)) return () => [];
+  if (!(machine instanceof SimulatedMachine)) return () => ({ changes: [], hasWrittenData: false });
   const files = machine.device(FileSystem);
   const starts = new Map<Directory, Map<string, Start>>();
   files.beforeChange = (directory, name, grows) => {
@@ -46,7 +52,7 @@ export function watchFiles(run: SteeredRun, node: NodePlan): () => readonly File
   };
   return () => {
     files.beforeChange = undefined;
-    return [...starts].flatMap(([directory, inDirectory]) =>
+    const changes = [...starts].flatMap(([directory, inDirectory]) =>
       [...inDirectory].flatMap(([entry, start]) => {
         const inode = directory.entries.get(entry);
         // A temporary file leaves the path as it was.
@@ -56,6 +62,8 @@ export function watchFiles(run: SteeredRun, node: NodePlan): () => readonly File
         return { name, path, ...contentsOf(inode, start, files.namesOpenedForReading.has(entry)) };
       }),
     );
+    const paths = starts.values().reduce((sum, { size }) => sum + size, 0);
+    return { changes, hasWrittenData: changes.filter(({ isOutput }) => isOutput).length < paths };
   };
 }
 

@@ -11,7 +11,7 @@ import type { Interruption, Place, Polls, TrialRun } from './trial.js';
 
 /**
  * A message that a server sent for an operation, with the statements in it. An HTTP request to another server has no
- * statements.
+ * statements, and neither has a call on a file.
  */
 export interface Step {
   readonly place: Place;
@@ -44,7 +44,7 @@ const LATE_COMMIT_MAX_MS = 31_000;
  * @param afterMs Leaves out the steps that come more than this long after the operation has returned.
  */
 export function stepsOf(
-  { spans, accesses, rows }: TrialRun,
+  { spans, accesses, rows, hasWrittenData }: TrialRun,
   slot: number,
   polls: Polls,
   afterMs = Infinity,
@@ -62,6 +62,9 @@ export function stepsOf(
   const steps = messages.flatMap((message) => {
     const { place, peer, call, atUs } = message;
     if (atUs > (endMs + afterMs) * 1000) return [];
+    // Any call may race, because a synchronous write or one to an open file names no place. A late one may be a periodic job's.
+    if (place.isFileCall)
+      return hasWrittenData ? [{ place, peer, isSinkPost: false, accesses: [], isLatePoll: atUs > endMs * 1000 }] : [];
     const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
     const isSinkPost =
       call !== undefined &&
@@ -105,23 +108,26 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
   });
 }
 
-/** A step conflicts if its statements do. A request to another server conflicts if the rivals use that server too. */
+/** A step conflicts if its statements do. A request to another server conflicts if the rivals use that server too. A call on a file always does. */
 export function conflictingSteps(steps: readonly Step[], rivalSteps: readonly Step[]): readonly Step[] {
   const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
   const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
   return steps.filter((step) =>
-    step.accesses.length === 0 ? rivalPeers.has(step.peer) : rivalData.conflictsWith(footprintOf(step)),
+    step.accesses.length === 0
+      ? step.place.isFileCall || rivalPeers.has(step.peer)
+      : rivalData.conflictsWith(footprintOf(step)),
   );
 }
 
 /**
  * The message to hold so that an operation stops before a step. A replica has one connection to Redis, so a rival's commands
- * would queue behind a held one. The reply to the previous step is held then, if there is one.
+ * would queue behind a held one. The reply to the previous step is held then, if there is one. Replicas share no files.
  */
 export function placeBefore(step: Step, steps: readonly Step[], isAcross: boolean): Place | undefined {
+  if (isAcross && step.place.isFileCall) return undefined;
   if (isAcross || !usesRedis(step)) return step.place;
-  const previous = steps[steps.indexOf(step) - 1];
-  return previous && { ...previous.place, isReply: true };
+  const previous = steps[steps.indexOf(step) - 1]?.place;
+  return previous === undefined || previous.isFileCall ? previous : { ...previous, isReply: true };
 }
 
 /** How long one turn of the rivals may last. A lock that `steps` take in Redis must outlast all `turns`. */
@@ -160,7 +166,7 @@ export function lossesOf(steps: readonly Step[], alwaysCrashes: boolean): Plan {
 
 /** Holds the reply to each request to another server, so that the caller's timeout fires although the request had its effect. */
 export function lateRepliesOf(steps: readonly Step[]): Plan {
-  const calls = steps.filter(({ accesses }) => accesses.length === 0);
+  const calls = steps.filter(({ accesses, place }) => accesses.length === 0 && !place.isFileCall);
   return planFor(calls, ({ place }) => [
     { kind: 'hold', place: { ...place, isReply: true }, limitMs: LATE_REPLY_MAX_MS, settleMs: 0 },
   ]);

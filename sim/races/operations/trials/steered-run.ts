@@ -9,7 +9,7 @@ import { NO_ACCESSES, type AccessLog } from '../../access/access.js';
 import type { Mutable } from '../../access/transactions.js';
 import type { PlacedActivity } from '../../../faults/aiming/activity.js';
 import { logActivities, type LoggedActivity } from '../../ordering/messages.js';
-import type { PlannedFault } from '../../../faults/plan.js';
+import type { FaultPlan, PlannedFault } from '../../../faults/plan.js';
 import type { RunResult, RunSettings } from '../../../run.js';
 import type { RunSpec, Scenario } from '../../../scenario.js';
 import type { WorkItem } from '../../../setup.js';
@@ -27,7 +27,10 @@ import { assert, required } from '../../../../runtime/assert.js';
  * happens.
  */
 const NEVER = { on: 'socket:request', subject: 'nothing', occurrence: 1 };
-const PLACEHOLDER = { name: 'placeholder', fault: 'hold-message', at: NEVER, forMs: 1, params: {} };
+const INITIAL_PLAN: FaultPlan = {
+  faults: [{ name: 'placeholder', fault: 'hold-message', at: NEVER, forMs: 1, params: {}, target: { kind: 'all' } }],
+  processes: { holdsFiles: true },
+};
 
 export class SteeredRun {
   /** Every event before this time has happened. */
@@ -50,7 +53,7 @@ export class SteeredRun {
     hooks: RunHooks,
     private readonly onActivity: (activity: LoggedActivity) => void,
   ) {
-    const prepared = prepareRun(scenario, { ...spec, plan: { faults: [{ ...PLACEHOLDER, target: { kind: 'all' } }] } });
+    const prepared = prepareRun(scenario, { ...spec, plan: INITIAL_PLAN });
     assert(prepared.timing.lookAheadUs === 1000, 'a steered run needs windows of 1 ms');
     this.prepared = prepared;
     this.world = new World(prepared, settings);

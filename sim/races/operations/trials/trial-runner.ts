@@ -66,7 +66,6 @@ export class TrialRunner {
     const earliestEndMs = startMs + this.waits.leastMs;
     if (trial.timing?.delayMs) run.runFor(trial.timing.delayMs);
     if (trial.isVaried) this.vary();
-    if (trial.diskDelayMs !== undefined) this.slowDisks(trial.diskDelayMs);
     boot.command({ observe: { type: 'trial-started' } });
     collector.results = [];
     const startUs = run.nowMs * 1000;
@@ -136,18 +135,6 @@ export class TrialRunner {
     if (!this.trial.isOnTime) run.runFor(VARIED.laterMs);
     const params = { extraMs: VARIED.extraMs };
     run.inject({ name: 'slow', fault: 'slow-link', at: { ms: run.nowMs }, target: { kind: 'all' }, params });
-  }
-
-  private slowDisks(extraMs: number): void {
-    const { run, servers } = this.boot;
-    for (const { id: node } of servers)
-      run.inject({
-        name: 'slow',
-        fault: 'slow-disk',
-        at: { ms: run.nowMs },
-        target: { kind: 'node', node },
-        params: { extraMs },
-      });
   }
 
   /** Adds the databases' changes to the outcome, and returns the statements. */
@@ -285,13 +272,14 @@ export class TrialRunner {
   private note(message: Message): void {
     const { awaited, counts } = this;
     const { type, subject, connection } = message;
-    if (type !== 'socket:request') {
+    const isFileCall = type === 'file:call';
+    if (type !== 'socket:request' && !isFileCall) {
       if (awaited && connection === awaited.replyConnection) this.interrupt(awaited.kind, message);
       return;
     }
     const occurrence = (counts.get(subject) ?? 0) + 1;
     counts.set(subject, occurrence);
-    this.spans.at(-1)?.messages.push({ ...message, place: { subject, occurrence } });
+    this.spans.at(-1)?.messages.push({ ...message, place: { subject, occurrence, ...(isFileCall && { isFileCall }) } });
     if (subject !== awaited?.place.subject || occurrence !== awaited.place.occurrence) return;
     if (awaited.place.isReply) awaited.replyConnection = connection;
     else this.interrupt(awaited.kind, message);

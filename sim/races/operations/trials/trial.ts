@@ -16,6 +16,8 @@ export interface Place {
   readonly occurrence: number;
   /** If set, the place is the reply to that message. */
   readonly isReply?: boolean;
+  /** If set, the message is a system call of an asynchronous file operation. */
+  readonly isFileCall?: boolean;
 }
 
 /**
@@ -52,8 +54,6 @@ export interface Trial {
   /** Whether all operations go to the second replica. */
   readonly isOnSecondReplica?: boolean;
   readonly startsTogether?: boolean;
-  /** Each read or write of a file takes this much longer, so that the calls of two operations alternate. */
-  readonly diskDelayMs?: number;
   /** How long to wait before the first operation and between the two, to avoid a periodic job. */
   readonly timing?: { readonly delayMs: number; readonly pauseMs: number };
   readonly interruption?: Interruption;
@@ -86,6 +86,8 @@ export interface ServerChanges {
   /** Whether a process has sent a message to any actor. */
   readonly hasAskedActors: boolean;
   readonly fileChanges: readonly FileChange[];
+  /** Whether it has done more to any file than append output. That includes a temporary file, which leaves no change. */
+  readonly hasWrittenData: boolean;
 }
 
 export interface TrialRun extends Outcome, Partial<ServerChanges> {
@@ -139,6 +141,11 @@ export function isRace({ operations, interruption, startsTogether }: Trial): boo
 
 export function isDeep({ interruption }: Trial): boolean {
   return interruption?.kind === 'hold' && interruption.deep !== undefined;
+}
+
+/** For example `the reply from db (UPDATE carts)`. */
+export function describePlace({ subject, isReply, isFileCall }: Place): string {
+  return `the ${isFileCall ? 'call on' : isReply ? 'reply from' : 'message to'} ${subject}`;
 }
 
 export function hasFailed({ failure }: TrialRun): boolean {
