@@ -76,10 +76,7 @@ export function pairCheck(a: string, b: string, baseline: Baseline, budgets: Bud
       const deep = deepTrials(starts, isAcross, budgets.forPair([a, b], held.length));
       return { trials: [...held, together, ...deep.trials], untried: deep.untried };
     },
-    problemOf(run, serial) {
-      const observers = [...(observes(a, b, baseline) ? [a] : []), ...(observes(b, a, baseline) ? [b] : [])];
-      return problemOfRace(run, serial, observers, baseline);
-    },
+    problemOf: (run, serial) => problemOfRace(run, serial, baseline),
   };
 }
 
@@ -97,12 +94,7 @@ export function rivalOf(asFirst: TrialRun, asLater: TrialRun, slot: number, base
 }
 
 /** @param serial The orders of all operations of the run, and those of two if it has three. */
-export function problemOfRace(
-  run: TrialRun,
-  serial: readonly TrialRun[],
-  observers: readonly string[],
-  baseline: Baseline,
-): Problem | undefined {
+export function problemOfRace(run: TrialRun, serial: readonly TrialRun[], baseline: Baseline): Problem | undefined {
   const { operations } = run.trial;
   const isWhole = ({ trial }: TrialRun): boolean => trial.operations.length === operations.length;
   return raceProblem(baseline, {
@@ -110,8 +102,9 @@ export function problemOfRace(
     serial: serial.filter(isWhole).map(referenceOf),
     shorter: serial.filter((order) => !isWhole(order)).map(referenceOf),
     alone: operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0])),
-    observers,
-    wasThirdLast: run.wasThirdLast === true,
+    observers: operations.filter((reader) => operations.some((writer) => observes(reader, writer, baseline))),
+    // The third operation may have overtaken background work.
+    wasThirdLast: run.wasThirdLast === true && !operations.some((name) => baseline.hasBackgroundWork(name)),
     wasAborted: run.accesses.some(({ reply }) => ERROR_CODES.serialization.includes(reply?.errorCode)),
   });
 }

@@ -60,6 +60,6 @@ export function tripleCheck(operations: readonly string[], baseline: Baseline, b
       });
       return deepTrials(starts, isAcross, budget());
     },
-    problemOf: (run, serial) => problemOfRace(run, serial, [], baseline),
+    problemOf: (run, serial) => problemOfRace(run, serial, baseline),
   };
 }

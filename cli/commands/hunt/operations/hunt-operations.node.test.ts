@@ -48,7 +48,10 @@ it('hunts a module of options, and its shards and threads together report the sa
   const first = hunt('./races.js', '--shard', '1/2', '--workers', '2', '--json', '1.json');
   const second = hunt('./races.js', '--shard', '2/2', '--json', '2.json');
   // The second shard lacks the only pair in which a refund succeeds, and the first lacks the accepted one.
-  expect([first.code, second.code], second.out).toEqual([1, 0]);
+  expect(failuresIn('2.json').gaps, second.out).toEqual([]);
+  // It also lacks the pair that fails, so only the merge can drop the triples that repeat its failure.
+  expect(failuresIn('2.json').names.map(([name]) => name)).toEqual(['pay + pay + pay', 'pay + pay + refund']);
+  expect([first.code, second.code]).toEqual([1, 1]);
   expect(first.out).not.toContain('matches no finding');
   expect(hunt('--merge', '2.json', '1.json', '--json', 'merged.json').code).toBe(1);
   expect(failuresIn('merged.json')).toEqual(failuresIn('whole.json'));

@@ -146,7 +146,8 @@ function repeatNotes({ run, nearest, differences }: Suspect): readonly string[] 
       const cells = Object.entries(value as object)
         .filter(isShown)
         .map(([label, cell]) => cellText(label, JSON.stringify(cell)));
-      return cut(`  after ${Math.round(writtenMs - startMs)} ms (${cells.join(', ')})`, LINE_LENGTH_MAX);
+      const values = cells.length > 0 ? ` (${cells.join(', ')})` : '';
+      return cut(`  after ${Math.round(writtenMs - startMs)} ms${values}`, LINE_LENGTH_MAX);
     });
     return [`${name} was sent ${sent.length} times instead of ${expected.length}:`, ...lines];
   });

@@ -3,7 +3,11 @@ import { reportLines } from './report.js';
 
 /** The legend of a table in which `a + a` has this coverage. */
 function legendOf(coverage?: { trials: number; missed: number }): string {
-  const checks = { 'a + b': { trials: 10, missed: 0 }, 'b + b': { trials: 10, missed: 0 }, 'a + a': coverage };
+  const checks = {
+    'a + b': { trials: 10, missed: 0 },
+    'b + b': { trials: 10, missed: 0 },
+    ...(coverage && { 'a + a': coverage }),
+  };
   const lines = reportLines({
     operations: ['a', 'b'],
     checks: [],

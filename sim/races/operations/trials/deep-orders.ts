@@ -23,6 +23,8 @@ export interface Start {
 interface Stop {
   readonly place: Place;
   readonly rank: number;
+  /** Whether the step has no statement, as an outside call does. */
+  readonly isCall: boolean;
   /** The steps that the operation sends after the hold. */
   readonly rest: readonly Step[];
 }
@@ -77,29 +79,35 @@ function ordersOf(
     ofSecond.filter(({ place, rank }) => rank === RANK.betweenConflicts || !place.isReply),
     ({ place }) => JSON.stringify(place),
   );
-  // An operation can hold a lock during the turns of all operations.
-  const limitMs = holdLimitMs([...steps, ...stepsOf(second)], rivals, operations.length + 1);
-  const settleMs = Math.max(...rivals.map((rival) => rival.settleMs));
+  const timesFor = (others: readonly Rival[]): Pick<Hold, 'limitMs' | 'settleMs'> => ({
+    // An operation can keep a lock during every turn.
+    limitMs: holdLimitMs([...steps, ...stepsOf(second)], others, operations.length + 1),
+    settleMs: Math.max(...others.map(({ settleMs }) => settleMs)),
+  });
+  // To wait for background work during an outside call would only test the call's timeout.
+  const times = { usual: timesFor(rivals), ofCall: timesFor(rivals.map((rival) => ({ ...rival, settleMs: 0 }))) };
   const nestings = third === undefined ? [false] : [true, false];
   // The ordinary trials of a pair have the single holds between two conflicts.
   const alone = firsts.filter(({ rank }) => third !== undefined || rank !== RANK.betweenConflicts);
   const sample = (stops: readonly Stop[]): Stop[] => best(stops, STOPS_MAX, ({ place }) => place);
-  const order = ({ place }: Stop, deep: Required<Hold>['deep'], rank: number): Order => ({
-    operations,
-    interruption: { kind: 'hold', place, limitMs, settleMs, deep },
-    rank,
-  });
-  const orders = nestings.flatMap((isNested) => [
+  const order = (one: Stop, other: Stop | undefined, isNested: boolean): Order => {
+    const skips = one.rest.filter(({ place }) => place.subject === other?.place.subject).length;
+    const deep = { isNested, ...(other && { second: { place: other.place, skips } }) };
+    const interruption = {
+      kind: 'hold',
+      place: one.place,
+      deep,
+      ...times[one.isCall || other?.isCall ? 'ofCall' : 'usual'],
+    } as const;
+    if (other !== undefined) return { operations, interruption, rank: RANK.secondHold + one.rank + other.rank };
     // A third operation that comes after both others can only show what they have left in memory.
-    ...sample(alone).map((one) =>
-      order(one, { isNested }, third && !isNested && one.rank === RANK.betweenConflicts ? RANK.elsewhere : one.rank),
-    ),
-    ...sample(firsts).flatMap((one) =>
-      sample(seconds).map(({ place, rank }) => {
-        const skips = one.rest.filter((step) => step.place.subject === place.subject).length;
-        return order(one, { isNested, second: { place, skips } }, RANK.secondHold + one.rank + rank);
-      }),
-    ),
+    const onlyShowsMemory = third !== undefined && !isNested && one.rank === RANK.betweenConflicts;
+    return { operations, interruption, rank: onlyShowsMemory ? RANK.elsewhere : one.rank };
+  };
+  const [someFirsts, someSeconds] = [sample(firsts), sample(seconds)];
+  const orders = nestings.flatMap((isNested) => [
+    ...sample(alone).map((one) => order(one, undefined, isNested)),
+    ...someFirsts.flatMap((one) => someSeconds.map((other) => order(one, other, isNested))),
   ]);
   return { orders, count: nestings.length * (alone.length + firsts.length * seconds.length) };
 }
@@ -113,14 +121,18 @@ function stopsOf(
 ): readonly Stop[] {
   const conflicting = conflictingSteps(steps, rivalSteps).filter(({ isLatePoll }) => !isLatePoll);
   const stops = conflicting.flatMap((step, index) => {
-    const rest = steps.slice(steps.indexOf(step) + 1);
+    const common = { isCall: step.accesses.length === 0, rest: steps.slice(steps.indexOf(step) + 1) };
     const before = placeBefore(step, steps, isAcross);
     const isCached = cached.some(({ accesses }) => firstOf(accesses).shape === step.accesses[0]?.shape);
-    const reply = { place: { ...step.place, isReply: true }, rank: isCached ? RANK.cachedRead : RANK.elsewhere, rest };
+    const reply = {
+      place: { ...step.place, isReply: true },
+      rank: isCached ? RANK.cachedRead : RANK.elsewhere,
+      ...common,
+    };
     return [
       ...(before === undefined
         ? []
-        : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, rest }]),
+        : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, ...common }]),
       ...(step.accesses.some(isWrite) || step.place.isFileCall ? [] : [reply]),
     ];
   });

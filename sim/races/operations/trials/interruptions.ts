@@ -134,9 +134,9 @@ export function placeBefore(step: Step, steps: readonly Step[], isAcross: boolea
 export function holdLimitMs(steps: readonly Step[], rivals: readonly Rival[], turns: number): number {
   const lifetimesMs = steps.flatMap(({ accesses }) => accesses).flatMap(({ expiry }) => expiry?.afterMs ?? []);
   const neededMs = Math.max(
-    ...rivals.map((rival) => foregroundMsOf(rival) + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX)),
+    ...rivals.map((rival) => foregroundMsOf(rival) + Math.min(rival.settleMs, BACKGROUND_WAIT_MS_MAX / turns)),
   );
-  return lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, Math.ceil(lifetimeMs / (2 * turns))), neededMs);
+  return Math.ceil(lifetimesMs.reduce((least, lifetimeMs) => Math.min(least, lifetimeMs / (2 * turns)), neededMs));
 }
 
 /** A rival gets twice its observed duration, plus time for a cold start. */
