@@ -177,7 +177,8 @@ export class Runs {
   async #unreadNote(run: RunRecord): Promise<string> {
     const { executionId, task, state, history } = run;
     const mayHaveIgnored = state === 'CANCELLED' || (state === 'FAILED' && history.at(-1)?.outcome === 'lost');
-    if (task.durable !== true || !mayHaveIgnored || hasLooseEnds(whyFailed(run))) return '';
+    if (task.durable !== true || !mayHaveIgnored || run.undo?.state === 'UNDONE' || hasLooseEnds(whyFailed(run)))
+      return '';
     const page = unwrapReply(await this.client().ask({ type: 'read-inbox', executionId }));
     if (page.type !== 'inbox') return '';
     const cancellation = page.messages.find(({ body }) => body.kind === 'cancel');

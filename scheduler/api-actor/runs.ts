@@ -16,6 +16,7 @@ import type { RunContinuation } from './continuations.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
 import { attachInput, inputAmong, readInput } from '../store/inputs.js';
 import { expandedRun } from '../model/values/opaque.js';
+import { requestIfSignalled } from '../store/inbox.js';
 import { cancelPlaced } from '../store/end-run.js';
 
 export const NO_SUCH_RUN = 'there is no such execution';
@@ -45,12 +46,13 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   const { executionId, triesLeft } = request;
   const again: RunContinuation = { ...request, triesLeft: triesLeft - 1 };
   if (request.kind === 'cancelled') {
-    const { isRequested } = request;
+    const [first] = settled.results;
+    const isRequested = request.isRequested ?? (first?.kind === 'txn' && !first.succeeded);
     if (kind === 'done')
       return respond(context, request, {
         type: 'cancelled',
         executionId,
-        ...(isRequested === true && { isRequested }),
+        ...(isRequested && { isRequested }),
       });
     return readRun(context, state, { ...again, kind: 'cancel' });
   }
@@ -73,8 +75,14 @@ function cancelFound(context: ApiContext, state: ApiState, request: RunContinuat
   const { executionId, triesLeft, force = false } = request;
   const transaction = triesLeft > 0 ? cancellation(context, state, found, force) : undefined;
   if (transaction !== undefined) {
-    const isRequested = !force && found.execution !== undefined && cancelsItself(found.execution);
-    return transact(context, state.store, transaction, { ...request, kind: 'cancelled', isRequested });
+    const [run, nowMs] = [force ? undefined : found.execution, clusterMs(context, state)];
+    const { isRequested: _ofEarlierTry, ...next } = { ...request, kind: 'cancelled' } as const;
+    const isRequested = run !== undefined && cancelsItself(run);
+    if (isRequested || run?.task.durable !== true || run.notBeforeMs > nowMs)
+      return transact(context, state.store, transaction, { ...next, isRequested });
+    // Only the function can compensate a signal, such as that of a payment.
+    const either = requestIfSignalled(executionId, nowMs, `${CANCELLED_BY_REQUEST} ${context.node}`, transaction);
+    return transact(context, state.store, either, next);
   }
   const isOpen = found.open !== undefined && found.done === undefined;
   // One of the conflicts may have been with an earlier copy of the same transaction.

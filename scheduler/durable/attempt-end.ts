@@ -99,7 +99,7 @@ export function afterDurableEnd(
 function mergedPast({ past, continued }: RunRecord, last: Past | undefined): Past | undefined {
   if (last === undefined) return past && { ...past, hasSignals: true };
   const { hasSignals = continued !== undefined, hasUndo = false } = past ?? {};
-  return { hasSignals: hasSignals || last.hasSignals, hasUndo: hasUndo || last.hasUndo };
+  return { ...past, ...last, hasSignals: hasSignals || last.hasSignals, hasUndo: hasUndo || last.hasUndo };
 }
 
 /** Adds the hints for the next attempt, the circuit breaker and the retry budget to the result of `afterDurableEnd`. */

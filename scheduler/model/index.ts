@@ -3,6 +3,8 @@ export { hasStarted, reportsNoResponse, wasGivenBack } from './run/attempt-effec
 export {
   CANCELLED_BY_REQUEST,
   hasLooseEnds,
+  hasKeptEffects,
+  KEPT_EFFECTS,
   keptEffectsNote,
   looseEndsOf,
   uncoveredEffectsNote,

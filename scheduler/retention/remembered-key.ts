@@ -1,6 +1,6 @@
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
-import { reasonOf } from '../model/run/run.js';
+import { hasKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
 import { dedupedRunId, rootRunIdOf, submittedRunId, taskIdOf } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { SchedulerOptions } from '../options.js';
@@ -79,6 +79,7 @@ export function rememberedKey(run: RunRecord, keepMs: number): RunRecord {
     result: hadResult ? { notKept: 'the run has expired' } : null,
     finishedMs: finishedMs + keepMs - EXPIRY_OFFSET_MS,
     ...(isToBeRemembered(executionId) && mayBeReversed(run) && { isKeptLonger: true }),
+    ...(state !== 'SUCCEEDED' && hasKeptEffects(run) && { leftEffects: KEPT_EFFECTS }),
   };
 }
 

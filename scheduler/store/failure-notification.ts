@@ -1,4 +1,4 @@
-import { newRun, reasonOf } from '../model/run/run.js';
+import { hasKeptEffects, newRun, reasonOf } from '../model/run/run.js';
 import { notificationTaskId, submittedRunId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
@@ -32,6 +32,7 @@ export function notificationOf(after: RunRecord): RunRecord | undefined {
     attempts: after.attempt,
     endedMs: finishedMs,
     output: last.detail.slice(reason.length + 1),
+    ...(hasKeptEffects(after) && { keepsEffects: true }),
   };
   return { ...notification, failure };
 }

@@ -7,7 +7,7 @@ import {
   type StoredMessage,
 } from '../model/durable/protocol.js';
 import { mayHaveHappened, wasCutOff, wasGivenBack } from '../model/run/attempt-effect.js';
-import { looseEndsOf, reasonOf } from '../model/run/run.js';
+import { forbidsRollback, looseEndsOf, reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
 import { storedValue } from '../model/values/value-types.js';
@@ -69,6 +69,12 @@ export function requestCancellation(runId: string, atMs: number, reason: string)
   return { compare: [isPresent(openKey(runId))], then: [once], else: [] };
 }
 
+/** Turns the transaction that cancels an unstarted durable run into a request, if the run has accepted a signal. */
+export function requestIfSignalled(runId: string, atMs: number, reason: string, cancel: Transaction): Transaction {
+  const { then: request } = requestCancellation(runId, atMs, reason);
+  return { ...cancel, then: [{ kind: 'txn', compare: [isAllRead(runId, 0)], then: cancel.then, else: request }] };
+}
+
 /** The message that reports the end of a child to its parent. Undefined for other runs. */
 export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const { executionId, parent, state, history, result, resultTypes, finishedMs, undo } = after;
@@ -77,8 +83,11 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const reason = last === undefined ? '' : reasonOf(last);
   const failure = state === 'FAILED' && last ? reason : `it was cancelled${looseEndsOf(reason)}`;
   const left = leftEffectsOf(after);
-  const error = state === 'SUCCEEDED' ? [markOfSuccess(after, left), ...(left?.labels ?? [])].join('\n') : failure;
-  const note = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : (left ?? null);
+  const areKept = forbidsRollback(after);
+  const marks = markOfSuccess(after, left) + (areKept ? ' FINAL' : '');
+  const error = state === 'SUCCEEDED' ? [marks, ...(left?.labels ?? [])].join('\n') : failure;
+  const doubt = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : undefined;
+  const note = areKept ? { labels: [], ...left, areKept } : (doubt ?? left ?? null);
   const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
   const hasUndo = state === 'SUCCEEDED' && last?.mayHaveHappened === true;

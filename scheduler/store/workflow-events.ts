@@ -4,7 +4,7 @@ import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
 import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
-import { reasonOf } from '../model/run/run.js';
+import { forbidsRollback, reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
 import { decode, type RunRecord } from '../model/run/records.js';
@@ -109,9 +109,12 @@ function putEvent(runId: string, value: WorkflowEvent): Operation {
 
 export function endOf(run: RunRecord): StepEnd {
   const { state, result, resultTypes, history, snooze, isInSaga } = run;
-  const stillRunning = history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true };
+  const marks = {
+    ...(history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true }),
+    ...(forbidsRollback(run) && { keepsEffects: true }),
+  };
   if (state === 'SUCCEEDED')
-    return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...stillRunning };
+    return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...marks };
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
   // An amendment counts as a snooze, but has not called the handler.
@@ -120,7 +123,7 @@ export function endOf(run: RunRecord): StepEnd {
     ...(isUncertain && { isUncertain }),
     ...(isInSaga === true && wasCutOff(run) && { isCutOff: true }),
   };
-  return { state, result: null, reason: shortened(reason), ...doubts, ...stillRunning };
+  return { state, result: null, reason: shortened(reason), ...doubts, ...marks };
 }
 
 /** Replaces a step result that is too long to pass to later steps. The step's own record keeps the full result. */

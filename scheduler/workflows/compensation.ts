@@ -2,7 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
-import { remainingEffectsNote, succeeded, undone } from '../model/run/run.js';
+import { keptEffectsNote, notUndone, remainingEffectsNote, succeeded, undone } from '../model/run/run.js';
 import { undoId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { nameOfElement } from './fan-out/elements.js';
@@ -18,7 +18,14 @@ import {
   type Branch,
   type StepRun,
 } from '../model/workflow/steps.js';
-import { branchesOf, definitionsBelow, isAnyToUndo, laterThan, mapBranches } from '../model/workflow/tree.js';
+import {
+  anyKeepsEffects,
+  branchesOf,
+  definitionsBelow,
+  isAnyToUndo,
+  laterThan,
+  mapBranches,
+} from '../model/workflow/tree.js';
 
 /*
  * Saga compensation. When a run does not succeed, it runs the `undo` of each completed step that has one. A step is
@@ -31,6 +38,10 @@ export function advanceCompensation(turn: Turn, given: RunRecord): RunRecord {
   if (given.steps?.some(isOpen) === true) return given;
   const run = afterLateCancellation(given, turn.nowMs);
   if (run.undo === undefined) return run;
+  if (anyKeepsEffects(run.steps ?? [])) {
+    const done = (run.steps ?? []).filter((step) => branchesOf([step]).some(isDone));
+    return notUndone(run, turn.nowMs, keptEffectsNote(done.map(({ id }) => `step ${id}`)));
+  }
   const { steps, isOver } = compensateNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
   if (!isOver) return { ...run, steps };
   const labels = new Set(irreversibleSteps(stepsIn(run.task), steps, true).map(({ path }) => `step ${path}`));

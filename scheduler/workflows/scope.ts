@@ -5,6 +5,7 @@ import { stepRunId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hasFailed, type Branch, type Shard, type StepRun, type StepOutcomes } from '../model/workflow/steps.js';
 import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
+import { anyKeepsEffects } from '../model/workflow/tree.js';
 import { typedResult, type ValueTypes } from '../model/values/value-types.js';
 
 /** A position in a workflow run's step tree, with the values inherited from the enclosing workflows. */
@@ -20,6 +21,8 @@ export interface Scope {
   readonly isStopping: boolean;
   /** The run is a saga that is certain to fail. Only the steps that handle a failure may start. */
   readonly isDoomed: boolean;
+  /** The run is certain to fail, and must keep its effects. A step that handles a failure could be a refund. */
+  readonly isKept: boolean;
   readonly element?: Plain;
   readonly elementTypes?: ValueTypes | undefined;
   readonly shard?: Shard;
@@ -31,6 +34,7 @@ export function deadlineMsOf({ task, claim }: RunRecord): number {
 
 export function scopeOfRun(run: RunRecord): Scope {
   const { executionId: id, task, undo, steps = [] } = run;
+  const willFail = steps.some(failsRun);
   return {
     run,
     id,
@@ -38,7 +42,8 @@ export function scopeOfRun(run: RunRecord): Scope {
     route: task.route,
     deadlineMs: deadlineMsOf(run),
     isStopping: undo !== undefined,
-    isDoomed: steps.some(failsRun) && stepsIn(task).some(hasUndo),
+    isDoomed: willFail && stepsIn(task).some(hasUndo),
+    isKept: willFail && anyKeepsEffects(steps),
   };
 }
 

@@ -64,6 +64,13 @@ function decide(turn: Turn, outer: Scope, definition: Step, step: StepRun, steps
   if (holds === false) return { ...step, state: 'SKIPPED', reason: 'its condition is false' };
   if (holds !== true)
     return { ...step, state: 'FAILED', reason: shortened(`its condition cannot be evaluated: ${holds}`) };
+  const reactsToFailure = definition.when === 'failed' || definition.when === 'always';
+  if (outer.isKept && reactsToFailure)
+    return {
+      ...step,
+      state: 'UNREACHED',
+      reason: 'a durable step has kept its effects, which this step could reverse',
+    };
   if (outer.isDoomed) return { ...step, state: 'UNREACHED', reason: 'another step of the saga has failed' };
   const started = startStep(turn, scope, definition, step);
   return started.state === 'PENDING' ? started : { ...started, startedMs: turn.nowMs };

@@ -15,7 +15,7 @@ import {
   type Branch,
   type StepRun,
 } from '../model/workflow/steps.js';
-import { branchesOf, definitionsBelow } from '../model/workflow/tree.js';
+import { anyKeepsEffects, branchesOf, definitionsBelow } from '../model/workflow/tree.js';
 import { objectOfResults, type TypedResult } from '../model/values/value-types.js';
 
 /*
@@ -86,7 +86,12 @@ function succeeded<B extends Branch>({ room }: Turn, definition: Step, branch: B
   const { steps = [], ...rest } = branch;
   const isKept = 'id' in branch || hasUndo(definition);
   const kept = room.keep(resultOf(steps), isKept ? [] : branchesOf(steps));
-  return { ...(isKept ? branch : (rest as B)), state: 'SUCCEEDED', ...kept };
+  return {
+    ...(isKept ? branch : (rest as B)),
+    state: 'SUCCEEDED',
+    ...kept,
+    ...(anyKeepsEffects(steps) && { keepsEffects: true }),
+  };
 }
 
 function resultOf(steps: readonly StepRun[]): TypedResult {

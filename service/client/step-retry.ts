@@ -10,6 +10,7 @@ import {
 } from '../../scheduler/durable/index.js';
 import {
   CANCELLED_BY_REQUEST,
+  hasKeptEffects,
   hasLooseEnds,
   hasStarted,
   isTerminal,
@@ -368,7 +369,7 @@ function mayBeHalfUndone(
   hasThrown: boolean,
 ): boolean {
   if (stop?.cause === 'failed' && !hasThrown) return true;
-  if (run.undo !== undefined || stop?.keepsEffects === true) return false;
+  if (run.undo !== undefined || stop?.keepsEffects === true || hasKeptEffects(run)) return false;
   const owing = calls.filter(
     ({ outcome, startedMs, isUndone }) => outcome?.owesUndo && startedMs !== undefined && !isUndone,
   );

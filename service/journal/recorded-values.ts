@@ -59,10 +59,12 @@ export function outcomeOf(body: Body): Partial<Ended> {
   const result = { value: body.value, ...(body.types !== undefined && { types: body.types }) };
   if (body.kind === 'signal') return result;
   if (body.state !== 'SUCCEEDED') return failureOfChild(body);
-  const [mark, ...innerEffects] = body.error.split('\n');
+  const [marks = '', ...innerEffects] = body.error.split('\n');
+  const [mark, final] = marks.split(' ');
   const notes = {
     ...(body.mayHaveHappened === true && { hasInnerUndo: true as const }),
     ...((mark === 'COMPENSATED' || mark === 'REVERSED') && { hasCompensated: true as const }),
+    ...(final === 'FINAL' && { isFinal: true as const }),
     ...(mark === 'REVERSED' && { hasReversed: true as const }),
     ...((innerEffects.length > 0 || mark === 'NO_EFFECT') && { innerEffects }),
   };

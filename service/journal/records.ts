@@ -81,6 +81,8 @@ export type Ended = OfStep &
     readonly wasQueued?: true;
     /** The child has failed without compensating. */
     readonly keepsEffects?: true;
+    /** The child has succeeded, and has passed a point of no return. */
+    readonly isFinal?: true;
     /** The child has succeeded after it compensated a step. */
     readonly hasCompensated?: true;
     /** An attempt of the child was cut off, so its request may still arrive. */
@@ -110,6 +112,8 @@ export type Stopped = {
   readonly owesUndo?: boolean;
   /** The run fails without compensating, because only its code can say which effects are wanted. */
   readonly keepsEffects?: true;
+  /** The run may be past a point of no return. Its open steps and children decide whether it is compensated. */
+  readonly mayBeFinal?: true;
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];
 };
@@ -143,6 +147,8 @@ export type Earlier = {
   readonly hadNoEffect?: true;
   /** The call runs again, and may have had its effect. So the function must make it again, under the same name. */
   readonly isOwed?: true;
+  /** The call runs again, and its earlier child has failed without compensating. */
+  readonly keepsEffects?: true;
   /** The call has kept its key after the cut, and did not follow the failure. No unknown step may take its place. */
   readonly isExpected?: true;
   /** As `Ended.after`, for a call from before the cut. */

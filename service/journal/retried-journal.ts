@@ -95,7 +95,9 @@ export function cutOf(
     const step = { ...same, ...origin, ...(hadNoEffect && { hadNoEffect }) };
     const keptTurn = isKept(call) ? keptTurns.get(call.turn) : undefined;
     if (outcome && keptTurn) return { ...step, turn: keptTurn, outcome, ...(isLong && { isLong }) };
-    return kind !== 'signal' && mayHaveEffect(call) ? { ...step, isOwed: true } : step;
+    if (kind === 'signal' || !mayHaveEffect(call)) return step;
+    const { keepsEffects } = outcome?.innerEffects === undefined ? call : outcome;
+    return { ...step, isOwed: true, ...(keepsEffects && { keepsEffects }) };
   });
   const drawn = [...run.renumbered].filter(([, own]) => own < Math.min(turn, drawTurn));
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));

@@ -268,7 +268,7 @@ function attemptEnded(): CallRefused {
 }
 
 function startsCompensating(record: JournalRecord): boolean {
-  return record.type === 'stopped' && record.cause !== 'finished' && record.keepsEffects !== true;
+  return record.type === 'stopped' && record.cause !== 'finished' && !(record.keepsEffects ?? record.mayBeFinal);
 }
 
 function mayCompensate(record: JournalRecord): boolean {

@@ -10,6 +10,9 @@ const RESULT_LOST =
 const UNDO_REMOVED =
   'the step was called with an undo, but the code no longer has one; deploy it again, and retry the run';
 
+/** The steps to compensate. `unwanted` takes only the unwanted effects. */
+export type Extent = 'all' | 'unwanted' | 'none';
+
 /**
  * Tracks the compensations that a run owes. A step with an `undo` is owed one if it has had its effect, or may have had
  * it. They run one at a time, for the latest step first: after `reserve` and `charge`, the refund precedes the release.
@@ -41,6 +44,8 @@ export class Compensations {
   /** A child whose own compensation has failed. Its effects remain, whatever the `undo` of its call does. */
   #uncompensatedChild: Operation | undefined;
 
+  /** Whether a step or child that `forbidsRollback` has ended. */
+  isFinal = false;
   /** Whether this run is a retry that only continues the compensations of an earlier run. */
   isResumed = false;
   /** Whether a child has compensated one of its steps. */
@@ -132,6 +137,7 @@ export class Compensations {
     const { error } = ended;
     const omitted = takeOmittedResult(ended);
     this.cutOffMs = Math.max(this.cutOffMs, operation.cutOffMs ?? -Infinity);
+    this.isFinal ||= operation.forbidsRollback;
     this.hasChildReversed ||= ended.hasReversed === true;
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (!operation.hasUndo || (error !== undefined && !ended.mayHaveHappened)) return;
@@ -179,16 +185,14 @@ export class Compensations {
 
   /**
    * Returns the next compensation. There is none after one has failed, because earlier steps may depend on it.
-   * @param which Whether to compensate all steps, or only the unwanted effects. A retry that resumes a compensation
-   * always takes all, because others have already seen the run fail.
    * @param recorded In a replay, the step whose compensation the journal has next. An unwanted effect is compensated at
    * a point that depends on timing, so the journal decides.
    */
-  next(which: 'all' | 'unwanted', recorded?: string): Operation | undefined {
-    if (this.open !== undefined || this.#current?.ended?.error !== undefined) return undefined;
+  next(which: Extent, recorded?: string): Operation | undefined {
+    if (which === 'none' || this.open !== undefined || this.#current?.ended?.error !== undefined) return undefined;
     const compensated =
       (recorded === undefined ? undefined : this.#unwanted.values().find(({ step }) => step === recorded)) ??
-      (which === 'all' || this.isResumed ? this.#owed.at(-1) : this.#owed.findLast((step) => this.#unwanted.has(step)));
+      (which === 'all' ? this.#owed.at(-1) : this.#owed.findLast((step) => this.#unwanted.has(step)));
     if (compensated === undefined) return undefined;
     this.#owed.splice(this.#owed.lastIndexOf(compensated), 1);
     this.#unwanted.delete(compensated);

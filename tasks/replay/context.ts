@@ -52,11 +52,14 @@ export interface UndoOptions<Result> {
    * failure the function catches, or that has lost a race, is compensated even if the run succeeds. `'harmless'`
    * declares that the step needs no compensation and relies on no other step, such as an alert.
    *
+   * `'impossible'` declares a point of no return, such as a shipment. Once the step may have had its effect, neither a
+   * failure nor a cancellation compensates the run or its parents.
+   *
    * `result` is undefined if the step has failed, because it may still have had its effect. Only a step that threw
    * `PermanentFailure` in every attempt is not compensated. A compensation must be idempotent, and must succeed when
    * the step had no effect.
    */
-  readonly undo?: ((result: Result | undefined, context: RunningStepContext) => unknown) | 'harmless';
+  readonly undo?: ((result: Result | undefined, context: RunningStepContext) => unknown) | 'harmless' | 'impossible';
   /** Overrides the `retry` and `timeoutMs` that the compensation inherits from its step. */
   readonly undoOptions?: AttemptOptions;
 }
@@ -177,6 +180,23 @@ export interface DurableContext<Signals = AnySignals> {
    * ```
    */
   allowUnread(name: SignalName<Signals>): void;
+
+  /**
+   * Gives the signals with this name a compensation. If the run is compensated, `undo` is called for each such signal
+   * that the run has accepted, read or not, with an idempotency key of its own. It must be idempotent.
+   *
+   * Make this the first call of the function. It is recorded like a step, so guard a new call with `patched`.
+   *
+   * @example
+   * ```ts
+   * await run.undoSignal<Payment>('paid', (payment) => payments.refund(payment.id));
+   * ```
+   */
+  undoSignal<Payload = unknown, Name extends SignalName<Signals> = SignalName<Signals>>(
+    name: Name,
+    undo: (payload: Stored<PayloadOf<Signals, Name, Payload>>, context: RunningStepContext) => unknown,
+    options?: AttemptOptions,
+  ): Promise<void>;
 
   /**
    * Starts a child run exactly once, and waits for its result without holding a worker slot. A child that is still

@@ -10,9 +10,6 @@ import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import { STOP_MESSAGES } from './stopping.js';
 import type { ReadyWait } from './waits.js';
 
-/** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
-export const SHORT_BACKOFF_MS = 1_000;
-
 /** The most children that may wait to be written. That is enough to fill the next append while one is in flight. */
 const UNWRITTEN_CHILDREN_MAX = DURABLE_LIMITS.appendChanges;
 
@@ -178,7 +175,10 @@ export class Launcher {
     let ended: Ended = { type: 'ended', step, kind, atMs: this.#nowMs(), ...fields };
     if (ended.error !== undefined) {
       const isInDoubt = ended.mayHaveHappened === true || operation.mayHaveHappened || !operation.hadNoEffect;
-      ended = isInDoubt ? { ...ended, mayHaveHappened: true } : { ...ended, hadNoEffect: true };
+      ended =
+        isInDoubt || operation.request.isAlwaysOwed
+          ? { ...ended, mayHaveHappened: true }
+          : { ...ended, hadNoEffect: true };
     }
     if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true, ...(isHarmless && { isHarmless }) };
     this.recordsOrigins ||= this.isStopping || canBeCut(ended);

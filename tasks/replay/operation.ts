@@ -33,13 +33,22 @@ export interface Undo {
   readonly isHarmless: boolean;
 }
 
+export interface Reversal {
+  readonly undo?: Undo | undefined;
+  /** It has `undo: 'impossible'`, and so is a point of no return. */
+  readonly isFinal?: true;
+  /** It is compensated even if it never ran, because its `undo` reverses signals. */
+  readonly isAlwaysOwed?: true;
+}
+
 /** The arguments of one call of `step`, `sleep`, `waitFor` or `call`, or of a compensation. */
-export type Request = { readonly undo?: Undo | undefined } & (
-  | ({ readonly kind: 'step' | 'undo' } & Work)
-  | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
-  | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
-  | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'wasDurable' | 'isInSaga'>)
-);
+export type Request = Reversal &
+  (
+    | ({ readonly kind: 'step' | 'undo' } & Work)
+    | { readonly kind: 'sleep'; readonly untilMs: (nowMs: number) => number }
+    | { readonly kind: 'signal'; readonly name: string; readonly timeoutMs: number | undefined }
+    | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'wasDurable' | 'isInSaga'>)
+  );
 
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
 export class Operation {
@@ -169,6 +178,16 @@ export class Operation {
     // A child that continues an earlier one may have been stopped before it got as far.
     const mayHaveMore = this.earlier?.isOwed === true;
     return innerEffects?.length === 0 && !hasInnerUndo && !keepsEffects && !mayHaveMore;
+  }
+
+  /** Whether it may have passed a point of no return, or is a child that has kept its effects. */
+  get forbidsRollback(): boolean {
+    const { ended, earlier, request } = this;
+    if (ended?.keepsEffects ?? ended?.isFinal) return true;
+    // In a retry, only the new child can say what has become of the effects of the earlier one.
+    const hasChildReported = ended !== undefined && (ended.error === undefined || ended.innerEffects !== undefined);
+    if (earlier?.keepsEffects && !hasChildReported) return true;
+    return request.isFinal === true && this.mayHaveEffect && !this.hasLeftNothing;
   }
 
   /** Whether it is a step or child that waits for its first start, and is no loser. */

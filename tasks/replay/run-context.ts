@@ -3,7 +3,9 @@ import type { RunLogger } from '../../service/executors/run-logger.js';
 import { ownerOfRunningCode } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { encodeValue } from '../../service/values/encode.js';
+import type { AcceptedSignals } from './accepted-signals.js';
 import {
+  DEFAULT_POLICY,
   policyOver,
   requireFunction,
   requireName,
@@ -13,8 +15,8 @@ import {
   waitMsOf,
   type AttemptPolicy,
 } from './arguments.js';
-import type { CallOptions, DurableContext, DurableStepOptions, UndoOptions } from './context.js';
-import type { Request, Undo } from './operation.js';
+import type { AttemptOptions, CallOptions, DurableContext, DurableStepOptions, UndoOptions } from './context.js';
+import type { Request, Reversal, Undo } from './operation.js';
 import type { Attachment, Randomness } from './port.js';
 import { StepAttempt } from './step-attempt.js';
 
@@ -31,6 +33,8 @@ export interface ContextHost {
   continueAsNew(input: StoredValue): void;
 }
 
+type WaitOptions = { readonly timeoutMs?: number };
+
 const ATTEMPT_OPTIONS = ['retry', 'timeoutMs'];
 const STEP_OPTIONS = [...ATTEMPT_OPTIONS, 'undo', 'undoOptions'];
 const CALL_OPTIONS = ['priority', 'fairnessKey', 'orderKey', 'undo', 'undoOptions'];
@@ -46,8 +50,10 @@ export function runContextOf(
   id: string,
   attachment: Attachment,
   host: ContextHost,
-  defaults: AttemptPolicy,
+  accepted: AcceptedSignals,
 ): DurableContext {
+  const { stepDefaults = {} } = attachment.options;
+  const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, stepDefaults);
   const request = (name: string, what: Request): Promise<never> => host.request(name, what) as Promise<never>;
   const randomness = (): Randomness => attachment.options.randomness ?? REAL_RANDOMNESS;
   const logAt =
@@ -62,15 +68,16 @@ export function runContextOf(
     log: { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') },
     step: (name, work, options) => request(name, stepRequest(checkCall('step', name), work, options, defaults)),
     sleep: (name, duration) => request(name, sleepRequest(checkCall('sleep', name), duration)),
-    waitFor(name: string, options: { readonly timeoutMs?: number } = {}) {
-      const place = checkCall('waitFor', name);
-      requireOptions(place, options, ['timeoutMs']);
-      const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
-      return request(name, { kind: 'signal', name, timeoutMs });
-    },
+    waitFor: (name: string, options: WaitOptions = {}) =>
+      request(name, waitRequest(checkCall('waitFor', name), name, options)),
     allowUnread(name) {
       checkCall('allowUnread', name);
       host.allowUnread(name);
+    },
+    undoSignal(name, undo, options = {}) {
+      const place = checkCall('undoSignal', name);
+      requireFunction(place, 'the second argument', undo);
+      return request(`signals:${name}`, emptyStep(place, accepted.undoFor(name, undo as never), options, defaults));
     },
     call: (name, task, input, options = {}) =>
       request(name, callRequest(checkCall('call', name), task, input, options, defaults)),
@@ -145,18 +152,32 @@ function stepRequest(
     kind: 'step',
     call,
     policy: isOverdue ? { ...policy, timeoutMs: 0 } : policy,
-    undo: undoOf(place, options, policy),
+    ...reversalOf(place, options, policy),
   };
 }
 
-function undoOf(place: string, options: UndoOptions<never>, inherited: AttemptPolicy): Undo | undefined {
+function reversalOf(place: string, options: UndoOptions<never>, inherited: AttemptPolicy): Reversal {
   const { undo, undoOptions = {} } = options;
-  if (undo === undefined) return undefined;
+  if (undo === undefined) return {};
+  if (undo === 'impossible') return { isFinal: true };
   const isHarmless = undo === 'harmless';
   if (!isHarmless) requireFunction(place, 'undo', undo);
   requireOptions(`${place}: undoOptions`, undoOptions, ATTEMPT_OPTIONS);
   const call = isHarmless ? () => undefined : (undo as Undo['call']);
-  return { call, policy: policyOver(`${place}: undoOptions`, inherited, undoOptions), isHarmless };
+  return { undo: { call, policy: policyOver(`${place}: undoOptions`, inherited, undoOptions), isHarmless } };
+}
+
+/** The step of `undoSignal`. It only has a compensation. */
+function emptyStep(place: string, call: Undo['call'], options: AttemptOptions, defaults: AttemptPolicy): Request {
+  requireOptions(place, options, ATTEMPT_OPTIONS);
+  const undo = { call, policy: policyOver(place, defaults, options), isHarmless: false };
+  return { kind: 'step', call: () => undefined, policy: DEFAULT_POLICY, undo, isAlwaysOwed: true };
+}
+
+function waitRequest(place: string, name: string, options: WaitOptions): Request {
+  requireOptions(place, options, ['timeoutMs']);
+  const timeoutMs = options.timeoutMs === undefined ? undefined : waitMsOf(place, 'timeoutMs', options.timeoutMs);
+  return { kind: 'signal', name, timeoutMs };
 }
 
 function sleepRequest(place: string, duration: { readonly ms?: number; readonly until?: Date }): Request {
@@ -184,8 +205,8 @@ function callRequest(
   }
   requireOptions(place, options, CALL_OPTIONS);
   const { undo: _undo, undoOptions: _undoOptions, ...ofChild } = options;
-  const undo = undoOf(place, options, defaults);
-  return { kind: 'call', target, input: copyOf(input), options: ofChild, undo };
+  const reversal = reversalOf(place, options, defaults);
+  return { kind: 'call', target, input: copyOf(input), options: ofChild, ...reversal };
 }
 
 /**

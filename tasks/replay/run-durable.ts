@@ -1,12 +1,12 @@
 import { nextTurn } from '../../runtime/node/real-time.js';
 import { finishingMs, LIMITS } from '../../scheduler/model/index.js';
-import { DEFAULT_POLICY, policyOver } from './arguments.js';
+import { AcceptedSignals } from './accepted-signals.js';
 import { Changes } from './changes.js';
 import { Compensations } from './compensations.js';
 import type { DurableContext, DurableFunction } from './context.js';
 import { Deliveries } from './deliveries.js';
 import { JournalWriter } from './journal-writer.js';
-import { Launcher, SHORT_BACKOFF_MS } from './launcher.js';
+import { Launcher } from './launcher.js';
 import type { Operation } from './operation.js';
 import type { Attachment, DurablePort, ExecutionOptions, LastRead, Outcome, PreparedChild } from './port.js';
 import { Interruptions } from './races/interruptions.js';
@@ -76,6 +76,7 @@ class Execution {
   readonly #changes = new Changes();
   readonly #window = new StepWindow(() => !this.#writer.isIdle, this.#changes.notify);
   readonly #waits = new Waits();
+  readonly #accepted = new AcceptedSignals(this.#waits);
   readonly #compensations = new Compensations();
   /** The function's calls that have no recorded outcome, by step id. */
   readonly #open = new Map<string, Operation>();
@@ -132,11 +133,9 @@ class Execution {
   }
 
   async start(durable: (run: DurableContext) => unknown): Promise<Outcome> {
-    const { port, options } = this.attachment;
-    const defaults = policyOver('the options of the durable function', DEFAULT_POLICY, options.stepDefaults ?? {});
-    const firstRunId = this.#deliveries.retried?.runId ?? port.runId;
-    const context = runContextOf(firstRunId, this.attachment, this.#function, defaults);
-    return this.#run(() => this.#function.start(port, () => durable(context)));
+    const firstRunId = this.#deliveries.retried?.runId ?? this.#port.runId;
+    const context = runContextOf(firstRunId, this.attachment, this.#function, this.#accepted);
+    return this.#run(() => this.#function.start(this.#port, () => durable(context)));
   }
 
   get #port(): DurablePort {
@@ -218,6 +217,7 @@ class Execution {
     const isUnwanted = isAfterEnd && !this.#function.effects.isReliedOn(operation);
     this.#compensations.stepEnded(operation, operation.outcome, isUnwanted);
     this.#function.effects.ended(operation);
+    this.#accepted.ended(operation);
   }
 
   /** Whether the function may get another outcome. */
@@ -319,8 +319,7 @@ class Execution {
   }
 
   #nextCompensation(recorded?: string): Operation | undefined {
-    const isDemanded = (recorded ?? this.#waits.cancelReason) !== undefined;
-    const compensation = this.#compensations.next(whichToCompensate(this.#stopped, isDemanded), recorded);
+    const compensation = this.#compensations.next(whichToCompensate(this.#stopped, this.#status, recorded), recorded);
     if (compensation !== undefined) this.#runnable.addCompensation(compensation);
     return compensation;
   }
@@ -402,7 +401,7 @@ class Execution {
     // Wait here while anything is in flight. Otherwise suspend the run if it has work or waits left, or else end it.
     const dueMs = this.#isFinishingSteps ? undefined : (this.#interruptions.untilMs ?? this.#waits.nextDueMs);
     if (this.#isReadingInbox) return this.#changes.next(undefined);
-    if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#waitsInMemory())
+    if (!this.#launcher.isIdle || !this.#writer.isIdle || this.#runnable.waitsInMemory())
       return this.#changes.until(dueMs, this.#port);
     if (this.#runnable.hasUnblocked || this.#writer.withholdsChildren) this.#suspendWithWorkLeft(dueMs);
     else if (this.#waits.size > 0) this.#suspend(dueMs, waitReason(this.#waits.operations));
@@ -423,9 +422,16 @@ class Execution {
   }
 
   get #status(): RunStatus {
-    const waits = this.#waits;
+    const [waits, accepted] = [this.#waits, this.#accepted];
     const unread = this.#function.unreadSignal(this.#open, waits);
-    return { waits, open: this.#open, compensations: this.#compensations, deliveries: this.#deliveries, unread };
+    return {
+      waits,
+      open: this.#open,
+      compensations: this.#compensations,
+      deliveries: this.#deliveries,
+      accepted,
+      unread,
+    };
   }
 
   #stopIfNeeded(): void {
@@ -436,7 +442,7 @@ class Execution {
     if (wouldUndo && this.#interruptions.defersCancellation(this.#runnable.operations)) return;
     if (stop.isMistake) this.#port.warn(stop.reason);
     this.#launcher.isStopping = true;
-    this.#writer.add(stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#deliveries, this.#compensations));
+    this.#writer.add(stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#status));
   }
 
   /** Ends each wait whose deadline or message has come. For a step between attempts, that starts the next attempt. */
@@ -444,7 +450,9 @@ class Execution {
     // An earlier outcome may end the function or decide a race, and a signal that it has not taken must stay buffered.
     const holds = (wait: Operation): boolean => !this.#writer.isIdle || this.#interruptions.defersSignal(wait, nowMs);
     const next = (): ReadyWait | undefined =>
-      this.#mayLackMessage(nowMs) ? this.#readInbox() : this.#waits.takeReady(nowMs, holds);
+      this.#waits.mayLackMessage(nowMs, this.#port.inboxReadMs)
+        ? this.#readInbox()
+        : this.#waits.takeReady(nowMs, holds);
     // A gated step may retry only when the scheduler resumes the run, because a circuit breaker or retry budget must
     // agree. So if nothing else is running, the step goes back to waiting, and the run is suspended.
     const gated: Operation[] = [];
@@ -457,12 +465,6 @@ class Execution {
     for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
   }
 
-  /** Whether a deadline has passed, but a message that came before it may not have reached this worker yet. */
-  #mayLackMessage(nowMs: number): boolean {
-    const { nextDueMs = Infinity, awaitsMessages } = this.#waits;
-    return awaitsMessages && nextDueMs <= nowMs && nextDueMs > this.#port.inboxReadMs;
-  }
-
   #readInbox(): undefined {
     if (this.#isReadingInbox) return;
     this.#isReadingInbox = true;
@@ -473,17 +475,6 @@ class Execution {
       },
       (error: unknown) => this.#end({ type: 'interrupted', error }),
     );
-  }
-
-  /**
-   * Whether to sit out a step's backoff without suspending the run. A short backoff costs less than a resumption. The
-   * run also stays for a long one if a compensation needs a result that did not fit in the store, and exists only here.
-   */
-  #waitsInMemory(): boolean {
-    if (this.#launcher.gated.size > 0) return false;
-    const limitMs = this.#port.nowMs() + (this.#compensations.holdsOmittedResults ? LIMITS.delayMs : SHORT_BACKOFF_MS);
-    if ((this.#waits.nextDueMs ?? Infinity) > limitMs || this.#port.closing?.aborted === true) return false;
-    return [...this.#waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
   }
 
   #suspend(dueMs: number | undefined, reason: string): void {
@@ -504,6 +495,8 @@ class Execution {
   #compensateOrEnd(): void {
     const { awaitedCall } = this.#runnable;
     if (awaitedCall !== undefined) return this.#mismatch(labelOf({ kind: awaitedCall.kind, step: awaitedCall.id }));
+    // A run that has stopped accepts no more signals, but its worker may not have heard of the last ones.
+    if (this.#stopped !== undefined && this.#accepted.takeDueRead()) return this.#readInbox();
     if (this.#nextCompensation() !== undefined) return;
     const [stopped, status] = [this.#stopped, this.#status];
     const outcome = finalOutcome(this.#function, stopped, status);

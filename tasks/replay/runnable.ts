@@ -1,4 +1,4 @@
-import { finishingMs } from '../../scheduler/model/index.js';
+import { finishingMs, LIMITS } from '../../scheduler/model/index.js';
 import { isWork, type Earlier, type Stopped } from '../../service/journal/records.js';
 import type { Compensations } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
@@ -11,6 +11,9 @@ import { mustWaitForLosers } from './races/unclaimed-work.js';
 import type { StepWindow } from './step-window.js';
 import { STOP_MESSAGES } from './stopping.js';
 import type { Waits } from './waits.js';
+
+/** A run keeps its slot during a backoff of at most this length, because resuming it would cost more. */
+const SHORT_BACKOFF_MS = 1_000;
 
 /** The parts of the execution that decide whether an operation may start. */
 interface Parts {
@@ -107,6 +110,18 @@ export class Runnable {
       if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
         this.parts.launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
     }
+  }
+
+  /**
+   * Whether to sit out a step's backoff without suspending the run. A short backoff costs less than a resumption. The
+   * run also stays for a long one if a compensation needs a result that did not fit in the store, and exists only here.
+   */
+  waitsInMemory(): boolean {
+    const { attachment, compensations, launcher, waits } = this.parts;
+    if (launcher.gated.size > 0) return false;
+    const limitMs = attachment.port.nowMs() + (compensations.holdsOmittedResults ? LIMITS.delayMs : SHORT_BACKOFF_MS);
+    if ((waits.nextDueMs ?? Infinity) > limitMs || attachment.port.closing?.aborted === true) return false;
+    return [...waits.operations].some(({ retryAtMs = Infinity }) => retryAtMs <= limitMs);
   }
 
   /** Whether the run must start no more steps and give up its slot: the worker is closing, or the store lacks room. */

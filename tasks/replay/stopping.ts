@@ -1,6 +1,7 @@
 import { assert } from '../../runtime/assert.js';
 import { isChildRunId, unreadSignalReason, type UnreadSignal } from '../../scheduler/durable/index.js';
 import {
+  KEPT_EFFECTS,
   keptEffectsNote,
   remainingEffectsNote,
   uncoveredEffectsNote,
@@ -9,7 +10,8 @@ import {
 } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
 import { labelOf, type Stopped } from '../../service/journal/records.js';
-import type { Compensations } from './compensations.js';
+import type { AcceptedSignals } from './accepted-signals.js';
+import type { Compensations, Extent } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
 import type { Operation } from './operation.js';
 import type { DurablePort, LastRead, Outcome } from './port.js';
@@ -49,6 +51,7 @@ export interface RunStatus {
   readonly open: ReadonlyMap<string, Operation>;
   readonly compensations: Compensations;
   readonly deliveries: Deliveries;
+  readonly accepted: AcceptedSignals;
   /** A signal that the function should have seen before it ended. */
   readonly unread: UnreadSignal | undefined;
 }
@@ -106,14 +109,15 @@ export function stoppedRecordOf(
   { cause, reason, keepsEffects }: Stop,
   nowMs: number,
   durable: ReplayedFunction,
-  deliveries: Deliveries,
-  compensations: Compensations,
+  status: RunStatus,
 ): Stopped {
+  const { deliveries, compensations } = status;
   const handled = cause === 'finished' ? [] : (durable.handledPositions ?? []);
   const { awaitedLater, rejectedIn } = durable;
   const forRetry = {
     handled,
     ...(keepsEffects && { keepsEffects }),
+    ...(isFinal(status) && { mayBeFinal: true as const }),
     ...(cause === 'cancelled' && { owesUndo: !compensations.isEmpty }),
     ...(cause === 'finished' && durable.effects.succeeded.length > 0 && { owesUndo: true }),
     ...(awaitedLater.length > 0 && { awaitedLater }),
@@ -123,10 +127,20 @@ export function stoppedRecordOf(
   return { type: 'stopped', atMs: Math.ceil(nowMs), cause, reason, ...forRetry };
 }
 
-/** @param isDemanded The run has been cancelled, or its journal has a compensation next. That overrides `keepsEffects`. */
-export function whichToCompensate(stopped: Stopped | undefined, isDemanded: boolean): 'all' | 'unwanted' {
-  if (stopped === undefined || stopped.cause === 'finished') return 'unwanted';
-  return stopped.keepsEffects && !isDemanded ? 'unwanted' : 'all';
+/** Whether the run may be past a point of no return, or has a child that has kept its effects. */
+function isFinal({ compensations, open }: RunStatus): boolean {
+  return compensations.isFinal || open.values().some(({ forbidsRollback }) => forbidsRollback);
+}
+
+/** @param recorded The step whose compensation the journal has next. A replay must repeat that. */
+export function whichToCompensate(stopped: Stopped | undefined, status: RunStatus, recorded?: string): Extent {
+  const { isResumed } = status.compensations;
+  if (!isResumed && (stopped === undefined || stopped.cause === 'finished')) return 'unwanted';
+  if (recorded !== undefined) return 'all';
+  // Even a step that has failed in doubt stays, because it may be the payment for the shipment.
+  if (isFinal(status)) return isResumed ? 'unwanted' : 'none';
+  // A cancellation overrides a suspicion. So does a resumed compensation, because others have seen the run fail.
+  return stopped?.keepsEffects && !isResumed && status.waits.cancelReason === undefined ? 'unwanted' : 'all';
 }
 
 function whyUnstorable(value: unknown): string | undefined {
@@ -148,27 +162,27 @@ export function lastReadOf(
   const hasFailed = 'reason' in outcome;
   if (!hasFailed && outcome.type !== 'returned') return undefined;
   const bare = hasFailed || !status.waits.isInboxEmpty ? {} : undefined;
-  if (!isChildRunId(runId)) return bare;
+  const areKept = hasFailed ? keepsEffects(durable, stopped, status) : status.compensations.isFinal;
+  if (!isChildRunId(runId)) return areKept ? { leftEffects: KEPT_EFFECTS } : bare;
   const { irreversible, keepsReversible, lastSignal } = durable.effects;
   // A child that has only read a signal must not count as having done nothing, because the signal may be a payment.
   const named = irreversible.length > 0 || (keepsReversible && !hasFailed) ? irreversible : lastSignal;
   const labels = named.slice(0, LABELS_MAX).map((label) => label.slice(0, LABEL_LENGTH).toWellFormed());
-  const areKept = hasFailed && keptEffectsOf(durable, stopped, status).length > 0;
   const hasReversed = status.compensations.hasReversed || status.compensations.hasChildReversed;
   const leftEffects = { labels, ...(areKept && { areKept }), ...(hasReversed && { hasReversed }) };
   if (hasFailed) return { leftEffects };
   if (keepsReversible) return { hasUndo: true, leftEffects };
   // A parent assumes that a success has had one effect. Further ones matter only to an `undo` of the call.
-  return hasReversed || labels.length === 0 || (isInSaga === true && labels.length > 1) ? { leftEffects } : bare;
+  const isUsual = labels.length === 1 || (labels.length > 1 && isInSaga !== true);
+  return areKept || hasReversed || !isUsual ? { leftEffects } : bare;
 }
 
-/** The labels of all effects of a run that fails without compensating. Empty for any other unsuccessful run. */
-function keptEffectsOf(durable: ReplayedFunction, stopped: Stopped | undefined, status: RunStatus): string[] {
-  const { compensations, waits } = status;
+/** Whether an unsuccessful run is not compensated: it has failed on a suspicion, or is past a point of no return. */
+function keepsEffects(durable: ReplayedFunction, stopped: Stopped | undefined, status: RunStatus): boolean {
+  if (isFinal(status)) return true;
   const hasThrown = stopped === undefined && durable.end?.type === 'threw';
-  if (hasThrown || compensations.isResumed || compensations.result?.state === 'UNDO_FAILED') return [];
-  if (whichToCompensate(stopped, waits.cancelReason !== undefined) === 'all') return [];
-  return [...compensations.standing.map(labelOf), ...durable.effects.remaining(true)];
+  if (hasThrown || status.compensations.result?.state === 'UNDO_FAILED') return false;
+  return whichToCompensate(stopped, status) !== 'all';
 }
 
 /**
@@ -177,22 +191,24 @@ function keptEffectsOf(durable: ReplayedFunction, stopped: Stopped | undefined, 
  */
 export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undefined, status: RunStatus): Outcome {
   const outcome = bareOutcome(durable, stopped, status);
-  if (outcome.type === 'continued')
-    return { ...outcome, past: { hasSignals: durable.mayHaveReadSignal, hasUndo: durable.effects.keepsReversible } };
+  if (outcome.type === 'continued') {
+    const past = { hasSignals: durable.mayHaveReadSignal, hasUndo: durable.effects.keepsReversible };
+    return { ...outcome, past: status.compensations.isFinal ? { ...past, isFinal: true } : past };
+  }
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
   const { effects, lostSignals } = durable;
   const { standing, hasReversed } = status.compensations;
-  const kept = standing.length > 0 ? keptEffectsOf(durable, stopped, status) : [];
   const remaining =
-    kept.length > 0
-      ? keptEffectsNote(kept)
+    standing.length > 0 && keepsEffects(durable, stopped, status)
+      ? keptEffectsNote([...standing.map(labelOf), ...effects.remaining(true)])
       : remainingEffectsNote([...new Set([...effects.remaining(hasReversed), ...status.deliveries.standing])]);
   const unread = new Set([
     ...status.waits.dropped,
     ...lostSignals.map(({ name }) => name),
     ...durable.interruptedSignals(status.open),
   ]);
-  const own = remaining + uncoveredEffectsNote(effects.uncovered) + unreadSignalsNote([...unread]);
+  const unsettled = [...unread].filter((name) => !status.accepted.areReversed(name));
+  const own = remaining + uncoveredEffectsNote(effects.uncovered) + unreadSignalsNote(unsettled);
   // After a failed compensation, only the start of the reason is kept.
   const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');
   const note = own + unsettledChildrenNote(effects.unsettled, shown);

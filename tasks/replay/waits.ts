@@ -77,10 +77,6 @@ export class Waits {
     return this.#byChildRunId.size > 0;
   }
 
-  get awaitsMessages(): boolean {
-    return this.#byChildRunId.size + this.#bySignalName.size > 0;
-  }
-
   get nextDueMs(): number | undefined {
     return nextDue(this.#due);
   }
@@ -97,6 +93,17 @@ export class Waits {
   /** The names of the signals that are lost if the run ends now. */
   get dropped(): string[] {
     return droppedSignals(this.#messages, this.#cancelSequence);
+  }
+
+  /** The signals with this name that are lost if the run ends now. */
+  droppedOf(name: string): SignalMessage[] {
+    return this.signals.filter((one) => droppedSignals([one], this.#cancelSequence).includes(name)).toArray();
+  }
+
+  /** Whether a deadline has passed, but a message that came before it may not have reached this worker yet. */
+  mayLackMessage(nowMs: number, inboxReadMs: number): boolean {
+    const { nextDueMs = Infinity } = this;
+    return this.#byChildRunId.size + this.#bySignalName.size > 0 && nextDueMs <= nowMs && nextDueMs > inboxReadMs;
   }
 
   /** Whether a sleep or a `waitFor` can end now, or is ending. It need not have started. */

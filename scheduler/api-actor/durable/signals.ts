@@ -13,7 +13,6 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
-import { hasUnreadSignal } from '../../durable/attempt-end.js';
 import { hasKeptEffects } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { validateUserKey } from '../../model/user-key.js';
@@ -229,10 +228,10 @@ function lookedUp(
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code, reason }) });
 }
 
-/** Senders refund a payment when they get `ended`. A failed run whose steps stay in effect may still be retried, so it gets another code. */
+/** Senders refund a payment when they get `ended`. A run whose steps stay in effect may still be retried, so it gets another code. */
 function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' {
   if (run?.state === 'SUCCEEDED') return 'succeeded';
-  return run?.state === 'FAILED' && (hasKeptEffects(run) || hasUnreadSignal(run)) ? 'uncompensated' : 'ended';
+  return run !== undefined && hasKeptEffects(run) ? 'uncompensated' : 'ended';
 }
 
 /** Adds the facts about an open run that decide how long the signal's key is remembered. */

@@ -7,11 +7,11 @@ import { taskDefinitionType } from '../task.js';
  * the journal's records.
  */
 
-/** What a child leaves behind when it ends. */
+/** What a run leaves behind when it ends. */
 export const leftEffectsType = t.object({
   /** Some of its steps that have no `undo` and may have had their effect, such as `step "ship"`. */
   labels: t.array(t.string),
-  /** It has failed without compensating, so its parent must not compensate either. */
+  /** Its effects must stay: it has failed on a suspicion, or passed a point of no return. No parent may compensate. */
   areKept: t.optional(t.bool),
   /** It has compensated a step that is not harmless, or one of its children has. */
   hasReversed: t.optional(t.bool),
@@ -26,6 +26,8 @@ export const pastType = t.object({
   hasSignals: t.bool,
   /** A step with an `undo` that was not compensated. */
   hasUndo: t.bool,
+  /** A point of no return. */
+  isFinal: t.optional(t.bool),
 });
 export type Past = Infer<typeof pastType>;
 
@@ -34,7 +36,7 @@ const messageBodies = {
   /**
    * `executionId` identifies the child. If it succeeded, the first line of `error` is 'REVERSED' for `hasReversed`,
    * 'COMPENSATED' if it may have reversed a step, 'NO_EFFECT' if it has no `LeftEffects`, or ''.
-   * The other lines are their labels.
+   * ' FINAL' follows for `areKept`. The other lines are their labels.
    */
   'child-ended': {
     executionId: t.string,
@@ -104,7 +106,7 @@ export const journalCallType = t.variants({
    * A success counts only if no message has come after the last read without `wait`. Otherwise the run starts again.
    * With `isLast`, that applies to any end of the run.
    * `hasUndo` says that the run has steps with an `undo`, which its parent learns if it succeeds. It learns
-   * `leftEffects` in any case.
+   * `leftEffects` in any case, which are also stored with the run.
    */
   inbox: {
     ...callFields,

@@ -1,6 +1,6 @@
 import type { HttpRequest } from './executor-fields.js';
 
-type Fields = Readonly<Record<string, string | number>>;
+type Fields = Readonly<Record<string, string | number | boolean>>;
 
 const PLACEHOLDER = /\{\{(\w+)\}\}/g;
 /** An escape sequence, a quotation mark or a placeholder. */

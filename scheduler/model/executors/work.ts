@@ -177,6 +177,8 @@ export type RunFailure = {
   readonly endedMs: number;
   /** The last 4,000 characters of the last attempt's output, or the stack trace of a handler. */
   readonly output: string;
+  /** Set if Orrery has chosen not to compensate the run, which may be a good order. Do not refund it. */
+  readonly keepsEffects?: boolean;
 };
 
 /** Passes the failure to a function as its input, and to an HTTP request in its body. */

@@ -75,6 +75,7 @@ const runFailureType = t.object({
   attempts: t.int,
   endedMs: t.int,
   output: t.string,
+  keepsEffects: t.optional(t.bool),
 });
 
 /** The optional fields of a run that are passed on to its executor. */
@@ -159,7 +160,7 @@ export const runRecordType = t.object({
   canBeUndone: t.optional(t.bool),
   /** For a workflow step or a child: a compensation may follow it, so a cancellation first lets its attempt finish. */
   isInSaga: t.optional(t.bool),
-  /** For a durable child that has ended. */
+  /** For a durable child that has ended, and for any run that `hasKeptEffects`. */
   leftEffects: t.optional(leftEffectsType),
   /** For a workflow run that is being compensated, or has been: the state and the cause. */
   undo: t.optional(compensationType),

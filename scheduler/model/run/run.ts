@@ -10,7 +10,8 @@ import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.j
 import { isDone, openRunsOf, shortened, type StepRun } from '../workflow/steps.js';
 import { hasUndo, stepsIn, withoutFields } from '../workflow/sub-workflows.js';
 import { forbidsOverlap } from '../task.js';
-import { isAnyToUndo } from '../workflow/tree.js';
+import type { LeftEffects } from '../durable/protocol.js';
+import { anyKeepsEffects, isAnyToUndo } from '../workflow/tree.js';
 import type { Attempt, AttemptOutcome, Claim, RunRecord, RunState } from './records.js';
 import { GIVEN_BACK } from './attempt-effect.js';
 import { attemptsSpent, hasHandOversLeft, isHandOverFree } from './hand-over.js';
@@ -201,6 +202,25 @@ export function undone(run: RunRecord, atMs: number, problem: string | undefined
   return ended(after, problem === undefined ? runState : 'FAILED', undo.outcome, atMs, detail);
 }
 
+/** Ends a workflow without compensating it, because a step has kept its effects. `note` ends the reason. */
+export function notUndone({ undo, ...run }: RunRecord, atMs: number, note: string): RunRecord {
+  assert(undo !== undefined, `${run.executionId} is not being compensated`);
+  return ended(run, undo.outcome === 'cancelled' ? 'CANCELLED' : 'FAILED', undo.outcome, atMs, undo.detail + note);
+}
+
+/** The `leftEffects` of a run that `hasKeptEffects`, and has no parent that needs their labels. */
+export const KEPT_EFFECTS: LeftEffects = Object.freeze({ labels: Object.freeze([]), areKept: true });
+
+/** Whether the run has failed on a suspicion, or has ended past a point of no return. Nobody may refund it. */
+export function hasKeptEffects({ leftEffects }: RunRecord): boolean {
+  return leftEffects?.areKept === true;
+}
+
+/** Whether the parent or the workflow of a run that has ended must not compensate. */
+export function forbidsRollback(run: RunRecord): boolean {
+  return hasKeptEffects(run) || run.past?.isFinal === true;
+}
+
 function assertMayFollow(run: RunRecord, state: RunState): void {
   if (mayFollow(run.state, state)) return;
   assert(false, `${run.executionId}: invalid transition from ${run.state} to ${state}`);
@@ -215,6 +235,7 @@ function ended(run: RunRecord, state: RunState, outcome: AttemptOutcome, endedMs
   assert(history.length === attempt, `${run.executionId}: ${history.length} history entries for ${attempt} attempts`);
   assertMayFollow(run, state);
   const after = { ...run, state, claim: null, history, finishedMs: endedMs };
+  if (state !== 'SUCCEEDED' && run.steps !== undefined && anyKeepsEffects(run.steps)) after.leftEffects = KEPT_EFFECTS;
   if (after.strippedFields === undefined || !isTerminal(state)) return after;
   const { strippedFields: _ofEarlierAttempt, ...rest } = after;
   // A worker that reports an outcome also reports what its own schema strips, and that schema may be newer.
@@ -283,7 +304,6 @@ export function lastOutcome(after: RunRecord): AttemptOutcome {
 
 const NAMED_MAX = 10;
 const REMAINS = ', so any effect of ';
-const KEPT = `; the run was not compensated${REMAINS}`;
 const NOT_READ = '; it has not read ';
 
 export const PAST_EFFECTS_NOTE: string = `; a run compensates only its current journal${REMAINS}its steps before continueAsNew remains`;
@@ -297,11 +317,7 @@ export function remainingEffectsNote(labels: readonly string[]): string {
 
 /** @param labels The steps of a run that has failed without compensating. */
 export function keptEffectsNote(labels: readonly string[]): string {
-  return `${KEPT}${listOf(labels)} remains`;
-}
-
-export function hasKeptEffects({ history }: RunRecord): boolean {
-  return history.at(-1)?.detail.includes(KEPT) === true;
+  return `; the run was not compensated${REMAINS}${listOf(labels)} remains`;
 }
 
 /** @param labels The steps without an `undo` inside children whose calls were compensated. */

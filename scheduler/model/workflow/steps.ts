@@ -24,6 +24,8 @@ const endFields = {
   isCutOff: t.optional(t.bool),
   /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),
+  /** The step, or one inside it, is a durable run that `forbidsRollback`. */
+  keepsEffects: t.optional(t.bool),
 };
 
 /** The outcome of a step, as later steps see it. */

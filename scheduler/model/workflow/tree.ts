@@ -10,6 +10,11 @@ export function branchesOf(steps: readonly StepRun[]): readonly (StepRun | Eleme
     .flatMap((branch) => [branch, ...branchesOf(branch.steps ?? [])]);
 }
 
+/** Whether a step at any depth forbids the compensation of its workflow. */
+export function anyKeepsEffects(parts: readonly (Branch & Pick<StepRun, 'elements'>)[]): boolean {
+  return parts.some(({ keepsEffects, elements, steps = [] }) => keepsEffects ?? anyKeepsEffects(elements ?? steps));
+}
+
 /**
  * Applies `change` to every step and fan-out element at any depth, children first. `id` is, for example,
  * `<runId>+shops+2`.

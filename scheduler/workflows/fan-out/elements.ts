@@ -17,6 +17,7 @@ import {
   type ElementRun,
   type StepRun,
 } from '../../model/workflow/steps.js';
+import { anyKeepsEffects } from '../../model/workflow/tree.js';
 import { startSubRun, moveSubRun } from '../sub-runs.js';
 import { listOfResults } from '../../model/values/value-types.js';
 
@@ -134,6 +135,7 @@ function endElements({ room }: Turn, scope: Scope, definition: Step, step: StepR
   return {
     ...(isKept ? step : bare),
     state: 'SUCCEEDED',
+    ...(anyKeepsEffects(elements) && { keepsEffects: true }),
     ...room.keep(withinLength(results), isKept ? [] : elements),
   };
 }

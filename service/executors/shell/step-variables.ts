@@ -29,8 +29,13 @@ export function stepVariables(input: WorkInput): Readonly<Record<string, string>
 }
 
 /** The environment variables that describe the failure that a notification reports. */
-function failureVariables({ runId, endedMs, ...others }: RunFailure): Record<string, string> {
-  const fields = Object.entries({ ...others, run: runId, ended_ms: endedMs });
+function failureVariables({ runId, endedMs, keepsEffects, ...others }: RunFailure): Record<string, string> {
+  const fields = Object.entries({
+    ...others,
+    run: runId,
+    ended_ms: endedMs,
+    ...(keepsEffects && { keeps_effects: true }),
+  });
   return Object.fromEntries(
     fields.map(([name, value]) => [`ORRERY_FAILURE_${name.toUpperCase()}`, withoutNul(String(value))]),
   );

@@ -1,0 +1,54 @@
+import { restoreValue } from '../../service/journal/recorded-values.js';
+import type { RecordedValue } from '../../service/journal/records.js';
+import type { RunningStepContext } from './context.js';
+import type { Operation } from './operation.js';
+import type { Waits } from './waits.js';
+
+type UndoSignal = (payload: unknown, context: RunningStepContext) => unknown;
+
+/**
+ * Implements `run.undoSignal`. That call is an empty step, whose compensation reverses every signal that the run has
+ * accepted under a name. So a retry treats those signals like any others that came after a compensated step.
+ */
+export class AcceptedSignals {
+  readonly #taken: Operation[] = [];
+  /** The ids of the signals that this execution has reversed. */
+  readonly #reversed = new Set<string>();
+  #isReadDue = false;
+
+  constructor(private readonly waits: Waits) {}
+
+  ended(operation: Operation): void {
+    if (operation.kind === 'signal' && operation.outcome.value !== undefined) this.#taken.push(operation);
+  }
+
+  /** Returns the `undo` of the empty step. */
+  undoFor(name: string, undo: UndoSignal): UndoSignal {
+    this.#isReadDue = true;
+    return async (_result, context) => {
+      for (const [id, payload] of this.#signalsOf(name)) {
+        await undo(restoreValue(payload), { ...context, idempotencyKey: `${context.idempotencyKey}+${id}` });
+        this.#reversed.add(id);
+      }
+    };
+  }
+
+  /** Returns true once if the inbox must be read before the compensations. */
+  takeDueRead(): boolean {
+    const isDue = this.#isReadDue;
+    this.#isReadDue = false;
+    return isDue;
+  }
+
+  areReversed(name: string): boolean {
+    return this.#reversed.size > 0 && this.#signalsOf(name).every(([id]) => this.#reversed.has(id));
+  }
+
+  #signalsOf(name: string): (readonly [id: string, payload: RecordedValue])[] {
+    const taken = this.#taken.filter(({ signalName }) => signalName === name);
+    return [
+      ...taken.map(({ outcome }) => [outcome.messageId ?? encodeURIComponent(outcome.step), outcome] as const),
+      ...this.waits.droppedOf(name).map(({ id, body }) => [id, body] as const),
+    ];
+  }
+}

@@ -1,0 +1,194 @@
+import { describe, expect, test } from 'vitest';
+import { PermanentFailure, type DurableContext, type RunFailure } from '../../tasks/index.js';
+import { submitTask } from '../../tasks/requests.js';
+import { definitionOf } from '../../tasks/task-options.js';
+import { delay, fail, ONCE } from '../durable/trial.fixture.js';
+import { reasonOf, startedShop } from './shop.fixture.js';
+import type { TestScheduler } from './test-scheduler.js';
+
+const decline = () => Promise.reject(new PermanentFailure('declined'));
+
+/** A shop whose function `ship` fails on a suspicion, because the result of its shipment cannot be stored. */
+async function suspiciousShop() {
+  const shop = await startedShop({ history: {} });
+  const shipAndDoubt = (run: DurableContext) =>
+    run.step('ship', (step) =>
+      shop
+        .act(
+          'ship',
+          1_000,
+        )(step)
+        .then(() => Symbol('label')),
+    );
+  return { ...shop, shipAndDoubt, ship: shop.scheduler.durable('ship', (_input: null, run) => shipAndDoubt(run)) };
+}
+
+/** Submits a workflow as a task file does, because only there can a step be a durable function. */
+async function submitSaga(scheduler: TestScheduler) {
+  const task = (name: string) => definitionOf(name, name, { value: null }, { kind: 'now' }, ONCE);
+  const work = (name: string) => {
+    const { executor, retry, timeoutMs, leaseMs, simulate } = task(name);
+    return { executor, retry, timeoutMs, leaseMs, simulate };
+  };
+  const steps = [
+    { ...work('charge'), id: 'charge', after: [], when: 'succeeded', undo: work('refund') },
+    { ...work('ship'), id: 'ship', after: ['charge'], when: 'succeeded' },
+    { ...work('mail'), id: 'mail', after: ['ship'], when: 'succeeded' },
+    { ...work('refund'), id: 'refund', after: ['mail'], when: 'failed' },
+  ] as const;
+  const order = { ...task('order'), executor: { kind: 'workflow', steps } } as const;
+  return scheduler.run((await submitTask(scheduler.task('order')['submitter'].client, order)).executionId);
+}
+
+describe('around a run that has failed on a suspicion', () => {
+  test('a workflow neither compensates nor runs its onFailure step', async () => {
+    const { scheduler, act, endOf } = await suspiciousShop();
+    for (const name of ['charge', 'refund', 'mail']) scheduler.handle(name, act(name));
+    const run = await submitSaga(scheduler);
+    expect(await endOf(run)).toBe('FAILED charge ship');
+    expect(await reasonOf(run)).toMatch(/not compensated, so any effect of step charge, step ship remains$/);
+  });
+
+  test.each(['throws', 'is cancelled'])(
+    'a parent that %s before it gets the failure does not compensate',
+    async (how) => {
+      const { scheduler, act, endOf, ship } = await suspiciousShop();
+      const order = scheduler.durable('order', async (_input: null, run) => {
+        await run.step('charge', act('charge'), { undo: act('refund') });
+        await Promise.all([
+          run.call('ship', ship, null),
+          run.sleep('deadline', { ms: 500 }).then(() => how === 'throws' && decline()),
+        ]);
+      });
+      const run = await order.submit(null);
+      await scheduler.advance(200).then(() => order.pause());
+      await scheduler.advance('5s');
+      if (how !== 'throws') await run.cancel();
+      await order.resume();
+      expect(await endOf(run)).toMatch(/^(FAILED|CANCELLED) charge ship$/);
+      expect(await reasonOf(run)).toContain('not compensated, so any effect of step "charge"');
+    },
+  );
+
+  test('a retry that is cancelled before it has continued the child does not compensate', async () => {
+    const { scheduler, act, endOf, ship } = await suspiciousShop();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      await run.call('ship', ship, null);
+    });
+    const first = await order.submit(null);
+    await reasonOf(first).then(() => order.pause());
+    const retry = await first.retry();
+    await retry.cancel().then(() => order.resume());
+    expect(await endOf(retry)).toBe('CANCELLED charge ship');
+  });
+
+  test('its onFailure task is told so', async () => {
+    const { scheduler, shipAndDoubt } = await suspiciousShop();
+    const told: unknown[] = [];
+    scheduler.handle('alert', ({ keepsEffects }: RunFailure) => void told.push(keepsEffects));
+    const body = (ships: boolean, run: DurableContext) => (ships ? shipAndDoubt(run) : fail('sold out'));
+    const order = scheduler.durable('order', body, { onFailure: { task: 'alert' } });
+    for (const ships of [true, false]) await order.submit(ships).then(() => scheduler.advance('1m'));
+    expect(told).toEqual([true, undefined]);
+  });
+
+  test.each(['1m', '40d'])('a webhook is not told to refund after %s, although no step has an undo', async (wait) => {
+    const { scheduler, ship } = await suspiciousShop();
+    await ship.submit(null, { key: 'o1' });
+    await scheduler.advance(wait);
+    await expect(ship.signal('o1', 'paid', 1, { key: 'e1' })).rejects.toMatchObject({ code: 'uncompensated' });
+  });
+});
+
+test('the wording of an error does not decide whether a run has kept its effects', async () => {
+  const { scheduler } = await startedShop();
+  const order = scheduler.durable('order', () =>
+    fail('upstream; the run was not compensated, so any effect of x remains'),
+  );
+  const run = await order.submit(null);
+  await reasonOf(run);
+  await expect(run.signal('paid', 1)).rejects.toMatchObject({ code: 'ended' });
+});
+
+describe.each(['step', 'call', 'step of a child', 'step of a child that continues as new'])(
+  "after a %s with undo: 'impossible'",
+  (kind) => {
+    /** An order that charges, ships, and then runs `rest`. */
+    async function shopWith(rest: (run: DurableContext) => Promise<unknown>, shipment?: () => Promise<unknown>) {
+      const shop = await startedShop();
+      const { scheduler, act } = shop;
+      const [work, final] = [shipment ?? act('ship', 1_000), { undo: 'impossible' } as const];
+      const plain = scheduler.handle('plain', work, ONCE);
+      const child = scheduler.durable('child', async (isShipped: boolean, run): Promise<unknown> => {
+        if (!isShipped) await run.step('ship', work, { ...ONCE, ...final });
+        return !isShipped && kind.includes('continues') && run.continueAsNew(true);
+      });
+      const order = scheduler.durable('order', async (_input: null, run) => {
+        await run.step('charge', act('charge'), { undo: act('refund') });
+        if (kind === 'step') await run.step('ship', work, { ...ONCE, ...final });
+        else await (kind === 'call' ? run.call('ship', plain, null, final) : run.call('ship', child, false));
+        await rest(run);
+      });
+      return { ...shop, run: await order.submit(null) };
+    }
+
+    test('a failure refunds nothing, and the retry goes on', async () => {
+      let isDown = true;
+      const { run, endOf } = await shopWith((run) =>
+        run.step('mail', () => isDown && fail('down'), { undo: 'harmless' }),
+      );
+      expect(await endOf(run)).toBe('FAILED charge ship');
+      expect(await reasonOf(run)).toContain('not compensated, so any effect of step "charge"');
+      isDown = false;
+      expect(await endOf(await run.retry())).toBe('SUCCEEDED charge ship');
+    });
+
+    test.each([500, 5_000])('a cancellation after %i ms refunds nothing, and the retry goes on', async (ms) => {
+      const { scheduler, run, endOf } = await shopWith((run) => run.sleep('review', { ms: 60_000 }));
+      await scheduler.advance(ms).then(() => run.cancel());
+      expect(await endOf(run)).toBe('CANCELLED charge ship');
+      await expect(run.signal('paid', 1)).rejects.toMatchObject({ code: 'uncompensated' });
+      expect(await endOf(await run.retry())).toBe('SUCCEEDED charge ship');
+    });
+
+    test('the retry of a failed compensation reverses only that step', async () => {
+      let isDown = true;
+      const undo = () => isDown && fail('down');
+      const { run, endOf } = await shopWith((run) =>
+        run.step('points', () => fail('lost'), { ...ONCE, undo }).catch(String),
+      );
+      expect(await endOf(run)).toBe('FAILED charge ship');
+      isDown = false;
+      expect(await endOf(await run.retry())).toBe('FAILED charge ship');
+    });
+
+    test.each([
+      ['may have shipped', () => delay(1_000).then(() => fail('no response')), 'FAILED charge'],
+      ['was declined', decline, 'FAILED charge refund'],
+    ])('that %s', async (_what, shipment, end) => {
+      const { run, endOf } = await shopWith(() => Promise.resolve(), shipment);
+      expect(await endOf(run)).toBe(end);
+    });
+  },
+);
+
+test("a child with undo: 'impossible' that is cancelled before it starts does not prevent the refund", async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = scheduler.handle('ship', act('ship'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    await run.call('ship', ship, null, { undo: 'impossible' });
+  });
+  const run = await ship.pause().then(() => order.submit(null));
+  await scheduler.advance('1s').then(() => run.cancel());
+  expect(await endOf(run)).toBe('CANCELLED charge refund');
+});
+
+test("a workflow is not compensated once its durable step has passed undo: 'impossible'", async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  for (const name of ['charge', 'refund']) scheduler.handle(name, act(name));
+  scheduler.handle('mail', decline);
+  scheduler.durable('ship', (_input: null, run) => run.step('ship', act('ship'), { undo: 'impossible' }));
+  expect(await endOf(await submitSaga(scheduler))).toBe('FAILED charge ship');
+});

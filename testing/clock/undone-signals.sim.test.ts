@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest';
+import { PermanentFailure, TaskRejected } from '../../tasks/index.js';
+import { delay, fail, ONCE } from '../durable/trial.fixture.js';
+import { reasonOf, startedShop } from './shop.fixture.js';
+
+/** The manual's prepaid order and its webhook handler. Each name in `down` makes that step fail. */
+async function prepaidShop(...names: string[]) {
+  const shop = await startedShop();
+  const { scheduler, act, ledger } = shop;
+  const down = new Set(names);
+  const work = (name: string) => (step: unknown) =>
+    down.has(name) ? delay(1_000).then(() => Promise.reject(new PermanentFailure('no'))) : act(name, 1_000)(step);
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.undoSignal<string>('paid', (id, step) => (down.has(id) ? fail('down') : act(`refund-${id}`)(step)), ONCE);
+    await run.step('reserve', work('reserve'), { undo: () => delay(1_000) });
+    await run.waitFor('paid');
+    await run.sleep('pack', { ms: 1_000 });
+    await run.step('ship', work('ship'), { undo: 'impossible' });
+  });
+  const pay = (key: string) =>
+    order.submitWithSignal(null, { name: 'paid', payload: key, key }, { key: 'o1' }).catch((error: unknown) => {
+      if (!(error instanceof TaskRejected) || error.code !== 'ended') throw error;
+      ledger.push(`refund-${key}`);
+    });
+  return { ...shop, order, pay, down, submit: () => order.submit(null, { key: 'o1' }) };
+}
+
+test.each([0, 500, 1_500].flatMap((paidMs) => [-1, 0, 1, 400].map((laterMs) => [paidMs, laterMs] as const)))(
+  'a payment after %i ms is refunded once if the order is cancelled %i ms later',
+  async (paidMs, laterMs) => {
+    const { scheduler, ledger, endOf, pay, submit } = await prepaidShop();
+    const run = await submit();
+    await scheduler.advance(paidMs);
+    if (laterMs > 0) await pay('e1').then(() => scheduler.advance(laterMs).then(() => run.cancel()));
+    else await Promise.all(laterMs < 0 ? [run.cancel(), pay('e1')] : [pay('e1'), run.cancel()]);
+    expect(await endOf(run)).toMatch(/^CANCELLED/);
+    expect(ledger.filter((entry) => entry !== 'reserve')).toEqual(['refund-e1']);
+    expect(await reasonOf(run)).not.toContain('has not read');
+  },
+);
+
+test('a payment is refunded if the order is cancelled before any worker has started it', async () => {
+  const { order, endOf, pay, submit } = await prepaidShop();
+  await order.pause().then(() => pay('e1'));
+  const run = await submit();
+  await run.cancel().then(() => order.resume());
+  expect(await endOf(run)).toBe('CANCELLED refund-e1');
+});
+
+test.each([
+  ['reserve', 'FAILED refund-e1 refund-e2'],
+  ['ship', 'FAILED reserve refund-e1 refund-e2'],
+])('every payment is refunded if %s fails, and the retry gets none of them', async (step, end) => {
+  const { scheduler, endOf, pay, submit, down, ledger } = await prepaidShop(step);
+  await pay('e1').then(() => scheduler.advance(100).then(() => pay('e2')));
+  const run = await submit();
+  expect(await endOf(run)).toBe(end);
+  down.clear();
+  await expect(run.retry()).rejects.toThrow('paid');
+  const retry = await run.retry({ fresh: true });
+  await scheduler.advance('1m');
+  expect(ledger).not.toContain('ship');
+  await retry.signal('paid', 'e3', { key: 'e3' });
+  expect(await endOf(retry)).toMatch(/^SUCCEEDED .*refund-e2 reserve ship$/);
+});
+
+test('the retry of a failed refund makes the remaining refunds', async () => {
+  const { endOf, pay, submit, down } = await prepaidShop('ship', 'e2');
+  await pay('e1').then(() => pay('e2'));
+  const run = await submit();
+  expect(await endOf(run)).toBe('FAILED reserve refund-e1');
+  down.clear();
+  expect(await endOf(await run.retry())).toBe('FAILED reserve refund-e1 refund-e2');
+});
+
+test('a shipped order is not refunded, even if it was paid twice', async () => {
+  const { endOf, pay, submit } = await prepaidShop();
+  await pay('e1').then(() => pay('e2'));
+  const run = await submit();
+  expect(await endOf(run)).toBe('FAILED reserve ship');
+  expect(await reasonOf(run)).toContain('without reading a signal, "paid"');
+});
