@@ -226,6 +226,11 @@ export function stepIdOf(name: string, count: number): string {
   return count === 1 ? escaped : `${escaped}#${count}`;
 }
 
+/** The name of the step that `run.undoSignal` makes. */
+export function signalsStepOf(signalName: string): string {
+  return `signals:${signalName}`;
+}
+
 const KIND_NAMES: Readonly<Record<StepKind, string>> = {
   step: 'step',
   sleep: 'sleep',

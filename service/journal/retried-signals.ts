@@ -11,7 +11,7 @@ import {
 import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { firstOf, type Call } from './failed-run.js';
-import type { JournalRecord, Unread } from './records.js';
+import { signalsStepOf, stepIdOf, type JournalRecord, type Unread } from './records.js';
 
 type SignalKeys = Pick<Extract<SchedulerRequest, { type: 'copy-journal' }>, 'signalKeys' | 'signalKeysOf'>;
 
@@ -29,7 +29,7 @@ export interface RetriedJournal {
 /**
  * Splits the unread signals into those that the retry gets, and the `stale` ones. A stale signal has lost its payload,
  * or may be about one of the `undone` calls. Only a signal that came with the submission is certainly older than those,
- * because the worker and the member have different clocks.
+ * because the worker and the member have different clocks. But `undoSignal` reverses that one too.
  */
 export function unreadSignals(
   run: RunRecord,
@@ -39,8 +39,10 @@ export function unreadSignals(
   const startedMs = firstOf(undone.map((call) => call.startedMs ?? call.outcome?.startedMs));
   const sinceMs = undone.length === 0 ? Infinity : Math.min(run.createdMs, startedMs);
   const signals = unread.filter(({ message }) => message.body.kind === 'signal');
+  const isReversed = ({ body }: InboxMessage): boolean =>
+    body.kind === 'signal' && undone.some(({ id }) => id === stepIdOf(signalsStepOf(body.name), 1));
   const { carried = [], stale = [] } = Object.groupBy(signals, (one) =>
-    one.isOmitted || one.message.atMs > sinceMs ? 'stale' : 'carried',
+    one.isOmitted || one.message.atMs > sinceMs || isReversed(one.message) ? 'stale' : 'carried',
   );
   // If the run has failed for an unread signal, its retry may succeed without reading it.
   return { messages: carried.map(({ message }) => (hasUnreadSignal(run) ? notRequired(message) : message)), stale };

@@ -1,5 +1,6 @@
 import { ABSENT_INPUT, LIMITS, PERMANENT_FAILURE, type StoredValue } from '../../scheduler/model/index.js';
 import type { RunLogger } from '../../service/executors/run-logger.js';
+import { signalsStepOf } from '../../service/journal/records.js';
 import { ownerOfRunningCode } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';
 import { encodeValue } from '../../service/values/encode.js';
@@ -77,7 +78,7 @@ export function runContextOf(
     undoSignal(name, undo, options = {}) {
       const place = checkCall('undoSignal', name);
       requireFunction(place, 'the second argument', undo);
-      return request(`signals:${name}`, emptyStep(place, accepted.undoFor(name, undo as never), options, defaults));
+      return request(signalsStepOf(name), emptyStep(place, accepted.undoFor(name, undo as never), options, defaults));
     },
     call: (name, task, input, options = {}) =>
       request(name, callRequest(checkCall('call', name), task, input, options, defaults)),

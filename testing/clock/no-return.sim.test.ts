@@ -192,3 +192,30 @@ test("a workflow is not compensated once its durable step has passed undo: 'impo
   scheduler.durable('ship', (_input: null, run) => run.step('ship', act('ship'), { undo: 'impossible' }));
   expect(await endOf(await submitSaga(scheduler))).toBe('FAILED charge ship');
 });
+
+test('a run does not succeed if a child that has lost a race has shipped', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = scheduler.durable('ship', async (_input: null, run) => {
+    await run.step('ship', act('ship'), { undo: 'impossible' });
+    await run.waitFor('delivered');
+  });
+  const order = scheduler.durable('order', (_input: null, run) =>
+    Promise.race([run.call('ship', ship, null, { undo: act('recall') }), run.sleep('deadline', { ms: 5_000 })]),
+  );
+  expect(await endOf(await order.submit(null))).toBe('FAILED ship');
+});
+
+test('an order is refunded once the operator has said that its doubtful shipment did not happen', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  let ship = (): unknown => fail('no response');
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    await run.step('ship', () => ship(), { undo: 'impossible' });
+  });
+  const first = await order.submit(null);
+  await reasonOf(first);
+  ship = decline;
+  const second = await first.retry();
+  expect(await endOf(second)).toBe('FAILED charge');
+  expect(await endOf(await second.retry({ repeat: ['ship'], keepOthers: true }))).toBe('FAILED charge refund');
+});

@@ -80,3 +80,16 @@ test('a shipped order is not refunded, even if it was paid twice', async () => {
   expect(await endOf(run)).toBe('FAILED reserve ship');
   expect(await reasonOf(run)).toContain('without reading a signal, "paid"');
 });
+
+test('not even keepOthers gives a retry the refunded payment that came with the submission', async () => {
+  const { scheduler, endOf, pay, submit, down, ledger } = await prepaidShop('reserve');
+  await pay('e1');
+  const run = await submit();
+  expect(await endOf(run)).toBe('FAILED refund-e1');
+  down.clear();
+  await expect(run.retry({ keepOthers: true })).rejects.toThrow('unread:paid');
+  const retry = await run.retry({ repeat: ['unread:paid'] });
+  await expect(pay('e1')).rejects.toThrow('another key');
+  await scheduler.advance('1m');
+  expect([await retry.state(), ledger.includes('ship')]).toEqual(['PENDING', false]);
+});

@@ -49,7 +49,8 @@ export class AbandonedEffects {
   }
 
   ended(operation: Operation): void {
-    if (operation.kind === 'call' && hasLooseEnds(operation.outcome.error?.message ?? ''))
+    const { keepsEffects, error } = operation.outcome;
+    if (operation.kind === 'call' && (keepsEffects ?? hasLooseEnds(error?.message ?? '')))
       this.unsettled.push(operation);
     if (!isWork(operation) || !operation.mayHaveEffect) return;
     this.unclaimed.ended(operation);
