@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { Scheduler } from 'orrery/tasks';
+import { PermanentFailure, type Scheduler } from 'orrery/tasks';
 import { checkCrashes, searchRaces, TestScheduler, type Effect } from 'orrery/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { defineOrder, type Shop } from './order.js';
@@ -41,7 +41,7 @@ test('a declined card is neither retried nor refunded', async () => {
 });
 
 test('an order that cannot be shipped fails, and is refunded', async () => {
-  const { shop, order } = await start({ ship: () => Promise.reject(new Error('out of stock')) });
+  const { shop, order } = await start({ ship: () => Promise.reject(new PermanentFailure('out of stock')) });
   await expect((await order.submit({ id: 'o1', cents: 900 })).result()).rejects.toThrow('out of stock');
   expect(shop.refund).toHaveBeenCalledOnce();
 });

@@ -15,6 +15,7 @@ export interface Shop {
   charge(order: Order, idempotencyKey: string): unknown;
   /** Does nothing if the order was not charged. */
   refund(order: Order, idempotencyKey: string): unknown;
+  /** Throws `PermanentFailure` if nothing was shipped. After any other error, the order is not refunded. */
   ship(order: Order, idempotencyKey: string): unknown;
 }
 
@@ -59,7 +60,7 @@ export function defineOrder(scheduler: Scheduler, shop: Shop) {
       }
     }
 
-    await run.call('ship', ship, order);
+    await run.call('ship', ship, order, { undo: 'impossible' });
     return 'shipped';
   });
 }
