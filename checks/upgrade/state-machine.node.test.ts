@@ -117,6 +117,11 @@ it.skipIf(!hasRelease)('a mixed group keeps the old rule until its last member i
   }
   expect([...seen]).toEqual(expect.arrayContaining(['old raft-snapshot-installed', 'new raft-snapshot-installed']));
 
+  // A call with a caller's id has more fields, and its repeat through the old member has not.
+  for (const id of ['n1', 'n3', 'n2'])
+    await expect(running[id].group.spoil(undefined, { requestId: 'r', ...PATIENT })).rejects.toThrow('too late');
+  count++;
+
   // The old member would refuse a node that is not in its `peers`.
   await expect(running.n1.group.addMember('n4', '127.0.0.1:1', { timeoutMs: 100 })).rejects.toMatchObject({
     message: expect.stringContaining('a member of release 0.5.0'),

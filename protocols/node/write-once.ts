@@ -4,8 +4,6 @@ import { FinalRequestError, retry, type AttemptOptions, type RetryOptions } from
 
 /** The steps of a write that `writeOnce` repeats. */
 export interface Write<Request, Reply> {
-  /** Whether an earlier call may have made this write. `prepare` must then use that call's position. */
-  readonly isRepeated?: boolean;
   /** Builds the request with the store's current position. See `isLate`. */
   prepare(attempt: AttemptOptions): Request | Promise<Request>;
   /** @param mayHaveHappened Whether an earlier attempt may have taken effect. */
@@ -19,7 +17,7 @@ export interface Write<Request, Reply> {
 export function writeOnce<Request, Reply>(
   what: string,
   options: RetryOptions,
-  { isRepeated = false, prepare, send }: Write<Request, Reply>,
+  { prepare, send }: Write<Request, Reply>,
 ): Promise<Reply> {
   let request: Request | undefined;
   return retry(what, options, async (attempt, mayHaveHappened) => {
@@ -32,7 +30,7 @@ export function writeOnce<Request, Reply>(
       return await send(request, attempt, mayHaveHappened);
     } catch (error) {
       if (!isLateRefusal(error)) throw error;
-      if (!isRepeated && !mayHaveHappened && !error.mayHaveHappened) {
+      if (!mayHaveHappened && !error.mayHaveHappened) {
         request = undefined;
         throw new RequestError('unavailable', 'this node is too far behind the other writers', false);
       }

@@ -18,7 +18,9 @@ import {
 import { assertStorable } from '../../runtime/schema/lost-contents.js';
 import { stateToPlain } from '../../runtime/schema/state-image.js';
 import { Digest } from './log/digest.js';
+import type { LogEntry } from './log/log.js';
 import type { AnyStateMachine, Applied, ImageInParts } from './machine.js';
+import type { Applied as AppliedRequest } from './sessions/sessions.js';
 
 /*
  * Every call into the state machine goes through this module. A user's machine may keep, change and return any value,
@@ -185,6 +187,15 @@ export function inputHashOf(machine: AnyStateMachine, command: Plain): number | 
   const digest = new Digest();
   digest.plainInAnyOrder(inputOf === undefined ? command : inputOf(command));
   return digest.value();
+}
+
+/** A machine's method that Raft calls after it has applied a request outside a session. */
+export const REQUEST_APPLIED = Symbol('request applied');
+export type RequestApplied<State> = (state: State, entry: LogEntry, outcome: AppliedRequest) => void;
+
+export function reportApplied({ state, machine }: MachineTurn, entry: LogEntry, outcome: AppliedRequest): void {
+  const report = (machine as { readonly [REQUEST_APPLIED]?: RequestApplied<unknown> })[REQUEST_APPLIED];
+  report?.(state.replica.machine, entry, outcome);
 }
 
 /** A machine's method that describes a command and its result in the user's terms. It returns undefined for its own entries. */

@@ -174,6 +174,7 @@ const answers = {
    * - `answer-dropped`: the client has acknowledged this proposal's result, so it is no longer stored.
    * - `result-unsendable`: the command was applied, but its result is not plain data. A retry fails in the same way.
    * - `over-quota`: the uncommitted or forwarded bytes exceed `maxUncommittedBytes`.
+   * - `request-ids-full`: a `stateMachine` has no room for another id that a caller has chosen.
    * - `learner-lags`: the learner to promote is behind, is unreachable, or has an unrecognised disk.
    * - `disk-unknown`: the other members do not recognise this member's disk, and may never do so. Try another member.
    */
@@ -181,7 +182,15 @@ const answers = {
     requestId: t.string,
     error: t.oneOf('unavailable', 'unknown', 'invalid'),
     reason: t.optional(
-      t.oneOf('session-expired', 'answer-dropped', 'result-unsendable', 'over-quota', 'learner-lags', 'disk-unknown'),
+      t.oneOf(
+        'session-expired',
+        'answer-dropped',
+        'result-unsendable',
+        'over-quota',
+        'request-ids-full',
+        'learner-lags',
+        'disk-unknown',
+      ),
     ),
     detail: t.string,
   },

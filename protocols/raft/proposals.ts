@@ -159,14 +159,13 @@ function findKnown({ replica, applied }: RaftState, message: Request): Applied |
  * Rejects a proposal whose request id belongs to another command. Only the response depends on this check. A duplicate
  * has no effect either way, so members that lack the check, or lack a hash, still reach the same state.
  */
-function findReuse(
+export function findReuse(
   turn: RaftTurn,
   { requestId, command }: RaftMessageOf<'propose'>,
+  applied = turn.state.replica.requests.get(requestId),
 ): Pick<ProposeFailed, 'error' | 'detail'> | undefined {
-  const { machine, state } = turn;
-  const applied = state.replica.requests.get(requestId);
   const firstHash = applied === undefined ? pendingHashOf(turn, requestId) : applied.inputHash;
-  if (firstHash === undefined || firstHash === inputHashOf(machine, command)) return undefined;
+  if (firstHash === undefined || firstHash === inputHashOf(turn.machine, command)) return undefined;
   const reuse = `requestId ${JSON.stringify(requestId)} belongs to a command with another input`;
   // The first command may still be lost, and the id is then free again.
   if (applied === undefined) return { error: 'unavailable', detail: `${reuse}, which is in flight` };

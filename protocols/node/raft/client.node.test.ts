@@ -140,23 +140,42 @@ describe('a call', () => {
     await expect(clientWith(node, ask).add(1, PATIENT)).rejects.toMatchObject(failure('unavailable', true));
     expect(await group.total()).toBe(1);
   });
+});
 
-  it('is not applied again when its caller repeats it too late, after a failure that may have had an effect', async () => {
-    const { node, group } = await startOne();
-    await group.total(undefined, PATIENT);
-    const lost = new AbortController();
-    const client = clientWith(node, async (...request) => {
-      const reply = await node.ask(...request);
-      if (lost.signal.aborted) return reply;
-      lost.abort();
-      return { type: 'propose-failed', error: 'unknown', detail: 'lost' };
-    });
-    const options = { ...PATIENT, requestId: 'order-7' };
-    await expect(client.add(1, { ...options, signal: lost.signal })).rejects.toMatchObject({ mayHaveHappened: true });
-    expect(await client.add(1, options)).toBe(1);
-    await Promise.all(Array.from({ length: 10_000 }, () => group.keep(null, PATIENT)));
-    await expect(client.add(1, options)).rejects.toMatchObject(failure('unavailable', true, 'read the state'));
-    expect(await group.total()).toBe(1);
+describe("a caller's requestId", () => {
+  it('is kept after 10,000 other commands, by a new leader that got a snapshot, and after a restart', async () => {
+    const start = await cluster(THREE, { compactAfterEntries: 2000, keepEntries: 0 });
+    const [first, second, third] = await startAll(start);
+    await third.group.total(undefined, PATIENT);
+    await third.node.stop();
+    const id = { requestId: 'order-7', ...PATIENT };
+    const repeat = async ({ group }) => {
+      await group.total(undefined, PATIENT);
+      expect([await group.add(1, id), await group.total(undefined, PATIENT)]).toEqual([1, 1]);
+      await expect(group.refuse(undefined, id)).rejects.toMatchObject(failure('failed', false, 'taken'));
+    };
+    await repeat(first);
+    await first.group.keep('x'.repeat(300), id);
+    await Promise.all(Array.from({ length: 10_000 }, () => first.group.keep(null, PATIENT)));
+    await repeat(second);
+    await expect(second.group.add(2, id)).rejects.toMatchObject(failure('invalid', false, 'another input'));
+    await expect(second.group.keep('x'.repeat(300), id)).rejects.toMatchObject(failure('failed', true, 'already run'));
+
+    const behind = await start('n3');
+    for (const gone of ['n1', 'n2']) await behind.group.removeMember(gone, PATIENT);
+    await repeat(behind);
+    await behind.node.stop();
+    await repeat(await start('n3'));
+  });
+
+  it('is refused immediately when the group has no room for it, unlike other calls', async () => {
+    const small = stateMachine({ ...definition, maxRequestIdBytes: 1 });
+    const { group, warnings } = await (await cluster(['n1']))('n1', small);
+    const add = (requestId) => group.add(1, { requestId, ...PATIENT });
+    await add('a');
+    await expect(add('b')).rejects.toMatchObject(failure('unavailable', false, 'raise maxRequestIdBytes'));
+    expect([await add('a'), await add(undefined)]).toEqual([1, 2]);
+    expect(warnings).toEqual([expect.stringContaining('maxRequestIdBytes')]);
   });
 });
 
@@ -341,6 +360,7 @@ describe('new code', () => {
 it.each([
   [{ ...definition, comands: {} }, 'comands is not a field'],
   [{ ...definition, version: 0 }, 'version must be an integer'],
+  [{ ...definition, keepRequestIdsMs: '1h' }, 'keepRequestIdsMs must be an integer'],
   [{ ...definition, commands: { status() {} } }, 'status is a method of raftClient'],
   [{ ...definition, commands: { total() {} } }, 'total is both a command and a query'],
   [{ ...definition, commands: { async pay() {} } }, 'pay must be synchronous'],

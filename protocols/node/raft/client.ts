@@ -12,7 +12,13 @@ import type { RunningNode } from '../../../runtime/node/running-node.js';
 import type { Endpoint } from '../../../runtime/node/transport/peer-table.js';
 import { InFlightLimit } from '../../../runtime/node/requests/in-flight-limit.js';
 import { checkOptions, REQUEST_OPTIONS } from '../../../runtime/node/requests/options.js';
-import { retry, retryRead, withoutEffect, type AttemptOptions } from '../../../runtime/node/requests/retry.js';
+import {
+  FinalRequestError,
+  retry,
+  retryRead,
+  withoutEffect,
+  type AttemptOptions,
+} from '../../../runtime/node/requests/retry.js';
 import { writeOnce, type Write } from '../write-once.js';
 import { checkNewPeer, endpointOf, isAddress, isLearnedPeer, listAddress } from './member-address.js';
 import { streamNotices } from './notices.js';
@@ -20,8 +26,9 @@ import { streamNotices } from './notices.js';
 /** The options of a command. */
 export interface CommandOptions extends RequestOptions {
   /**
-   * Calls of one command with the same id take effect once and get the same result, on any member, within the last
-   * 10,000 commands. A call with another input is rejected as `invalid`. At most 200 characters. Default: a random id.
+   * Calls of one command with the same id take effect once and get the same result, on any member. The group keeps
+   * the id for `keepRequestIdsMs`, 24 hours by default. It keeps a result of over 256 bytes only for 10,000 commands.
+   * A call with another input is rejected as `invalid`. At most 200 characters. Default: a random id.
    */
   readonly requestId?: string | undefined;
 }
@@ -118,7 +125,6 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
 }
 
 const REQUEST_ID_LENGTH_MAX = 200;
-const DOUBTFUL_CALLS_MAX = 100_000;
 
 /** The clients of one member share its limit of calls in flight. */
 const membersByNode = new WeakMap<RunningNode, Map<string, Member>>();
@@ -128,11 +134,6 @@ type Reply = RaftMessageOf<'proposed' | 'propose-failed' | 'read-done' | 'read-f
 /** Sends requests to the Raft actor on one node. */
 class Member {
   readonly #limit = new InFlightLimit();
-  /**
-   * For each `requestId` whose call failed but may have had its effect: the log position at which it was sent. A later
-   * call with that id sends the same position, so the group refuses it if it has forgotten the id.
-   */
-  readonly #doubtful = new Map<string, number>();
 
   constructor(
     private readonly node: RunningNode,
@@ -153,30 +154,16 @@ class Member {
       throw invalid(`requestId must be a string of 1 to ${REQUEST_ID_LENGTH_MAX} characters`);
     const call = callOf(name, input);
     const requestId = `${name}:${id}`;
-    const earlier = this.#doubtful.get(requestId);
-    let after = 0;
+    const marked: Call = options.requestId === undefined ? call : { ...call, hasCallerId: true };
     const write: Write<RaftMessage, Outcome> = {
-      isRepeated: earlier !== undefined,
       prepare: () => {
-        after = earlier ?? this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
-        return { type: 'propose', requestId, command: { after, ...call } };
+        const after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
+        return { type: 'propose', requestId, command: { after, ...marked } };
       },
       send: (request, attempt) => this.#ask(request, attempt),
     };
     const size = { what: name, bytes: estimatedBytes(call) };
-    try {
-      return resultOf(await this.#limit.run(size, options, (timed) => writeOnce(name, timed, write)), 'command');
-    } catch (error) {
-      if (options.requestId !== undefined && error instanceof RequestError && error.mayHaveHappened)
-        this.#noteDoubtful(requestId, after);
-      throw error;
-    }
-  }
-
-  #noteDoubtful(requestId: string, after: number): void {
-    getOrInsert(this.#doubtful, requestId, () => after);
-    const [oldest = ''] = this.#doubtful.keys();
-    if (this.#doubtful.size > DOUBTFUL_CALLS_MAX) this.#doubtful.delete(oldest);
+    return resultOf(await this.#limit.run(size, options, (timed) => writeOnce(name, timed, write)), 'command');
   }
 
   async query(name: string, input: unknown, options: RequestOptions = {}): Promise<unknown> {
@@ -287,6 +274,7 @@ class Member {
     const reply = (await this.node.ask(this.actor, request, attempt)) as Reply;
     if ('result' in reply) return reply.result as Outcome;
     if (reply.error === 'invalid') throw invalid(reply.detail);
+    if (reply.reason === 'request-ids-full') throw new FinalRequestError('unavailable', reply.detail, false);
     throw new RequestError('unavailable', this.#explain(reply), reply.error === 'unknown');
   }
 
@@ -321,6 +309,12 @@ function callOf(name: string, input: unknown): Call {
 
 /** Returns a call's result, or throws what its function threw. Before version 15, a command that threw keeps its changes. */
 function resultOf(outcome: Outcome, kind: 'command' | 'query'): unknown {
+  if (outcome.isDropped === true && outcome.isUndone === true)
+    throw new RequestError(
+      'failed',
+      'the command has already run and thrown, but its large error is no longer stored',
+      false,
+    );
   if (outcome.isDropped === true)
     throw new RequestError('failed', 'the command has already run, but its large result is no longer stored', true);
   if (outcome.thrown === undefined) return decode(outcome);

@@ -11,6 +11,7 @@ import {
   showCommand,
   inputHashOf,
   OBSERVED,
+  reportApplied,
   stepsOf,
   storedResult,
   summaryOf,
@@ -199,6 +200,7 @@ function applyEntry(turn: RaftTurn, entry: LogEntry, index: number, notices: Pla
   const inputHash = inputHashOf(turn.machine, entry.command);
   const outcome = inputHash === undefined ? applied : Object.assign(applied, { inputHash });
   remember(replica, requestId, outcome);
+  reportApplied(turn, entry, outcome);
   const digest = new Digest(replica.stateHash);
   digest.text(requestId);
   digest.plain(outcome.result);

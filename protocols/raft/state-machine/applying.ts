@@ -3,7 +3,10 @@ import { concatenated } from '../../../runtime/codec/concat-bytes.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import { copyPlain, type Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
+import type { LogEntry } from '../log/log.js';
 import { OBSERVED, type Describe, type ObservedApplied } from '../machine-calls.js';
+import type { Applied } from '../sessions/sessions.js';
+import { addCallerId, DEFAULT_KEEP_MS } from './caller-ids.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { deepCopy, retire, withCopies } from './drafts/copying.js';
 import { TooManyAccesses, Transaction } from './drafts/transaction.js';
@@ -154,6 +157,17 @@ export function unlessLong<Result>(replica: MachineReplica, apply: () => Result)
   } finally {
     replica.accessesMax = undefined;
   }
+}
+
+/** Before version 15 no id is kept, because a leader of release 0.5.0 would ignore it. */
+export function keepCallerId(
+  { keepRequestIdsMs: keepMs = DEFAULT_KEEP_MS }: AnyDefinition,
+  { hasVersion15, callerIds }: MachineReplica,
+  { requestId, command }: LogEntry,
+  outcome: Applied,
+): void {
+  const atMs = isCall(command) ? command.atMs : undefined;
+  if (hasVersion15 && typeof atMs === 'number') addCallerId(callerIds, requestId, outcome, { atMs, keepMs });
 }
 
 export function describeCall({ commands }: AnyDefinition, command: Plain, result: Plain): ReturnType<Describe> {

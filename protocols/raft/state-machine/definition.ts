@@ -32,6 +32,13 @@ export interface MachineDefinition<State extends object, C = Commands<State>, Q 
   readonly migrate?: (old: any, from: number) => NoInfer<State>;
   readonly commands: C;
   readonly queries?: Q;
+  /** The group keeps a caller's `requestId` for at least this many milliseconds. Default: 24 hours. */
+  readonly keepRequestIdsMs?: number;
+  /**
+   * When the kept ids have this size, the group refuses commands with a new `requestId`. Default: 128 MiB, which is
+   * enough for over a million UUIDs.
+   */
+  readonly maxRequestIdBytes?: number;
 }
 
 export type AnyDefinition = MachineDefinition<any>;
@@ -52,10 +59,13 @@ export function signatureOf({ version = 1, commands, queries = {} }: AnyDefiniti
 const RESERVED_NAMES = Object.freeze(['addMember', 'removeMember', 'notices', 'status', 'then']);
 
 export function validateDefinition(definition: AnyDefinition): string | undefined {
-  const { version = 1, init, commands, queries = {}, migrate: _migrate, ...unknown } = definition;
+  const { version, init, commands, queries = {}, migrate: _migrate, ...rest } = definition;
+  const { keepRequestIdsMs, maxRequestIdBytes, ...unknown } = rest;
   const [stray] = Object.keys(unknown);
-  if (stray !== undefined) return `${stray} is not a field; use version, init, migrate, commands and queries`;
-  if (!Number.isSafeInteger(version) || version < 1) return `version must be an integer of at least 1, got ${version}`;
+  if (stray !== undefined)
+    return `${stray} is not a field; use version, init, migrate, commands, queries, keepRequestIdsMs and maxRequestIdBytes`;
+  for (const [name, value = 1] of Object.entries({ version, keepRequestIdsMs, maxRequestIdBytes }))
+    if (!Number.isSafeInteger(value) || value < 1) return `${name} must be an integer of at least 1, got ${value}`;
   if (typeof init !== 'function') return 'init must be a function that returns the first state';
   if (typeof commands !== 'object' || commands === null) return 'commands must be an object of functions';
   const both = Object.keys(commands).find((name) => Object.hasOwn(queries, name));

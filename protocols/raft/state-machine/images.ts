@@ -2,6 +2,7 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import type { StateMachine } from '../machine.js';
 import { IN_STEPS, SnapshotPostponed, type InSteps } from '../machine-calls.js';
 import { unlessLong } from './applying.js';
+import { callerIdsOf } from './caller-ids.js';
 import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { continueReading, encodeSlices, finishReading, startReading } from './encoded-slices.js';
 import { fromGraph, toGraph, type Graph } from './graph.js';
@@ -16,7 +17,9 @@ type GraphImage = Pick<MachineReplica, 'agreed' | 'upgradedAt' | 'parts'> & { re
 type SlicedImage = Pick<MachineReplica, 'upgradedAt' | 'parts'> & {
   readonly signature: Signature | null;
   readonly incoming: readonly Uint8Array[];
+  /** The first `idBuckets` items are the buckets of `callerIds`. Raft reads only one list in parts. */
   readonly slices: readonly Uint8Array[];
+  readonly idBuckets?: number;
 };
 
 /** A restoring member serves no requests, so its steps can be longer than those of a snapshot. */
@@ -32,9 +35,9 @@ export function imageMethodsOf(definition: AnyDefinition): ImageMethods {
   return {
     toImage(replica) {
       const image = imageWithoutSlices(replica, version);
-      return 'graph' in image
-        ? image
-        : { ...image, slices: encodeSlices(startSlices(replica.data, 'state'), Infinity) };
+      if ('graph' in image) return image;
+      const slices = encodeSlices(startSlices(replica.data, 'state'), Infinity);
+      return { ...image, slices: [...replica.callerIds.buckets.values(), ...slices] };
     },
     ofImage(image) {
       const replica = startRestoring(definition, image);
@@ -45,10 +48,14 @@ export function imageMethodsOf(definition: AnyDefinition): ImageMethods {
       begin(replica) {
         const image = imageWithoutSlices(replica, version);
         replica.saving = replica.hasVersion15 ? startSlices(replica.data, 'state') : undefined;
+        replica.unsavedBuckets = [...replica.callerIds.buckets.values()];
         return { image: { ...image, slices: [] }, list: 'slices' };
       },
-      next: ({ saving }) => (saving === undefined ? [] : encodeSlices(saving, 1)),
-      end: (replica) => void (replica.saving = undefined),
+      next({ saving, unsavedBuckets }, most) {
+        if (unsavedBuckets.length > 0) return unsavedBuckets.splice(0, most);
+        return saving === undefined ? [] : encodeSlices(saving, 1);
+      },
+      end: (replica) => void Object.assign(replica, { saving: undefined, unsavedBuckets: [] }),
     },
     [IN_STEPS]: {
       isSmall({ data }) {
@@ -67,18 +74,20 @@ export function imageMethodsOf(definition: AnyDefinition): ImageMethods {
 function imageWithoutSlices(replica: MachineReplica, version: number): GraphImage | Omit<SlicedImage, 'slices'> {
   if (isProvisional(replica, version))
     throw new SnapshotPostponed(`version ${version} of the state is stored only once every member runs it`);
-  const { agreed, upgradedAt, parts, incoming, data } = replica;
-  if (replica.hasVersion15) return { signature: agreed, upgradedAt, parts, incoming: incoming.slices };
-  return { agreed, upgradedAt, parts, graph: toGraph(data, 'state') };
+  const { agreed, upgradedAt, parts, incoming, data, callerIds } = replica;
+  if (!replica.hasVersion15) return { agreed, upgradedAt, parts, graph: toGraph(data, 'state') };
+  const idBuckets = callerIds.buckets.size;
+  return { signature: agreed, upgradedAt, parts, incoming: incoming.slices, ...(idBuckets > 0 && { idBuckets }) };
 }
 
 function startRestoring(definition: AnyDefinition, plain: Plain): MachineReplica {
   const image = (plain ?? {}) as unknown as GraphImage | SlicedImage;
   const replica = { ...newReplica(), upgradedAt: image.upgradedAt, parts: image.parts };
   if (typeof image === 'object' && 'signature' in image) {
-    const [incoming, restoring] = [startReading(image.incoming), startReading(image.slices)];
+    const { slices, idBuckets = 0 } = image;
+    const [incoming, restoring] = [startReading(image.incoming), startReading(slices.slice(idBuckets))];
     setAgreed(definition, replica, image.signature);
-    return { ...replica, hasVersion15: true, incoming, restoring };
+    return { ...replica, hasVersion15: true, incoming, restoring, callerIds: callerIdsOf(slices.slice(0, idBuckets)) };
   }
   const { agreed, graph } = image;
   if (agreed === undefined) throw new TypeError(`the snapshot ${FOREIGN}`);

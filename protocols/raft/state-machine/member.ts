@@ -11,11 +11,12 @@ import type { AnyStateMachine } from '../machine.js';
 import { raftMessages, type RaftMessage, type RaftMessageOf } from '../messages.js';
 import { narrateTurn } from '../narration/narration.js';
 import type { RaftParameters } from '../parameters.js';
-import { findLateRequest } from '../proposals.js';
-import { applyCommitted } from '../replication/commit.js';
+import { failProposal, findLateRequest, findReuse, onPropose } from '../proposals.js';
+import { answerOf, applyCommitted } from '../replication/commit.js';
 import { abandonBackgroundSnapshot } from '../snapshots/background.js';
 import { takeSnapshot } from '../snapshots/compaction.js';
 import { memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
+import { DEFAULT_KEEP_MS, DEFAULT_MAX_BYTES, findCallerId, makeRoom } from './caller-ids.js';
 import { armChores, scheduleChores, type MemberState } from './chores.js';
 import { ANNOUNCEMENT, announceVersion, isVersionDue, raiseVersion } from './cluster-version.js';
 import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
@@ -24,7 +25,7 @@ import { checkIntroduction, onFounders } from './founders.js';
 import { updateSlack } from './pauses.js';
 import { isProvisional, ownState } from './replica.js';
 import { dropOldResults } from './stored-results.js';
-import { isCall } from './requests.js';
+import { isCall, type Call } from './requests.js';
 import {
   hasEntriesBeforeUpgrade,
   isUpgradeDue,
@@ -69,11 +70,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
     },
     on: withChores({
       ...raft.on,
-      propose(context, state, message) {
-        const refusal = findRefusal(turnOf(context, state), state.upgrade, own, message);
-        if (refusal === undefined) raft.on.propose!(context, state, message);
-        else context.reply({ type: 'propose-failed', requestId: message.requestId, ...refusal });
-      },
+      propose: (context, state, message) => onCommand(turnOf(context, state), definition, own, message),
       'upgrade-due'(context, state) {
         if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own);
       },
@@ -182,23 +179,52 @@ function compactAfterUpgrade(turn: RaftTurn, own: Signature): void {
   takeSnapshot(turn);
 }
 
-type Refusal = Pick<RaftMessageOf<'propose-failed'>, 'error' | 'detail'>;
+type Refusal = Pick<RaftMessageOf<'propose-failed'>, 'error' | 'reason' | 'detail'>;
+
+/**
+ * The leader admits a command only after it has applied the entries of earlier terms. So an earlier copy of the command is
+ * either waiting in `proposals`, or has been applied.
+ */
+function onCommand(turn: RaftTurn, definition: AnyDefinition, own: Signature, message: RaftMessageOf<'propose'>): void {
+  const { context, state } = turn;
+  const { requestId, command } = message;
+  const fail = (refusal: Refusal): void => failProposal(turn, context.replyTo(), requestId, refusal);
+  if (!isCall(command))
+    return fail({ error: 'invalid', detail: 'command: expected { name, value }, or use raftClient()' });
+  const isDuplicate = state.replica.requests.has(requestId) || state.proposals.has(requestId);
+  if (state.role !== 'leader' || isDuplicate) return onPropose(turn, message);
+  const hasCallerId = command.hasCallerId === true;
+  const first = hasCallerId ? findCallerId(replicaOfMember(state).callerIds, requestId) : undefined;
+  if (first !== undefined) {
+    const reuse = findReuse(turn, message, first);
+    return reuse === undefined ? context.answer(context.replyTo(), answerOf(turn, requestId, first)) : fail(reuse);
+  }
+  const refusal = findRefusal(turn, own, command) ?? (hasCallerId ? findLackOfRoom(turn, definition) : undefined);
+  if (refusal !== undefined) return fail(refusal);
+  onPropose(turn, hasCallerId ? { ...message, command: { ...command, atMs: Math.ceil(context.wallMs()) } } : message);
+}
+
+const NEARLY_FULL = 0.8;
+
+function findLackOfRoom({ context, state }: RaftTurn, definition: AnyDefinition): Refusal | undefined {
+  const { keepRequestIdsMs: keepMs = DEFAULT_KEEP_MS, maxRequestIdBytes: maxBytes = DEFAULT_MAX_BYTES } = definition;
+  const { callerIds } = replicaOfMember(state);
+  if (makeRoom(callerIds, NEARLY_FULL * maxBytes, context.wallMs() - keepMs)) return undefined;
+  const remedy = `raise maxRequestIdBytes (${maxBytes}) or lower keepRequestIdsMs (${keepMs}) in stateMachine()`;
+  const warning = `the kept request ids use over ${100 * NEARLY_FULL}% of their space, and new ones are refused when it is full; ${remedy}`;
+  warn(context, 'request-ids', warning);
+  if (callerIds.bytes < maxBytes) return undefined;
+  const detail = `the group has no room for a new requestId until older ones expire; ${remedy}`;
+  return { error: 'unavailable', reason: 'request-ids-full', detail };
+}
 
 /**
  * Returns why a command must not be appended. A refusal by `apply` would be stored as the request's result, so a retry
  * under the same id could never succeed.
  */
-function findRefusal(
-  turn: RaftTurn,
-  upgrade: Upgrade,
-  own: Signature,
-  { requestId, command }: RaftMessageOf<'propose'>,
-): Refusal | undefined {
-  const { state } = turn;
-  if (!isCall(command)) return { error: 'invalid', detail: 'command: expected { name, value }, or use raftClient()' };
-  const isDuplicate = state.replica.requests.has(requestId) || state.proposals.has(requestId);
-  if (state.role !== 'leader' || isDuplicate) return undefined;
-  const { name, after } = command;
+function findRefusal(turn: RaftTurn, own: Signature, { name, after }: Call): Refusal | undefined {
+  const state = turn.state as MemberState;
+  const { upgrade } = state;
   const { agreed, hasVersion15 } = replicaOfMember(state);
   const unavailable = (detail: string): Refusal => ({ error: 'unavailable', detail });
   // An entry of an earlier term may still change `agreed`.

@@ -1,4 +1,5 @@
 import { plainEqual } from '../../../runtime/schema/plain-value.js';
+import { callerIdsOf, type CallerIds } from './caller-ids.js';
 import { signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { startReading, type SliceReader } from './encoded-slices.js';
 import { fromGraph, toGraph } from './graph.js';
@@ -23,11 +24,14 @@ export interface MachineReplica {
   /** The complete slices of the leader's state that an upgrade has delivered so far, and the parts of the next one. */
   incoming: SliceReader;
   parts: Uint8Array[];
+  callerIds: CallerIds;
   /** The size of the results since `dropOldResults` last ran. It is not replicated, and nor are the fields below. */
   newResultBytes: number;
   hashing: Hashing;
   /** Set while a snapshot of `data` is being encoded. */
   saving: SliceWriter | undefined;
+  /** The buckets of `callerIds` that this snapshot has not taken yet. */
+  unsavedBuckets: Uint8Array[];
   /** Set while `data` is being decoded from a snapshot. The replica is not in use yet. */
   restoring: SliceReader | undefined;
   /** Whether the leader is encoding `data` over several turns. A query that changed it meanwhile would corrupt the copy. */
@@ -45,9 +49,11 @@ export function newReplica(): MachineReplica {
     data: null,
     incoming: startReading(),
     parts: [],
+    callerIds: callerIdsOf([]),
     newResultBytes: 0,
     hashing: newHashing(),
     saving: undefined,
+    unsavedBuckets: [],
     restoring: undefined,
     isBeingEncoded: false,
     accessesMax: undefined,

@@ -12,9 +12,15 @@ export type Encoded = { readonly value?: Plain; readonly graph?: Graph };
 
 /**
  * A call of a command or query. `after` is a log index that was applied before the command was first sent. The leader
- * uses it to refuse a retry that comes too late to be recognised as a duplicate.
+ * uses it to refuse a retry that comes too late to be recognised as a duplicate. `hasCallerId` asks the group to keep the
+ * request id by time, and the leader then adds its wall clock as `atMs`.
  */
-export type Call = Encoded & { readonly name: string; readonly after?: number };
+export type Call = Encoded & {
+  readonly name: string;
+  readonly after?: number;
+  readonly hasCallerId?: true;
+  readonly atMs?: number;
+};
 
 /** What a command or query threw. `fields` are the error's own fields that are plain data, such as `code`. */
 export type Thrown = { readonly message: string; readonly fields: { readonly [name: string]: Plain } };
@@ -29,6 +35,11 @@ export type Outcome = Encoded & {
   readonly notReady?: string;
   readonly isDropped?: true;
 };
+
+/** What is kept of a large outcome. */
+export function withoutContents({ isUndone }: Outcome): Outcome {
+  return isUndone === true ? { isDropped: true, isUndone } : { isDropped: true };
+}
 
 /** Leaves room for the levels that messages and snapshots add around a value. */
 const READABLE_DEPTH_MAX = 32;
@@ -74,6 +85,6 @@ export function isCall(value: Plain): value is Call {
 /** The part of a log entry that is the same in every retry of a call. */
 export function inputOf(command: Plain): Plain {
   if (!isCall(command)) return null;
-  const { after: _after, graph, ...call } = command;
+  const { after: _after, hasCallerId: _hasCallerId, atMs: _atMs, graph, ...call } = command;
   return graph === undefined ? call : { ...call, graph: canonicalGraph(graph) };
 }

@@ -1,7 +1,7 @@
 import { withAddresses } from '../configuration/addresses.js';
 import { EXTENSION, type MemberExtension } from '../raft.js';
 import type { AnyStateMachine, StateMachine } from '../machine.js';
-import { DESCRIBE, INPUT_OF } from '../machine-calls.js';
+import { DESCRIBE, INPUT_OF, REQUEST_APPLIED } from '../machine-calls.js';
 import {
   validateDefinition,
   type AnyDefinition,
@@ -11,7 +11,7 @@ import {
 } from './definition.js';
 import { extendMember } from './member.js';
 import { imageMethodsOf } from './images.js';
-import { applyEntry, describeCall, runQuery } from './applying.js';
+import { applyEntry, describeCall, keepCallerId, runQuery } from './applying.js';
 import { newReplica, type MachineReplica } from './replica.js';
 import { inputOf, isCall } from './requests.js';
 
@@ -54,6 +54,7 @@ export function stateMachine<
     queries,
     [EXTENSION]: extension,
     [INPUT_OF]: inputOf,
+    [REQUEST_APPLIED]: keepCallerId.bind(undefined, given),
     [DESCRIBE]: describeCall.bind(undefined, given),
   });
 }

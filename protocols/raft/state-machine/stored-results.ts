@@ -1,12 +1,11 @@
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { RaftState } from '../state.js';
-import type { Outcome } from './requests.js';
+import { withoutContents, type Outcome } from './requests.js';
 import { replicaOfMember } from './upgrade.js';
 
 const KEPT_BYTES_MAX = 32 * 1024 * 1024;
 /** Smaller results are always kept. All 10,000 of them need less than 10 MiB. */
 const SMALL_BYTES = 1024;
-const DROPPED: Outcome = Object.freeze({ isDropped: true });
 
 export function hasOldResults(state: RaftState): boolean {
   return replicaOfMember(state).newResultBytes >= KEPT_BYTES_MAX / 2;
@@ -25,6 +24,7 @@ export function dropOldResults(state: RaftState): void {
     const bytes = estimatedBytes(applied.result);
     if (bytes < SMALL_BYTES) continue;
     keptBytes += bytes;
-    if (keptBytes > KEPT_BYTES_MAX) requests.set(requestId, { ...applied, result: DROPPED });
+    if (keptBytes > KEPT_BYTES_MAX)
+      requests.set(requestId, { ...applied, result: withoutContents(applied.result as Outcome) });
   }
 }

@@ -1,0 +1,128 @@
+import * as fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { MemberUnderTest } from '../member.fixture.js';
+import { stateMachine } from './state-machine.js';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** A group of one, in which Raft forgets every request immediately, as it would after 10,000 others. */
+class Group {
+  #questionId = 0;
+  #wallMs = 0;
+
+  constructor(options = {}) {
+    const machine = stateMachine({
+      init: () => ({ count: 0 }),
+      commands: {
+        add(state, { padding, throws }) {
+          if (throws) throw new Error('x'.repeat(padding));
+          return [++state.count, 'x'.repeat(padding)];
+        },
+      },
+      ...options,
+    });
+    const parameters = { compactAfterEntries: 7, keepEntries: 0, snapshotStepBytes: 512 };
+    this.#lead(new MemberUnderTest(['n1'], undefined, parameters, false, machine));
+  }
+
+  #lead(member) {
+    this.member = member;
+    this.wait(0);
+    member.lead([]);
+    for (let steps = 0; steps < 30; steps++) this.step();
+  }
+
+  step() {
+    this.member.advance(5);
+    this.member.sync();
+  }
+
+  restart(isClean) {
+    if (isClean) this.member.driven.node.stop();
+    this.member.sync();
+    this.#lead(this.member.crashed());
+  }
+
+  wait(ms) {
+    this.member.driven.wallAheadUs = (this.#wallMs += ms) * 1000;
+  }
+
+  add(id, value = { padding: 0 }) {
+    this.member.state.replica.requests.clear();
+    const command = { name: 'add', value, hasCallerId: true };
+    this.member.ask(++this.#questionId, { type: 'propose', requestId: `add:${id}`, command });
+    this.step();
+    // The reply may wait for a snapshot's write.
+    this.member.sync();
+    return this.member.answerTo(this.#questionId);
+  }
+
+  get count() {
+    return this.member.state.replica.machine.data.count;
+  }
+}
+
+const actions = fc.array(
+  fc.oneof(
+    { weight: 8, arbitrary: fc.record({ id: fc.nat(30) }) },
+    fc.record({ waitHours: fc.constantFrom(1, 5, 11) }),
+    fc.record({ isClean: fc.boolean() }),
+  ),
+  { minLength: 30, maxLength: 120 },
+);
+
+it.each([{}, { maxRequestIdBytes: 500 }])(
+  'a repeat within a day never runs, across crashes and snapshots (%o)',
+  (options) => {
+    const property = fc.property(actions, (all) => {
+      const group = new Group(options);
+      const firsts = new Map();
+      let nowMs = 0;
+      for (const { id, waitHours, isClean } of all) {
+        if (isClean !== undefined) group.restart(isClean);
+        if (waitHours !== undefined) {
+          group.wait(waitHours * HOUR_MS);
+          nowMs += waitHours * HOUR_MS;
+        }
+        if (id === undefined) continue;
+        const input = { padding: id % 3 === 0 ? 300 : 0, throws: id % 5 === 0 };
+        const [first, before] = [firsts.get(id), group.count];
+        const isRepeat = first !== undefined && nowMs - first.atMs < DAY_MS;
+        const answer = group.add(`${id}/${isRepeat ? first.atMs : nowMs}`, input);
+        if (isRepeat) {
+          const dropped = { isDropped: true, ...(input.throws && { isUndone: true }) };
+          expect(answer).toEqual({ ...first.answer, ...(input.padding > 0 && { result: dropped }) });
+        } else if (answer.type === 'proposed') firsts.set(id, { answer, atMs: nowMs });
+        else expect([answer.reason, options]).toEqual(['request-ids-full', { maxRequestIdBytes: 500 }]);
+        expect(group.count - before).toBe(isRepeat || input.throws || answer.type !== 'proposed' ? 0 : 1);
+      }
+    });
+    return fc.assert(property, { numRuns: 40 });
+  },
+);
+
+it('a full group accepts as many new ids again once the old ones have expired', () => {
+  const group = new Group({ maxRequestIdBytes: 20_000, keepRequestIdsMs: HOUR_MS });
+  const fill = (prefix) => {
+    let count = 0;
+    while (count < 2000 && group.add(`${prefix}${count}`).type === 'proposed') count++;
+    return count;
+  };
+  const count = fill('a');
+  expect([count > 300, count < 2000, fill('b')]).toEqual([true, true, 0]);
+  group.restart(false);
+  expect(fill('b')).toBe(0);
+  group.wait(HOUR_MS + 60_000);
+  expect(fill('b')).toBeGreaterThan(0.9 * count);
+  expect(group.member.state.replica.machine.callerIds.bytes).toBeLessThan(20_100);
+});
+
+it('an id is free again after its period', () => {
+  const group = new Group({ maxRequestIdBytes: 1 });
+  group.add('a');
+  group.wait(DAY_MS + 60_000);
+  group.add('b');
+  group.wait(DAY_MS + 60_000);
+  expect([group.add('a').result, group.add('a').result]).toEqual([{ value: [3, ''] }, { value: [3, ''] }]);
+});
