@@ -49,9 +49,10 @@ export interface StateMachine<State> {
   hasVersion15?(state: State): boolean;
   /**
    * Returns a command that a new leader under `startNode` appends before all others, or undefined.
-   * @param isFirstInLog Whether the log is empty, or starts with such a command. `state` may not show it yet.
+   * @param areAllNew Whether the group is new, or no member runs release 0.5.0 any more. A leader that learns this later in its
+   * term, and has appended no such command, calls the method again.
    */
-  openingCommand?(state: State, wallMs: number, isFirstInLog: boolean): Plain | undefined;
+  openingCommand?(state: State, wallMs: number, areAllNew: boolean): Plain | undefined;
   /** Runs a query. Must not change the state. */
   query(state: State, query: Plain): Plain;
 }

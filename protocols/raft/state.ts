@@ -146,6 +146,8 @@ export interface RaftState {
   slackMs?: number;
   /** Leader: the index of the last long command that it interrupted, in order to send the commit index first. */
   announcedIndex?: number;
+  /** The last term in which this member, as the leader, appended the machine's `openingCommand`. */
+  openedTerm?: number;
   /** The monotonic time of the last message from a leader. Initially -Infinity. */
   leaderHeardMs: number;
   /** The highest heartbeat round received from the leader of `term`, or -1. */

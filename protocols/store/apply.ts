@@ -25,11 +25,11 @@ const CLOCK_REVISION_MIN = 1e12;
 
 /**
  * Fencing tokens are revisions, and the resources that check them outlive a store's disk. So a store skips to a revision
- * that follows from the time whenever it starts to serve. A store that release 0.5.0 created keeps counting, because that
- * release halts at the command.
+ * that follows from the time whenever it starts to serve. Release 0.5.0 halts at the command, so a store that
+ * has never skipped needs `areAllNew`.
  */
-export function skipToClock(store: Store, wallMs: number, isNew: boolean): StoreCommand | undefined {
-  if (!isNew && store.revision < CLOCK_REVISION_MIN) return undefined;
+export function skipToClock(store: Store, wallMs: number, areAllNew: boolean): StoreCommand | undefined {
+  if (!areAllNew && store.revision < CLOCK_REVISION_MIN) return undefined;
   return { kind: 'skip-revisions', revision: Math.max(CLOCK_REVISION_MIN, Math.floor(wallMs) * REVISIONS_PER_MS) };
 }
 

@@ -51,7 +51,8 @@ export const leaseStore: Actor<LeaseServer, ServerMessage, Plain> = actor(server
     observeOpening(context, server);
     restartDeadlines(context, server);
     if (server.options.isDeployed !== true) return;
-    const skip = skipToClock(server.store, context.wallMs(), context.storage.lastIndex() === 0);
+    // This node is the store's only member.
+    const skip = skipToClock(server.store, context.wallMs(), true);
     if (skip !== undefined) execute(context, server, skip);
   },
   on: {

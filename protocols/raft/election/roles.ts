@@ -2,9 +2,8 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import { membersOf } from '../configuration/configuration.js';
 import { appendEntries, saveHardState } from '../log/durability.js';
-import { entryAt, lastIndex, requestBytesAt, type LogEntry } from '../log/log.js';
+import { entryAt, lastIndex, requestBytesAt } from '../log/log.js';
 import { observeRaft } from '../observations.js';
-import { isDeployed } from '../parameters.js';
 import { failReads } from '../reads/reads.js';
 import { setFollowers } from '../replication/progress.js';
 import { heartbeatToAll } from '../replication/sending.js';
@@ -17,6 +16,7 @@ import {
   postponeElection,
   REQUEST_VOTES_TIMER,
 } from './election-timer.js';
+import { openingEntries } from './opening.js';
 import { concludeTransfer } from './transfer-outcome.js';
 
 /**
@@ -131,18 +131,6 @@ export function becomeLeader(turn: RaftTurn): void {
   notifyStatus(turn);
   heartbeatToAll(turn);
   context.setTimer(HEARTBEAT_TIMER, state.parameters.heartbeatMs, { type: 'heartbeat-due' });
-}
-
-const OPENING_ID_PREFIX = 'opening-of-term/';
-
-/** See `StateMachine.openingCommand`. The entry precedes the no-op, so no log of the group can start without it. */
-function openingEntries({ context, state, machine }: RaftTurn): LogEntry[] {
-  const { log, term, parameters, replica } = state;
-  if (!isDeployed(parameters)) return [];
-  const isFirstInLog =
-    log.firstIndex === 1 && (lastIndex(log) === 0 || entryAt(log, 1).requestId.startsWith(OPENING_ID_PREFIX));
-  const command = machine.openingCommand?.(replica.machine, context.wallMs(), isFirstInLog);
-  return command === undefined ? [] : [{ term, requestId: `${OPENING_ID_PREFIX}${term}`, command }];
 }
 
 /**

@@ -44,6 +44,8 @@ interface Watermarks {
   incarnation: string;
   /** For each peer, the highest watermarks of its last incarnations. */
   readonly ofPeers: Map<NodeId, readonly Watermark[]>;
+  /** When each peer's last report arrived. */
+  readonly heardMs: Map<NodeId, number>;
   /** When the next report is due. */
   nextAtMs: number;
 }
@@ -59,7 +61,13 @@ export function newIdentity(): Identity {
     ledTermMax: 0,
     lastLeader: undefined,
     loss: undefined,
-    watermarks: { atStart: { term: 0, index: 0 }, incarnation: '', ofPeers: new Map(), nextAtMs: 0 },
+    watermarks: {
+      atStart: { term: 0, index: 0 },
+      incarnation: '',
+      ofPeers: new Map(),
+      heardMs: new Map(),
+      nextAtMs: 0,
+    },
   };
 }
 

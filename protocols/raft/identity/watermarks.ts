@@ -52,7 +52,7 @@ function reportTo({ context, state }: RaftTurn, peer: NodeId): void {
 
 export function onWatermarks(turn: RaftTurn, { own, yours }: RaftMessageOf<'watermarks'>): void {
   const { context, state } = turn;
-  const { atStart, incarnation, ofPeers } = state.identity.watermarks;
+  const { atStart, incarnation, ofPeers, heardMs } = state.identity.watermarks;
   const earlier = yours.filter((mark) => mark.disk === state.identity.disk && mark.incarnation !== incarnation);
   const lost = earlier.find(({ term, index }) => term > atStart.term || index > atStart.index);
   if (lost !== undefined)
@@ -62,12 +62,14 @@ export function onWatermarks(turn: RaftTurn, { own, yours }: RaftMessageOf<'wate
     );
 
   const peer = sendingMember(context, state);
+  if (!state.peers.includes(peer)) return;
+  heardMs.set(peer, context.nowMs());
   const known = ofPeers.get(peer) ?? [];
   const last = known.find((mark) => mark.incarnation === own.incarnation);
   const isOld = last !== undefined && (plainEqual(last, own) || last.term > own.term || last.index > own.index);
-  if (isOld || !state.peers.includes(peer)) return;
-  // The peer has just started, and must learn immediately whether it has lost data.
-  if (last === undefined && known.length > 0) reportTo(turn, peer);
+  if (isOld) return;
+  // The peer has just started, and must learn immediately whether it has lost data, and that this member is new.
+  if (last === undefined && (known.length > 0 || isDeployed(state.parameters))) reportTo(turn, peer);
   ofPeers.set(peer, [...known.filter((mark) => mark !== last), own].slice(-INCARNATIONS_KEPT));
   const ofMembers = [...ofPeers].filter(([node]) => state.peers.includes(node));
   context.storage.put(CELL, ofMembers);

@@ -12,6 +12,7 @@ import { reportWatermarksIfDue } from '../identity/watermarks.js';
 import { HEARTBEAT_TIMER, isInGracePeriod, leaderTimeoutMs } from '../election/election-timer.js';
 import { continueTransfer, yieldToPriority } from '../election/transfer.js';
 import { becomeFollower, follow, isStaleRound, observeTerm } from '../election/roles.js';
+import { openIfDue } from '../election/opening.js';
 import { afterProgress } from './after-progress.js';
 import { recordAccepted, recordRejected, type Progress } from './progress.js';
 import { heartbeatToAll, progressOf, replicateTo } from './sending.js';
@@ -29,6 +30,7 @@ export function onHeartbeatDue(turn: RaftTurn): void {
   recordRoundSent(turn);
   heartbeatToAll(turn);
   reportWatermarksIfDue(turn);
+  openIfDue(turn);
   // Check pending reads again. After a member has been removed, the responses received so far may form a quorum.
   confirmRound(turn);
   continueTransfer(turn);
