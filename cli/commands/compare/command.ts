@@ -64,7 +64,11 @@ export function register(program: Command): void {
       ).argParser(wholeNumber(1, 1000)),
     )
     .option('--report <file>', 'write a self-contained HTML report with a timeline of each situation')
-    .option('-o, --out <folder>', 'folder for the artifacts of failed runs and of the longest outages', 'orrery-out')
+    .option(
+      '-o, --out <folder>',
+      'folder for the artifacts of failed simulations and of the longest outages',
+      'orrery-out',
+    )
     .option('--json <file>', 'write the results as JSON (- for stdout)')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: CompareFlags) => {
@@ -74,7 +78,7 @@ export function register(program: Command): void {
         return;
       }
       if (flags.runs !== undefined)
-        throw new UsageError('--runs requires --real. Use --seeds to set the number of simulated runs.');
+        throw new UsageError('--runs requires --real. Use --seeds to set the number of simulations.');
       const { startWorkers } = await import('./workers.js');
       const pool = startWorkers(flags);
       try {

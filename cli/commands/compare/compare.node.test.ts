@@ -50,7 +50,9 @@ function divergingLate(): NodeJS.ProcessEnv {
 describe('orrery compare', () => {
   it('prints its tables first, and says last how much it repeated on threads', async () => {
     const { stdout, stderr } = await compare(...SHORT.slice(0, -2), '--json', '-');
-    expect(stderr).toMatch(/\tgossip\n[^]*rerunning 1 seed[^]*\ndeterminism check passed: 1 of 1 run .*, in full\n$/);
+    expect(stderr).toMatch(
+      /\tgossip\n[^]*rerunning 1 seed[^]*\ndeterminism check passed: 1 of 1 simulation .*, in full\n$/,
+    );
     const [check] = (JSON.parse(stdout) as Comparison).placements;
     expect(check?.threads).toBe(check?.inline);
   });

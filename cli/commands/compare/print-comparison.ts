@@ -7,14 +7,14 @@ export function printComparison(output: Output, comparison: summary.Results): vo
   const { situations, figures } = comparison;
   const { bold, dim } = output.colours;
   const heads = ['', ...figures.map(({ coordinator }) => coordinator)];
-  const runs = summary.runsPerCell(comparison);
+  const simulations = summary.simulationsPerCell(comparison);
   const isRanked = summary.isRanked(comparison);
   const outages = situations.map((result) => [
     SITUATIONS[result.situation].label,
     ...result.coordinators.map(summary.outageCell),
     ...(isRanked ? [summary.rankingCell(result)] : []),
   ]);
-  output.print(`${bold('Time without service')}: the median (and range) of ${runs}`);
+  output.print(`${bold('Time without service')}: the median (and range) of ${simulations}`);
   printTable(output, isRanked ? [...heads, 'shortest first'] : heads, outages);
   for (const note of [summary.starNote(comparison), summary.storeNote(figures)])
     if (note !== undefined) output.print(dim(note));
@@ -23,7 +23,7 @@ export function printComparison(output: Output, comparison: summary.Results): vo
     ...coordinators.map(({ samples }) => summary.harmCell(samples)),
   ]);
   output.print('');
-  output.print(`${bold('Tasks lost / run twice / applied twice')}: the totals of ${runs}`);
+  output.print(`${bold('Tasks lost / run twice / applied twice')}: the totals of ${simulations}`);
   printTable(output, heads, [...harm, ...summary.totalRows(comparison)]);
   output.print(dim(summary.FENCING_NOTE));
   output.print('');

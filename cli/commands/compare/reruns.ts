@@ -85,7 +85,7 @@ async function repeatWorst(contestant: Contestant, session: Session): Promise<re
       coordinator,
       situation,
       seed,
-      why: outageMs === 0 ? 'No run had an outage.' : `The longest outage was ${seconds(outageMs)}, ${where}.`,
+      why: outageMs === 0 ? 'No simulation had an outage.' : `The longest outage was ${seconds(outageMs)}, ${where}.`,
       atMs: firstFaultMs(seed),
       endMs: result.simulatedMs,
       nodes: result.setup.nodes.map(({ id }) => id),

@@ -12,7 +12,7 @@ const TITLE = 'Orrery: coordinators under the same faults';
 const OPEN_SITUATIONS = 2;
 const RANGE_LEGEND = [
   ['median', 'median'],
-  ['range', 'shortest to longest run'],
+  ['range', 'shortest to longest outage'],
 ] as const;
 
 /** Renders the coordinator comparison as a self-contained HTML page. */
@@ -21,15 +21,15 @@ export function comparisonPage(comparison: Comparison): string {
   const intro =
     'A coordinator decides which member of a cluster leads, and where tasks are stored. ' +
     `A simulated cluster of three members ran <code>${escapeText(tasksFile)}</code> on each coordinator, with the same workload and the same faults. ` +
-    `Each situation ran once for each of the seeds ${firstSeed}..${lastSeed}. The leader is the member that fires the schedules.`;
+    `Each situation was simulated once for each of the seeds ${firstSeed}..${lastSeed}. The leader is the member that fires the schedules.`;
   const body = [
     `<header><h1>${TITLE}</h1><p>${intro}</p></header>`,
     `<div class="cards">${summary.answersOf(comparison).map(answerCard).join('')}</div>`,
     section('Time without service', outageTables(comparison)),
     section('Tasks lost / run twice / applied twice', harmTable(comparison)),
     section('What each coordinator gives up', tradeOffs(figures)),
-    section('The slowest run of each situation', timelines(comparison)),
-    section('Repeat a run', repeats(comparison)),
+    section('The longest outage of each situation', timelines(comparison)),
+    section('Repeat a simulation', repeats(comparison)),
     `<footer>All times are simulated. Node ${escapeText(comparison.nodeVersion)}, zone data ${escapeText(comparison.zoneDataVersion)}.</footer>`,
   ];
   return htmlPage(TITLE, COMPARISON_STYLE, body.join('\n'));
@@ -91,8 +91,8 @@ function outageTables(comparison: Comparison): string {
   );
   const method =
     'Two probes measure the service: a task that a client submits three times a second, and a schedule that fires every second. ' +
-    'An outage is a time in which one of them is more than 0.7 s late. Each simulation, or run, counts with its longest outage. ' +
-    `Each cell has ${summary.runsPerCell(comparison)}. "none" means that no run had an outage, and "-" that the situation does not apply.`;
+    'An outage is a time in which one of them is more than 0.7 s late. Each simulation counts with its longest outage. ' +
+    `Each cell has ${summary.simulationsPerCell(comparison)}. "none" means that no simulation had an outage, and "-" that the situation does not apply.`;
   const ranking =
     '"<" means that the medians differ by 0.5 s or more, and that the ranges from the 25th to the 75th percentile do not overlap. ' +
     '"=" means no clear difference. Random faults differ from seed to seed, so they are not ranked.';
@@ -132,10 +132,10 @@ function harmTable(comparison: Comparison): string {
     ),
   );
   const meaning =
-    `Totals of ${summary.runsPerCell(comparison)}. Lost: the task was accepted and never ended. ` +
+    `Totals of ${summary.simulationsPerCell(comparison)}. Lost: the task was accepted and never ended. ` +
     'Run twice: the cluster recorded two successful attempts. Applied twice: the target of the task accepted its effect twice.';
   const failures =
-    'A seed fails if one of its runs breaks a guarantee that the coordinator gives. Gossip does not promise to keep every task, or to run it once.';
+    'A seed fails if one of its simulations breaks a guarantee that the coordinator gives. Gossip does not promise to keep every task, or to run it once.';
   const overall = text('Over all situations:') + table(figures, totals);
   return text(meaning) + table(figures, rows) + overall + text(`${summary.FENCING_NOTE} ${failures}`, 'quiet');
 }
@@ -194,7 +194,7 @@ function repeats(comparison: Comparison): string {
     return `<li>${escapeText(scenario)}, seed ${seed}, ${summary.checkedPart(check)}: ${verdict}</li>`;
   });
   const coverage =
-    'A seed must always give the same events. To check this, Orrery simulates a run again on several threads, and compares hashes of the events. ' +
+    'A seed must always give the same events. To check this, Orrery repeats a simulation on several threads, and compares hashes of the events. ' +
     `Checked: ${summary.threadCoverage(comparison)}.`;
   return `${worst.join('')}${text(coverage)}<ul>${checks.join('')}</ul>`;
 }

@@ -76,13 +76,16 @@ describe('the summary of a comparison', () => {
   it('says that only the design decides a tie, and what happened to submitted tasks', () => {
     const stopped = { ...sample(2000, 0), standstillMs: 2000 };
     const coordinators = [
-      { coordinator: 'raft', samples: [stopped] },
-      { coordinator: 'lease', samples: [sample(3000, 0)] },
+      { coordinator: 'raft', samples: [stopped, stopped, stopped] },
+      { coordinator: 'lease', samples: [sample(3000, 0), sample(3000, 1), { ...sample(9000, 2), standstillMs: 9000 }] },
     ] as const;
     const situations = [{ situation: 'leader-dies', coordinators }] as const;
     const [safest, fastest] = answersOf({ figures: [figures('raft'), figures('lease')], situations });
     expect(safest?.evidence).toContain('do not tell raft and lease apart, so the design decides');
-    expect(fastest?.evidence).toContain('submitted tasks stopped for 2.0 s on raft, and nowhere else');
+    expect(fastest?.evidence).toBe(
+      'the median time without service was 2.0 s on raft and 3.0 s on lease; ' +
+        'submitted tasks stopped in 3 of 3 simulations on raft and 1 of 3 on lease',
+    );
   });
 
   it('lets measured harm decide which is safest, and the design only if the harm is equal', () => {
@@ -110,9 +113,16 @@ describe('the summary of a comparison', () => {
     expect(page).not.toContain('<script>');
   });
 
+  it('uses the noun "run" for no simulation, and explains the star and the store plainly', () => {
+    const page = pageOf(leaderDies([900, 1000, 1100], [2000, 2100, 2200]));
+    expect(page).not.toMatch(/\b(\d+|a|no|per|these|its|slowest|or) runs?\b/i);
+    expect(page).toContain('* In most of these outages, only schedules stopped');
+    expect(page).toContain('With lease, one extra simulated node is the store.');
+  });
+
   it('shows a ranking and ranges only if the runs can carry them', () => {
     const [one, three] = [leaderDies([1000], [2000]), leaderDies([900, 1000, 1100], [2000, 2100, 2200])].map(pageOf);
-    for (const words of ['>shortest first', 'shortest to longest run', 'means that the medians differ']) {
+    for (const words of ['>shortest first', 'shortest to longest outage', 'means that the medians differ']) {
       expect(one).not.toContain(words);
       expect(three).toContain(words);
     }

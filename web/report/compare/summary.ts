@@ -82,7 +82,7 @@ export function hasHarm(samples: readonly Counts[]): boolean {
 /** The counts over all situations, which follow the table of harm. */
 export function totalRows({ figures, situations }: Results): readonly (readonly string[])[] {
   // A coordinator with a store has one more situation, so its totals would suggest another workload.
-  const perRun = (field: keyof Counts) => (one: CoordinatorFigures) => {
+  const mean = (field: keyof Counts) => (one: CoordinatorFigures) => {
     const own = situations.flatMap(({ coordinators }) =>
       coordinators.filter((each) => each.coordinator === one.coordinator),
     );
@@ -93,27 +93,25 @@ export function totalRows({ figures, situations }: Results): readonly (readonly 
     ...figures.map((one) => read(one).toLocaleString('en-GB')),
   ];
   return [
-    row('tasks accepted per run', perRun('tasksAccepted')),
-    ...(total(figures, 'tasksRefused') > 0 ? [row('tasks refused per run', perRun('tasksRefused'))] : []),
+    row('tasks accepted per simulation', mean('tasksAccepted')),
+    ...(total(figures, 'tasksRefused') > 0 ? [row('tasks refused per simulation', mean('tasksRefused'))] : []),
     row('repeats fenced', (one) => one.effectsRefused),
     row('seeds failed', (one) => one.failedSeeds.length),
   ];
 }
 
-/** The number of samples in a cell. It differs between cells only if a run did not finish. */
-export function runsPerCell({ situations }: Pick<Comparison, 'situations'>): string {
+/** The number of samples in a cell. It differs between cells only if a simulation did not finish. */
+export function simulationsPerCell({ situations }: Pick<Comparison, 'situations'>): string {
   const sizes = situations.flatMap(({ coordinators }) => coordinators.map(({ samples }) => samples.length));
   const most = Math.max(0, ...sizes);
   const least = Math.min(most, ...sizes.filter((size) => size > 0));
-  return `${least === most ? '' : `${least} to `}${counted(most, 'run')}`;
+  return `${least === most ? '' : `${least} to `}${counted(most, 'simulation')}`;
 }
 
 /** Explains the star of `outageCell`, if a cell has one. */
 export function starNote({ situations }: Results): string | undefined {
   const hasStar = situations.some(({ coordinators }) => coordinators.some(isStarred));
-  return hasStar
-    ? '* In at least 3 of 4 outages, only schedules stopped, and submitted tasks kept starting.'
-    : undefined;
+  return hasStar ? '* In most of these outages, only schedules stopped, and submitted tasks kept starting.' : undefined;
 }
 
 export const FENCING_NOTE =
@@ -123,7 +121,7 @@ export const FENCING_NOTE =
 export function storeNote(figures: readonly CoordinatorFigures[]): string | undefined {
   const names = figures.map(({ coordinator }) => coordinator).filter((name) => name === 'lease' || name === 'etcd');
   if (names.length === 0) return undefined;
-  return `The store of ${LIST.format(names)} is one extra simulated node, which fails only in "${SITUATIONS['store-dies'].label}". The other coordinators have none.`;
+  return `With ${LIST.format(names)}, one extra simulated node is the store. It fails only in "${SITUATIONS['store-dies'].label}". The other coordinators need no such node.`;
 }
 
 export interface Answer {
@@ -156,7 +154,9 @@ function safest(figures: readonly CoordinatorFigures[]): Answer {
   const evidence = [
     ...(harmless.length > 0 ? [`${namesOf(harmless)} lost no task and completed none twice`] : []),
     ...figures.filter((one) => hasHarm([one])).map(harmClause),
-    ...(best.length < tied.length ? [`these runs do not tell ${namesOf(tied)} apart, so the design decides`] : []),
+    ...(best.length < tied.length
+      ? [`these simulations do not tell ${namesOf(tied)} apart, so the design decides`]
+      : []),
   ];
   return {
     question: 'Safest',
@@ -183,19 +183,18 @@ function fastest(result: SituationResult): Answer {
   return {
     question: 'Fastest to recover from a dead leader',
     answer: first === undefined || second === undefined ? unranked : LIST.format(first),
-    evidence: `full service was back after ${LIST.format(times)}; submitted tasks ${standstills(sorted)}`,
+    evidence: `the median time without service was ${LIST.format(times)}; submitted tasks stopped in ${standstills(sorted)}`,
     reasons: sorted.map(({ coordinator }) => `${coordinator} ${COORDINATORS[coordinator].recovery}`),
   };
 }
 
+/** It gives no times, because a median of only the simulations with a stop would favour a coordinator that always stops. */
 function standstills(coordinators: readonly CoordinatorSamples[]): string {
-  const stops = coordinators.flatMap(({ coordinator, samples }) => {
-    const stopsMs = samples.map(({ standstillMs }) => standstillMs).filter((stopMs) => stopMs > 0);
-    const share = stopsMs.length < samples.length ? ` (in ${stopsMs.length} of ${samples.length} runs)` : '';
-    return stopsMs.length === 0 ? [] : [`${seconds(median(stopsMs) ?? 0)} on ${coordinator}${share}`];
+  const shares = coordinators.map(({ coordinator, samples }, place) => {
+    const stopCount = samples.filter(({ standstillMs }) => standstillMs > 0).length;
+    return `${stopCount} of ${place === 0 ? counted(samples.length, 'simulation') : samples.length} on ${coordinator}`;
   });
-  if (stops.length === 0) return 'never stopped';
-  return `stopped for ${LIST.format(stops)}${stops.length < coordinators.length ? ', and nowhere else' : ''}`;
+  return LIST.format(shares);
 }
 
 function namesOf(figures: readonly CoordinatorFigures[]): string {
@@ -209,13 +208,13 @@ export function checkedPart({ cutAtMs = Infinity, simulatedMs }: PlacementCheck)
 
 /** Says how much was repeated with one thread per node. */
 export function threadCoverage({ placements, situations }: Pick<Comparison, 'placements' | 'situations'>): string {
-  if (placements.length === 0) return 'nothing, because no run was repeated with one thread per node';
-  const runs = situations.flatMap(({ coordinators }) => coordinators.flatMap(({ samples }) => samples)).length;
+  if (placements.length === 0) return 'nothing, because no simulation was repeated with one thread per node';
+  const count = situations.flatMap(({ coordinators }) => coordinators.flatMap(({ samples }) => samples)).length;
   const sumMs = (read: (check: PlacementCheck) => number): number =>
     placements.reduce((sum, one) => sum + read(one), 0);
   const wholeMs = sumMs(({ simulatedMs }) => simulatedMs);
   const checkedMs = sumMs(({ cutAtMs = Infinity, simulatedMs }) => Math.min(cutAtMs, simulatedMs));
   const part =
     checkedMs < wholeMs ? `for the first ${Math.floor((100 * checkedMs) / wholeMs)}% of their time` : 'in full';
-  return `${placements.length} of ${counted(runs, 'run')} repeated with one thread per node, ${part}`;
+  return `${placements.length} of ${counted(count, 'simulation')} repeated with one thread per node, ${part}`;
 }
