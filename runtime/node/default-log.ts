@@ -25,6 +25,9 @@ function describeProblem(event: NodeEvent): string | undefined {
     case 'dead-letter':
       return `${event.message} from ${event.from} to ${event.to} was not delivered (${event.reason}) ${event.detail}`;
     case 'refused-by-peer':
+      // Either end may have timed out, and a pause looks like a lost link.
+      if (event.code === 'silent' || event.code === 'handshake-timeout')
+        return `the connection to ${event.peer} timed out (${event.reason}); one of the two nodes may be paused or overloaded, or the network may be down`;
       return `${event.peer} refused the connection: ${event.reason}`;
     case 'message-dropped':
       // Messages to a peer that is down are dropped routinely.

@@ -17,6 +17,12 @@ export interface AskingNode {
   send(envelope: Envelope): DropReason | undefined;
 }
 
+/** The options of a request that a client sends for its caller. */
+export interface NamedRequestOptions extends RequestOptions {
+  /** Names the caller's call in errors. Default: the message's type and receiver. */
+  readonly what?: string;
+}
+
 interface PendingAsk {
   /** Names the request in errors. */
   readonly description: string;
@@ -36,12 +42,12 @@ export class PendingAsks {
 
   constructor(private readonly host: AskingNode) {}
 
-  ask(to: string, message: Message, options: RequestOptions = {}): Promise<ClientMessage> {
+  ask(to: string, message: Message, options: NamedRequestOptions = {}): Promise<ClientMessage> {
     return new Promise((resolve, reject) => {
       const { signal } = options;
       const timeoutMs = timeoutMsOf(options);
       const envelope = this.#envelopeOf(to, message);
-      const description = `${message.type} to ${envelope.to}`;
+      const description = options.what ?? `${message.type} to ${envelope.to}`;
       const aborted = (wasSent: boolean): RequestError =>
         new RequestError('aborted', `${description} was aborted`, wasSent, { cause: signal?.reason });
       if (signal?.aborted === true) throw aborted(false);

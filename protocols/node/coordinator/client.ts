@@ -133,7 +133,7 @@ class Client implements CoordinatorClient {
       throw new RequestError('invalid', `fromRevision must be a positive integer, got ${String(fromRevision)}`, false);
     }
     const closed = new AbortController();
-    const start = Promise.resolve(fromRevision ?? this.#nextRevision(signal, closed.signal));
+    const start = Promise.resolve(fromRevision ?? this.#nextRevision(prefix, signal, closed.signal));
     const started = start.then(() => undefined);
     // The loop reports a failure too, so nobody has to await this promise.
     started.catch(() => undefined);
@@ -144,7 +144,7 @@ class Client implements CoordinatorClient {
     checkString('key', key);
     checkOptions('get', options, REQUEST_OPTIONS);
     const call = { what: `get ${JSON.stringify(key)}`, bytes: 0 };
-    return (await this.#limit.run(call, options, (timed) => readKey(this.#node, key, timed))).entries[0];
+    return (await this.#limit.run(call, options, (timed) => readKey(this.#node, call.what, key, timed))).entries[0];
   };
 
   readonly list: CoordinatorClient['list'] = async (prefix, options = {}) => {
@@ -210,10 +210,12 @@ class Client implements CoordinatorClient {
   }
 
   /** The revision after the store's current one. The read is only for the revision, so any key will do. */
-  #nextRevision(signal: AbortSignal | undefined, closed: AbortSignal): Promise<number> {
+  #nextRevision(prefix: string, signal: AbortSignal | undefined, closed: AbortSignal): Promise<number> {
     const wanted = new LinkedController(signal, closed);
     const waiting = { signal: wanted.signal, timeoutMs: Infinity };
-    const start = readKey(this.#node, OWN_PREFIX, waiting).then(({ revision }) => revision + 1);
+    const start = readKey(this.#node, `the watch of ${JSON.stringify(prefix)}`, OWN_PREFIX, waiting).then(
+      ({ revision }) => revision + 1,
+    );
     const forget = (): void => {
       this.#watchStarts.delete(start);
       wanted.unlink();

@@ -55,9 +55,9 @@ export function isLeaseGone(error: unknown): boolean {
   return error instanceof RequestError && (error.cause as Partial<Failure> | undefined)?.error === 'lease-not-found';
 }
 
-export async function readKey(node: RunningNode, key: string, options: RetryOptions): Promise<Listing> {
+export async function readKey(node: RunningNode, what: string, key: string, options: RetryOptions): Promise<Listing> {
   const read = { type: 'read', operations: [{ kind: 'get', key }] } as const;
-  const { revision, results } = await ask(node, `get ${JSON.stringify(key)}`, read, options);
+  const { revision, results } = await ask(node, what, read, options);
   return { revision, entries: results.flatMap((result) => (result.kind === 'get' ? (result.found ?? []) : [])) };
 }
 

@@ -60,7 +60,8 @@ class Client implements MembershipClient {
 
   readonly leave: MembershipClient['leave'] = async (options = {}) => {
     checkOptions('leave', options, REQUEST_OPTIONS);
-    await this.#node.ask(MEMBERSHIP_ACTOR, { type: 'leave' }, options);
+    const named = { ...options, what: 'leave()' };
+    await this.#node.ask(MEMBERSHIP_ACTOR, { type: 'leave' }, named);
   };
 
   async *#changes(signal: AbortSignal | undefined, closed: AbortSignal): AsyncGenerator<readonly MemberStatus[], void> {

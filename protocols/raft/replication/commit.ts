@@ -103,7 +103,8 @@ function startStep({ context, state, machine }: RaftTurn): ((entry: LogEntry) =>
     if (tookMs > state.parameters.heartbeatMs) state.graceUntilMs = Math.max(state.graceUntilMs ?? 0, nowMs + tookMs);
     const name = tookMs < SLOW_COMMAND_MS ? undefined : steps.nameOf(command);
     if (name !== undefined) {
-      const warning = `the command ${name} blocked this member for ${tookMs} ms, in which it served no requests; make it visit fewer objects`;
+      // An actor's clock cannot tell a slow command from a pause during a fast one.
+      const warning = `the command ${name} took ${tookMs} ms, in which this member served no requests; unless the process was paused, make the command visit fewer objects`;
       warn(context, `slow-${name}`, warning);
     }
     previousMs = nowMs;

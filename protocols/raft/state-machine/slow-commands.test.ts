@@ -59,7 +59,9 @@ it('the snapshot of a stopping member has all committed commands', () => {
 it('a member warns of a command that blocks it for a second', () => {
   const { member } = groupWithCommands(1, 1200);
   member.sync();
-  expect(member.driven.warnings).toEqual([expect.stringContaining('the command work blocked this member for 1200 ms')]);
+  expect(member.driven.warnings).toEqual([
+    expect.stringMatching(/the command work took 1200 ms.*unless the process was paused/),
+  ]);
 });
 
 it('a shorter command does not end the grace period of a longer one', () => {

@@ -1,8 +1,9 @@
+import type { NamedRequestOptions } from '../pending-asks.js';
 import { RequestError, timeoutMsOf, type RequestOptions } from '../request-error.js';
 import { sleep } from './signals.js';
 
 /** What one attempt may use. Pass it to `RunningNode.ask`. */
-export interface AttemptOptions {
+export interface AttemptOptions extends NamedRequestOptions {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -39,7 +40,7 @@ export async function retry<T>(
   let mayHaveHappened = false;
   for (let backoffMs = FIRST_BACKOFF_MS; ; backoffMs = Math.min(2 * backoffMs, BACKOFF_MAX_MS)) {
     try {
-      return await attempt({ timeoutMs: Math.min(leftMs(), ATTEMPT_MAX_MS), signal }, mayHaveHappened);
+      return await attempt({ timeoutMs: Math.min(leftMs(), ATTEMPT_MAX_MS), signal, what }, mayHaveHappened);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
       mayHaveHappened ||= error.mayHaveHappened;
@@ -53,7 +54,8 @@ export async function retry<T>(
       if (isOutOfTime()) await pause(leftMs(), signal);
       // After an abort, the next attempt throws the right error.
       if (!isOutOfTime() || signal?.aborted === true) continue;
-      const message = `${what} did not succeed within ${timeoutMs} ms: ${error.message}`;
+      const reason = error.code === 'timeout' ? 'the last attempt got no reply' : error.message;
+      const message = `${what} did not succeed within ${timeoutMs} ms: ${reason}`;
       throw new RequestError('timeout', message, mayHaveHappened, { cause: error });
     }
   }

@@ -20,8 +20,8 @@ export type TransportEvent =
   /** A peer cannot be reached. Emitted once for each new reason. The node keeps trying to connect. */
   | { readonly type: 'peer-unreachable'; readonly peer: NodeId; readonly reason: string }
   /**
-   * The peer refused the connection, or is not the expected node. Emitted once for each new reason. The node keeps
-   * dialling.
+   * The peer refused the connection, or is not the expected node. With the code `silent` or `handshake-timeout`, either end
+   * has timed out instead. Emitted once for each new reason. The node keeps dialling.
    */
   | { readonly type: 'refused-by-peer'; readonly peer: NodeId; readonly code: string; readonly reason: string }
   | {
