@@ -2,11 +2,12 @@ import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import { membersOf } from '../configuration/configuration.js';
 import { appendEntries, saveHardState } from '../log/durability.js';
-import { entryAt, lastIndex, requestBytesAt } from '../log/log.js';
+import { entryAt, lastIndex, requestBytesAt, type LogEntry } from '../log/log.js';
 import { observeRaft } from '../observations.js';
+import { isDeployed } from '../parameters.js';
 import { failReads } from '../reads/reads.js';
 import { setFollowers } from '../replication/progress.js';
-import { heartbeatToAll } from '../replication/sending.js';
+import { heartbeatToAll, replicateToAll } from '../replication/sending.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import { notifyStatus } from '../status.js';
 import {
@@ -16,7 +17,6 @@ import {
   postponeElection,
   REQUEST_VOTES_TIMER,
 } from './election-timer.js';
-import { openingEntries } from './opening.js';
 import { concludeTransfer } from './transfer-outcome.js';
 
 /**
@@ -131,6 +131,43 @@ export function becomeLeader(turn: RaftTurn): void {
   notifyStatus(turn);
   heartbeatToAll(turn);
   context.setTimer(HEARTBEAT_TIMER, state.parameters.heartbeatMs, { type: 'heartbeat-due' });
+}
+
+const OPENING_ID_PREFIX = 'opening-of-term/';
+/** A member reports once per election timeout, and a vote can delay that once. An older report may precede a rollback. */
+const REPORT_VALID_IN_TIMEOUTS = 3;
+
+/**
+ * Returns a new leader's entry with the machine's `openingCommand`, if there is one. The entry precedes the no-op, so no
+ * log of a new group can start without it.
+ */
+function openingEntries(turn: RaftTurn): LogEntry[] {
+  const { context, state, machine } = turn;
+  const { log, term, parameters, replica } = state;
+  if (!isDeployed(parameters) || machine.openingCommand === undefined) return [];
+  const areAllNew =
+    lastIndex(log) === 0 ||
+    haveAllReported(turn) ||
+    log.entries.some(({ requestId }) => requestId.startsWith(OPENING_ID_PREFIX));
+  const command = machine.openingCommand(replica.machine, context.wallMs(), areAllNew);
+  if (command === undefined) return [];
+  state.openedTerm = term;
+  return [{ term, requestId: `${OPENING_ID_PREFIX}${term}`, command }];
+}
+
+/** Appends the opening entry in the middle of a term, if the group's last member has only now been upgraded. */
+export function openIfDue(turn: RaftTurn): void {
+  const { state } = turn;
+  if (state.role !== 'leader' || state.openedTerm === state.term || !haveAllReported(turn)) return;
+  const entries = openingEntries(turn);
+  appendEntries(turn, entries);
+  if (entries.length > 0) replicateToAll(turn);
+}
+
+/** Release 0.5.0 reports no watermarks. */
+function haveAllReported({ context, state }: RaftTurn): boolean {
+  const sinceMs = context.nowMs() - REPORT_VALID_IN_TIMEOUTS * state.parameters.electionTimeoutMs.max;
+  return state.peers.every((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) >= sinceMs);
 }
 
 /**
