@@ -35,6 +35,7 @@ class Group {
 
   step() {
     this.member.advance(5);
+    for (const prepared of this.member.driven.storage.prepared.values()) prepared.state = 'ready';
     this.member.sync();
   }
 
