@@ -7,7 +7,7 @@ import { observeRaft } from '../observations.js';
 import { isDeployed } from '../parameters.js';
 import { failReads } from '../reads/reads.js';
 import { setFollowers } from '../replication/progress.js';
-import { heartbeatToAll } from '../replication/sending.js';
+import { heartbeatToAll, replicateToAll } from '../replication/sending.js';
 import type { RaftState, RaftTurn } from '../state.js';
 import { notifyStatus } from '../status.js';
 import {
@@ -134,15 +134,40 @@ export function becomeLeader(turn: RaftTurn): void {
 }
 
 const OPENING_ID_PREFIX = 'opening-of-term/';
+/** A member reports once per election timeout, and a vote can delay that once. An older report may precede a rollback. */
+const REPORT_VALID_IN_TIMEOUTS = 3;
 
-/** See `StateMachine.openingCommand`. The entry precedes the no-op, so no log of the group can start without it. */
-function openingEntries({ context, state, machine }: RaftTurn): LogEntry[] {
+/**
+ * Returns a new leader's entry with the machine's `openingCommand`, if there is one. The entry precedes the no-op, so no
+ * log of a new group can start without it.
+ */
+function openingEntries(turn: RaftTurn): LogEntry[] {
+  const { context, state, machine } = turn;
   const { log, term, parameters, replica } = state;
-  if (!isDeployed(parameters)) return [];
-  const isFirstInLog =
-    log.firstIndex === 1 && (lastIndex(log) === 0 || entryAt(log, 1).requestId.startsWith(OPENING_ID_PREFIX));
-  const command = machine.openingCommand?.(replica.machine, context.wallMs(), isFirstInLog);
-  return command === undefined ? [] : [{ term, requestId: `${OPENING_ID_PREFIX}${term}`, command }];
+  if (!isDeployed(parameters) || machine.openingCommand === undefined) return [];
+  const areAllNew =
+    lastIndex(log) === 0 ||
+    haveAllReported(turn) ||
+    log.entries.some(({ requestId }) => requestId.startsWith(OPENING_ID_PREFIX));
+  const command = machine.openingCommand(replica.machine, context.wallMs(), areAllNew);
+  if (command === undefined) return [];
+  state.openedTerm = term;
+  return [{ term, requestId: `${OPENING_ID_PREFIX}${term}`, command }];
+}
+
+/** Appends the opening entry in the middle of a term, if the group's last member has only now been upgraded. */
+export function openIfDue(turn: RaftTurn): void {
+  const { state } = turn;
+  if (state.role !== 'leader' || state.openedTerm === state.term || !haveAllReported(turn)) return;
+  const entries = openingEntries(turn);
+  appendEntries(turn, entries);
+  if (entries.length > 0) replicateToAll(turn);
+}
+
+/** Release 0.5.0 reports no watermarks. */
+function haveAllReported({ context, state }: RaftTurn): boolean {
+  const sinceMs = context.nowMs() - REPORT_VALID_IN_TIMEOUTS * state.parameters.electionTimeoutMs.max;
+  return state.peers.every((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) >= sinceMs);
 }
 
 /**
