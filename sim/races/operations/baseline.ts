@@ -19,12 +19,15 @@ import { lifetimeMsOf } from './outcome/lifetimes.js';
 import { Noise } from './outcome/noise.js';
 import { ServerFiles } from './server-files.js';
 import { SessionState } from './session-state.js';
-import { writesCachedData } from './trials/cached-reads.js';
+import { cachedReadsOf } from './trials/cached-reads.js';
+import { conflictingSteps, stepsOf, type Step } from './trials/interruptions.js';
 import type { BootKind, Lab } from './trials/lab.js';
 import { runWithJobLast } from './trials/periodic-jobs.js';
-import { isSerial, statusesOf, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
+import { hasFailed, isSerial, statusesOf, variedTrial, type Trial, type TrialRun } from './trials/trial.js';
 
 const LIFETIME_SAMPLES = 3;
+/** A boot may end between two runs, but not twice in a row. */
+const SAME_BOOT_ATTEMPTS = 2;
 
 /** The runs of one serial order. `drifting` and `unstable` name data as the `accept` option does. */
 export interface Repetition {
@@ -55,6 +58,8 @@ export class Baseline {
   readonly advice = new Map<string, readonly string[]>();
   /** By pair: the serial orders that have not run, because their pair comes later or is left to another shard. */
   readonly unseenOrders = new Map<string, readonly Trial[]>();
+  /** By operation: the reads whose results its server keeps in memory. */
+  readonly cachedReads = new Map<string, readonly Step[]>();
   private readonly sessionState: SessionState;
   /** The actors that change on idle servers. */
   private readonly busyActors = new Set<string>();
@@ -114,7 +119,11 @@ export class Baseline {
     const repeated = await this.repeat(first, 'used');
     const repetition = repeated.needsFreshBoots ? await this.retryOnUsedBoot(name, repeated) : repeated;
     this.aloneByOperation.set(name, repetition);
-    if (!repetition.needsFreshBoots) await this.learnReplicaIds(first);
+    if (!repetition.needsFreshBoots && first.failure === undefined) {
+      const again = (): Promise<TrialRun> => this.run({ operations: [name] }, 'used');
+      this.cachedReads.set(name, await cachedReadsOf(first, this.idle.polls, again));
+      await this.learnReplicaIds(first);
+    }
     await this.idle.noteSharedWrites(name, repetition.runs, (recorded) => this.run(recorded, 'recorded'));
     return repetition;
   }
@@ -124,11 +133,13 @@ export class Baseline {
     return this.lab.settleMs(name) > this.lab.settleMs();
   }
 
-  /** Whether each trial of these operations needs a fresh boot, because of what the servers remember. */
-  needFreshBoots(names: readonly string[]): boolean {
-    const alone = names.map((name) => this.aloneOf(name));
-    const runs = alone.map((one) => one.runs);
-    return alone.some((one) => one.needsFreshBoots) || (names.length > 1 && writesCachedData(runs, this.idle.polls));
+  /** Whether the servers' memory changes what these operations do, or caches what one of them writes. */
+  requireFreshBoots(names: readonly string[]): boolean {
+    if (names.some((name) => this.aloneOf(name).needsFreshBoots)) return true;
+    const cached = names.length > 1 ? names.flatMap((name) => this.cachedReads.get(name) ?? []) : [];
+    if (cached.length === 0) return false;
+    const steps = names.flatMap((name) => stepsOf(this.aloneOf(name).runs[0], 0, this.idle.polls));
+    return conflictingSteps(cached, steps, false).length > 0;
   }
 
   /** The runs of an operation by itself. `watchAlone` must have been called for it. */
@@ -177,7 +188,7 @@ export class Baseline {
   async catchUp(): Promise<void> {
     for (const [pair, orders] of this.unseenOrders) {
       for (const order of orders) {
-        const kind = this.needFreshBoots(order.operations) ? 'fresh' : 'used';
+        const kind = this.requireFreshBoots(order.operations) ? 'fresh' : 'used';
         await this.learnRefusals([await this.run(order, kind)], kind);
       }
       this.unseenOrders.delete(pair);
@@ -206,13 +217,23 @@ export class Baseline {
   }
 
   /**
-   * Whether a trial keeps a connection of a pool each time that it runs. A server may keep one for good when it first needs it,
-   * for example to `LISTEN`. So the trial runs twice more, and is cleared if the second run goes as before and keeps none.
+   * Whether a trial keeps a pooled connection each time that it runs. A server may keep one for good when it first needs it, for
+   * example to `LISTEN`. So only a run that follows another on the same boot counts. It must keep one too, or find the pool empty.
    */
   async leaksConnections(run: TrialRun): Promise<boolean> {
-    if (!run.keepingConnections?.length) return false;
-    const again = lastOf(await this.runAll([run.trial, run.trial], 'used'));
-    return again.keepingConnections?.length !== 0 || statusesOf(again) !== statusesOf(run);
+    if (!run.serversWithUnreleased?.length) return false;
+    const hasServerError = ({ results }: TrialRun): boolean => results.some(({ status = 0 }) => status >= 500);
+    await this.run(run.trial, 'used');
+    for (let attempt = 0; attempt < SAME_BOOT_ATTEMPTS; attempt++) {
+      const again = await this.run(run.trial, 'used');
+      if (this.lab.trialsOfBoot === 1) continue;
+      return (
+        hasFailed(again) ||
+        Boolean(again.serversWithUnreleased?.length) ||
+        (hasServerError(again) && !hasServerError(run))
+      );
+    }
+    return false;
   }
 
   /**

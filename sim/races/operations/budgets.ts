@@ -3,9 +3,9 @@
 import type { Baseline } from './baseline.js';
 
 /** A pair gets this share of its ordinary holds. The pairs of a small test also share a minimum. */
-const PAIR = Object.freeze({ share: 1 / 3, leastOfTest: 24 });
+const PAIR = Object.freeze({ share: 1 / 3, minPerTest: 24 });
 /** The trials of all triples, and the fewest with which one triple is worth its serial orders. */
-const TRIPLES = Object.freeze({ ofTest: 48, perPair: 2, leastOfTriple: 12 });
+const TRIPLES = Object.freeze({ base: 48, perPair: 2, minPerTriple: 12 });
 /** If each trial needs a boot, a check gets at most this many from the budgets of the whole test. */
 const WITH_BOOTS_MAX = 6;
 /** A check that the user has selected by its name gets this many times its budget. */
@@ -26,28 +26,29 @@ export class Budgets {
     private readonly baseline: Baseline,
   ) {
     this.pairs = (operations * (operations + 1)) / 2;
-    const trials = TRIPLES.ofTest + TRIPLES.perPair * this.pairs;
-    this.triples = Math.min(conflictingTriples, Math.floor(trials / TRIPLES.leastOfTriple));
+    const trials = TRIPLES.base + TRIPLES.perPair * this.pairs;
+    this.triples = Math.min(conflictingTriples, Math.floor(trials / TRIPLES.minPerTriple));
     this.ofTriple = trials / Math.max(1, this.triples);
   }
 
   /** @param holds How many ordinary holds the pair has, with one choice of replicas. */
   forPair(operations: readonly string[], holds: number): number {
-    return this.scaled(Math.max(PAIR.share * holds, this.shareOf(PAIR.leastOfTest / this.pairs, operations)));
+    // With replicas, a pair runs its trials twice: on one replica, and across two.
+    const minimum = this.capped(PAIR.minPerTest / this.pairs, operations) / (this.hasReplicas ? 2 : 1);
+    return this.scaled(Math.max(PAIR.share * holds, minimum));
   }
 
   forTriple(operations: readonly string[]): number {
-    return this.scaled(this.shareOf(this.ofTriple, operations));
+    return this.scaled(this.capped(this.ofTriple, operations));
   }
 
-  /** With replicas, a check runs its trials twice: on one replica, and across two. */
-  private shareOf(trials: number, operations: readonly string[]): number {
+  private capped(trials: number, operations: readonly string[]): number {
     const { baseline } = this;
-    const needsBoots = baseline.files.needingFreshBoots.length > 0 || baseline.needFreshBoots(operations);
-    return Math.min(trials, needsBoots ? WITH_BOOTS_MAX : Infinity) / (this.hasReplicas ? 2 : 1);
+    const needsBoots = baseline.files.needingFreshBoots.length > 0 || baseline.requireFreshBoots(operations);
+    return Math.min(trials, needsBoots ? WITH_BOOTS_MAX : Infinity);
   }
 
   private scaled(trials: number): number {
-    return Math.round(trials) * (this.isSelected ? SELECTED_FACTOR : 1);
+    return this.isSelected ? SELECTED_FACTOR * Math.ceil(trials) : Math.round(trials);
   }
 }

@@ -67,6 +67,16 @@ describe.skipIf(!hasDatabases)('three requests', () => {
     expect(entriesIn(text), text).toEqual(['read + read + write: responses']);
   });
 
+  test('find a lock in memory that a conflict leaves taken', async () => {
+    const text = await run(`let holders = 0;
+      async function handle(response) {
+        if (holders++ > 0) return void (response.statusCode = 423);
+        ${RAISE};
+        holders--;
+      }`);
+    expect(entriesIn(text), text).toEqual(['send + send + send: responses']);
+  });
+
   test('may lose conflicts, or find the stock used up', async () => {
     const text = await run(`async function handle(response) {
       const n = await turn('TABLE turns');

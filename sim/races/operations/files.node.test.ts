@@ -20,6 +20,11 @@ const HELPERS = String.raw`const fs = load('fs');
   }`;
 const LOG = ['api:/tmp/payouts.log'];
 
+const RAISE_AND_SET = {
+  'api.test.mjs': `import { simulateServers } from 'orrery/vitest';
+      simulateServers('api', { operations: { raise: () => fetch('http://api/raise'), set: () => fetch('http://api/set') } });`,
+};
+
 const reportOf = (code: string, startUp = '', servers: object = BANK, options = {}) =>
   report(`${HELPERS} ${startUp}; async function handle() { ${code} }`, servers, 1, options);
 
@@ -93,11 +98,7 @@ test('a lost update between two calls on a file fails', async () => {
       for (let round = 0; round < 4; round++) await readFile('/tmp/n').then(() => stat('/tmp/n'));
       await writeFile('/tmp/n', String(Math.max(7, Number(await readFile('/tmp/n')))));
     }`;
-  const files = {
-    'api.test.mjs': `import { simulateServers } from 'orrery/vitest';
-      simulateServers('api', { operations: { raise: () => fetch('http://api/raise'), set: () => fetch('http://api/set') } });`,
-  };
-  const text = await report(code, BANK, 1, { operations: { raise() {}, set() {} } }, files);
+  const text = await report(code, BANK, 1, { operations: { raise() {}, set() {} } }, RAISE_AND_SET);
   expect(entriesIn(text), text).toEqual(['api:/tmp/n']);
   expect(text).toMatch(/In raise, the call on n \(.*\) was delayed/);
 });
@@ -107,6 +108,31 @@ test('an atomic update of a file passes, and is not fully checked with faults', 
   expect(await reportOf(code)).toMatch(/^0 failures and 0 warnings/);
   const update = "await fetch('http://bank').catch(() => {}); fs.writeFileSync('/tmp/n', String(count() + 1))";
   expect(entriesIn(await reportOf(update, '', BANK, { faults: {} }))).toEqual(['send: files']);
+});
+
+test('a lost update fails if it has synchronous calls around a call that does not conflict', async () => {
+  const code = `const fs = load('fs'); fs.writeFileSync('/tmp/n', '0');
+    async function handle({ req }) {
+      if (req.url === '/set') return sleep(30).then(() => fs.writeFileSync('/tmp/n', '100'));
+      const n = Number(fs.readFileSync('/tmp/n', 'utf8'));
+      await fetch('http://bank');
+      fs.writeFileSync('/tmp/n', String(Math.max(7, n)));
+    }`;
+  const text = await report(
+    code,
+    BANK,
+    1,
+    { operations: { raise() {}, set() {} }, accept: ['set: reaches nothing'] },
+    RAISE_AND_SET,
+  );
+  expect(entriesIn(text), text).toEqual(['api:/tmp/n']);
+});
+
+test('a long stream to a file of its own passes', { tags: 'long' }, async () => {
+  const code = `const file = await fs.promises.open('/tmp/' + crypto.randomUUID(), 'w');
+    for (let line = 0; line < 60; line++) await file.write('a line');
+    await file.close()`;
+  expect(await reportOf(code)).toMatch(/^0 failures and 0 warnings/);
 });
 
 test('a temporary file that two requests share fails', async () => {

@@ -34,10 +34,10 @@ export function leakGap(name: string, state: string): Gap {
 }
 
 export function unreleasedGap(name: string, run: TrialRun): Gap {
-  const servers = [...new Set(run.keepingConnections)].join(', ');
+  const servers = [...new Set(run.serversWithUnreleased)].join(', ');
   return {
     name,
-    text: `${name} did not release a connection of a pool on ${servers}. The pool runs empty if that happens often enough.`,
+    text: `${name} did not release a pooled connection on ${servers}. Repeated requests will exhaust the pool.`,
     details: [`  ${resultsOf(run)}. ${describeTrial(run.trial)}`, '  Release the connection in a finally block.'],
     entries: [`${name}: unreleased connection`],
   };
@@ -134,10 +134,12 @@ export function fileGaps({ files }: Baseline): readonly Gap[] {
 }
 
 /** A gap has no artifact, so this says how it came about. */
-function describeTrial({ operations: [name], interruption }: Trial): string {
+function describeTrial({ operations: [name, other], interruption }: Trial): string {
   if (interruption === undefined) return 'No message was delayed or lost.';
   const events = { hold: 'was delayed', reset: 'lost its connection', crash: "met its server's crash" };
-  return `In ${name}, ${describePlace(interruption.place)} ${events[interruption.kind]}.`;
+  const second = interruption.kind === 'hold' ? interruption.deep?.second : undefined;
+  const then = second === undefined ? '' : ` Then, in ${other}, ${describePlace(second.place)} was delayed too.`;
+  return `In ${name}, ${describePlace(interruption.place)} ${events[interruption.kind]}.${then}`;
 }
 
 export function warningsOf({ idle }: Baseline): readonly string[] {

@@ -4,7 +4,7 @@ import type { Baseline } from './baseline.js';
 import { Budgets } from './budgets.js';
 import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import type { Operation } from './definition.js';
-import { isTriple, spellingsOf } from './outcome/check-names.js';
+import { isTriple, operationsIn, spellingsOf } from './outcome/check-names.js';
 import { conflictingTriples, tripleCheck } from './triples.js';
 
 interface PlanOptions {
@@ -21,7 +21,7 @@ export function planChecks(
 ): { readonly checks: readonly Check[]; readonly conflictingTriples: number } {
   const names = operations.map(({ name }) => name);
   const conflicting = conflictingTriples(names, baseline);
-  const budgets = new Budgets(names.length, conflicting.length, hasReplicas, only.includes(' + '), baseline);
+  const budgets = new Budgets(names.length, conflicting.length, hasReplicas, operationsIn(only).length > 1, baseline);
   const pairs = names.flatMap((a, index) => names.slice(index).map((b) => pairCheck(a, b, baseline, budgets)));
   const selected = new Set(spellingsOf(only));
   const triples = isTriple(only)
@@ -30,7 +30,7 @@ export function planChecks(
   const checks = [
     ...pairs,
     ...pairs.flatMap((pair) => briefCheck(pair, baseline) ?? []),
-    ...triples.map((triple) => tripleCheck(triple, baseline, () => budgets.forTriple(triple))),
+    ...triples.map((triple) => tripleCheck(triple, baseline, budgets)),
     ...operations.flatMap((operation) => [
       ...(hasFaults || operation.atomic ? [effectCheck(operation, 'interrupted', baseline, hasReplicas)] : []),
       ...(operation.idempotent ? [effectCheck(operation, 'repeated', baseline, hasReplicas)] : []),

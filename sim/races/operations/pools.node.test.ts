@@ -20,7 +20,7 @@ describe.skipIf(!hasDatabases)('a connection that a request takes from a pool', 
         else client.release();
       }`);
     expect(entriesIn(text), text).toEqual(LEAK);
-    expect(text).toContain('send + send did not release a connection of a pool on api');
+    expect(text).toContain('send + send did not release a pooled connection on api');
     expect(text).toContain('send → 200, send → 409');
     expect(text).toMatch(/^1 failure and 0 warnings/);
   });
@@ -58,6 +58,16 @@ describe.skipIf(!hasDatabases)('a connection that a request takes from a pool', 
         client.release();
       }`);
     expect(entriesIn(text), text).toContain('send + send: open transaction');
+  });
+
+  test('raises no alarm if it is kept once by a server that refuses repeats, or by a job that is always busy at the same moments', async () => {
+    const text = await run(`let listener, requests = 0;
+      setInterval(() => pool.query('SELECT pg_sleep(0.1)'), 200);
+      async function handle(response) {
+        await (listener ??= pool.connect());
+        if (++requests > 2) response.statusCode = 429;
+      }`);
+    expect(text).not.toContain('unreleased');
   });
 
   test('raises no alarm if it is kept only once, released late, or used by a job', async () => {

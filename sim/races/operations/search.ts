@@ -84,7 +84,7 @@ export class OperationSearch {
   /** The trials of the latest examination, if they are needed to compare files. */
   private trialRuns: TrialRun[] = [];
   private hasAnnouncedFiles = false;
-  private conflictingTriples = 0;
+  private plan: ReturnType<typeof planChecks> | undefined;
   private failedRestores = 0;
   private shareDone = 0;
   private status = 'running setup';
@@ -115,7 +115,7 @@ export class OperationSearch {
       operations: this.operations.map(({ name }) => name),
       hasReplicas: this.hasReplicas,
       checks: this.checkNames,
-      conflictingTriples: this.conflictingTriples,
+      conflictingTriples: this.plan?.conflictingTriples ?? 0,
       findings: this.findings,
       gaps: [...this.gaps.values()],
       warnings: [...this.warnings],
@@ -147,12 +147,13 @@ export class OperationSearch {
     const failed = await this.baseline.idle.watch((trial) => this.baseline.run(trial, 'used'));
     if (failed !== undefined) return this.reportError('setup', failed);
     const usable = await this.usableOperations();
-    const { checks: all, conflictingTriples } = planChecks(usable, this.baseline, {
+    // A search that resumes keeps its plan, because shards number the checks.
+    this.plan ??= planChecks(usable, this.baseline, {
       hasFaults: this.hasFaults,
       hasReplicas: this.hasReplicas,
       only: this.host.selection.only,
     });
-    this.conflictingTriples = conflictingTriples;
+    const all = this.plan.checks;
     this.checkNames = [...new Set(all.map(({ name }) => name))];
     const selected = new Set(select(this.checkNames, this.host.selection));
     const checks = all.filter(({ name }) => selected.has(name));
@@ -167,6 +168,7 @@ export class OperationSearch {
       this.shareDone = index / checks.length;
       await this.complete(check);
       await this.baseline.files.compare(check, this.trialRuns);
+      if (this.baseline.longLoops.has(check.name)) this.addUnlessAccepted(longLoopGap(check.name));
       this.completed.add(id);
       this.baseline.forgetFreshRuns();
     }
@@ -207,7 +209,7 @@ export class OperationSearch {
    */
   private async complete(check: Check): Promise<void> {
     const { baseline } = this;
-    const needsFreshBoots = baseline.needFreshBoots(check.operations);
+    const needsFreshBoots = baseline.requireFreshBoots(check.operations);
     for (let attempt = 0; attempt < USED_BOOTS_MAX && !needsFreshBoots && !this.filesNeedFreshBoots(); attempt++) {
       const suspects = await this.examine(check, 'used');
       if (this.filesNeedFreshBoots()) break;
@@ -388,7 +390,6 @@ export class OperationSearch {
       const found = gap ?? earlyReturnGap(name, baseline) ?? uninterruptedFilesGap(operation, this.hasFaults, baseline);
       if (found?.entries.every((entry) => baseline.accepted.applyToPart(entry)) === false) this.addGap(found);
     }
-    for (const name of baseline.longLoops) this.addUnlessAccepted(longLoopGap(name));
     for (const gap of [...uncomparedGaps(baseline), ...fileGaps(baseline)]) this.addGap(gap);
     for (const warning of warningsOf(baseline)) this.warnings.add(warning);
   }

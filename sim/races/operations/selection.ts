@@ -1,6 +1,6 @@
 // Chooses the checks that one search runs, so that a hunt can share them among shards and threads, or repeat one.
 import { EFFECT_KINDS } from './checks.js';
-import { spellingsOf, triplesOf } from './outcome/check-names.js';
+import { operationsIn, spellingsOf, triplesOf } from './outcome/check-names.js';
 
 export interface Selection {
   /** The name of a finding, such as `pay + refund` or `pay interrupted`. An operation's name selects all of its checks. */
@@ -16,7 +16,7 @@ export function select(checks: readonly string[], { only, shares = [] }: Selecti
 
 function isNamed(name: string): (check: string) => boolean {
   const names = new Set([...spellingsOf(name), ...EFFECT_KINDS.map((kind) => `${name} ${kind}`)]);
-  return (check) => names.has(check) || check.split(' + ').includes(name);
+  return (check) => names.has(check) || operationsIn(check).includes(name);
 }
 
 /** The names that the checks of these operations can have. */

@@ -53,7 +53,7 @@ export function errorSuspect(name: string, run: TrialRun): Suspect {
 
 /**
  * Failed assertions count only in a pair's check. An interruption may rightly break an assertion, and so may a third operation
- * that finds the stock used up.
+ * that finds the stock used up. In a triple, an assertion is a response like any other.
  */
 export function assertionSuspects({ name, kind }: Check, run: TrialRun): readonly Suspect[] {
   return kind === 'pair' ? assertionProblems(run).map((problem) => named(name, run, problem)) : [];

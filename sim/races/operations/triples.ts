@@ -2,16 +2,15 @@
 // share a budget of trials. The choice depends only on how each operation runs alone, so every shard makes the same one.
 import { firstOf, itemAt, uniqueBy } from '../../../runtime/collections/lists.js';
 import type { Baseline } from './baseline.js';
+import type { Budgets } from './budgets.js';
 import { problemOfRace, rivalOf, type Check } from './checks.js';
 import { permutationsOf, triplesOf } from './outcome/check-names.js';
-import { cachedReadsOf } from './trials/cached-reads.js';
 import { best, deepTrials } from './trials/deep-orders.js';
 import { conflictingSteps, stepsOf, type Step } from './trials/interruptions.js';
 
 /** The triples that conflict, most promising first. */
 export function conflictingTriples(names: readonly string[], baseline: Baseline): readonly (readonly string[])[] {
-  // A periodic job can run between any two operations, which gives more outcomes than the serial orders show.
-  const usable = names.filter((name) => baseline.idle.polls.size === 0 || !baseline.hasBackgroundWork(name));
+  const usable = names.filter((name) => !waitsForPoller(name, baseline));
   const all = usable.map((name) => stepsOf(baseline.aloneOf(name).runs[0], 0, baseline.idle.polls));
   const shapeOf = ({ accesses, place }: Step): string => accesses[0]?.shape ?? place.subject;
   const shapes = all.map((steps) => new Set(steps.map(shapeOf)));
@@ -19,7 +18,7 @@ export function conflictingTriples(names: readonly string[], baseline: Baseline)
   // A conflict counts for less if it is only between the statements that every operation sends, such as those of a session.
   const weights = all.map((steps) =>
     all.map((others) => {
-      const conflicting = [...conflictingSteps(steps, others), ...conflictingSteps(others, steps)];
+      const conflicting = [...conflictingSteps(steps, others, true), ...conflictingSteps(others, steps, true)];
       return conflicting.length === 0 ? 0 : conflicting.every(isRoutine) ? 1 : 4;
     }),
   );
@@ -33,9 +32,8 @@ export function conflictingTriples(names: readonly string[], baseline: Baseline)
   return best(ranked, Infinity, ({ operations }) => operations).map(({ operations }) => operations);
 }
 
-/** @param budget Returns how many trials the check may run with one choice of replicas. */
-export function tripleCheck(operations: readonly string[], baseline: Baseline, budget: () => number): Check {
-  const { polls } = baseline.idle;
+/** All three go to one replica. Otherwise a serial order would also change which replica's memory each of them sees. */
+export function tripleCheck(operations: readonly string[], baseline: Baseline, budgets: Budgets): Check {
   const orders = permutationsOf(operations);
   // The orders of two are allowed if the third operation is refused.
   const shorter = uniqueBy(
@@ -46,8 +44,10 @@ export function tripleCheck(operations: readonly string[], baseline: Baseline, b
     name: operations.join(' + '),
     operations,
     kind: 'triple',
-    orders: (isAcross) => [...orders, ...shorter].map((order) => ({ operations: order, isAcross })),
+    orders: () => [...orders, ...shorter].map((order) => ({ operations: order })),
     trials(serial, isAcross) {
+      // Only the serial orders may have shown that an operation leaves work for a poller, as a second approval does.
+      if (isAcross || operations.some((name) => waitsForPoller(name, baseline))) return { trials: [], untried: 0 };
       const runs = serial.slice(0, orders.length);
       const starts = runs.map((run) => {
         const order = run.trial.operations;
@@ -55,11 +55,16 @@ export function tripleCheck(operations: readonly string[], baseline: Baseline, b
           const asFirst = runs.filter(({ trial }) => firstOf(trial.operations) === order[slot]);
           return rivalOf(firstOf(asFirst), run, slot, baseline);
         });
-        const cached = cachedReadsOf(baseline.aloneOf(firstOf(order)).runs, polls);
-        return { operations: order, steps: stepsOf(run, 0, polls), cached, rivals };
+        const cached = baseline.cachedReads.get(firstOf(order)) ?? [];
+        return { operations: order, steps: stepsOf(run, 0, baseline.idle.polls), cached, rivals };
       });
-      return deepTrials(starts, isAcross, budget());
+      return deepTrials(starts, false, budgets.forTriple(operations));
     },
     problemOf: (run, serial) => problemOfRace(run, serial, baseline),
   };
+}
+
+/** A poller can run between any two requests, which gives more outcomes than the serial orders of a triple show. */
+function waitsForPoller(name: string, baseline: Baseline): boolean {
+  return baseline.idle.polls.size > 0 && baseline.hasBackgroundWork(name);
 }

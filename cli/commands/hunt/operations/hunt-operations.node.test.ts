@@ -43,6 +43,7 @@ it('hunts a module of options, and its shards and threads together report the sa
   const whole = hunt('./races.js', '--json', 'whole.json');
   expect(whole.code, whole.err).toBe(1);
   expect(whole.out).toContain("npx orrery hunt ./races.js --only 'pay + pay'");
+  expect(whole.out).not.toContain('Not checked');
   expect(failuresIn('whole.json')).toMatchObject({ gaps: [], unusedEntries: [] });
 
   const first = hunt('./races.js', '--shard', '1/2', '--workers', '2', '--json', '1.json');

@@ -8,6 +8,7 @@ import type { OperationsTest } from '../../../../sim/loading/operations-test.js'
 import { readOperations } from '../../../../sim/races/operations/definition.js';
 import { mergeResults, type SearchResult } from '../../../../sim/races/operations/report/result.js';
 import { operationsScenario } from '../../../../sim/races/operations/scenario.js';
+import { operationsIn } from '../../../../sim/races/operations/outcome/check-names.js';
 import { possibleChecks, select } from '../../../../sim/races/operations/selection.js';
 import { interruptible } from '../../../../terminal/interruptible.js';
 import type { Output } from '../../../../terminal/output.js';
@@ -50,7 +51,7 @@ export async function huntOperations(
       `--only ${only}: expected a name such as "A", "A + B" or "A interrupted"; the operations are ${operations.join(', ')}`,
     );
   const shard = flags.shard === undefined ? undefined : parseShard(flags.shard);
-  const pairs = Math.max(1, named.filter((name) => name.split(' + ').length === 2).length / (shard?.of ?? 1));
+  const pairs = Math.max(1, named.filter((name) => operationsIn(name).length === 2).length / (shard?.of ?? 1));
   const workers = Math.ceil(
     Math.min(pairs, flags.workers ?? Math.min(defaultWorkers(false), pairs / PAIRS_PER_WORKER)),
   );

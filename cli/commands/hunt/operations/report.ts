@@ -1,5 +1,5 @@
 import { reportLines } from '../../../../sim/races/operations/report/report.js';
-import { hasPassed } from '../../../../sim/races/operations/report/result.js';
+import { hasFailedPair, hasPassed } from '../../../../sim/races/operations/report/result.js';
 import { select } from '../../../../sim/races/operations/selection.js';
 import { exitCodeOf } from '../../../../terminal/exit-code.js';
 import type { Output } from '../../../../terminal/output.js';
@@ -36,7 +36,7 @@ export function reportOperations(
   if (lacksCheck) output.print(`--only ${only}: this test has no such check, so it was not run.`);
   // Shards number the checks differently if an operation crashes, or is accepted, in only some of them.
   const due = stoppedAt === undefined ? select(named, { shares: shard ? [shard] : [] }) : [];
-  const missing = due.filter((name) => !Object.hasOwn(coverage, name));
+  const missing = due.filter((name) => !Object.hasOwn(coverage, name) && !hasFailedPair(name, [...findings, ...gaps]));
   if (missing.length > 0)
     output.print(`Not checked: ${missing.join(', ')}. Run all shards with the same options and environment.`);
   files.write(flags.json, () => `${JSON.stringify(document, null, 1)}\n`);

@@ -41,7 +41,11 @@ export class AcceptList {
   applyToPart(given: string): boolean {
     const [name = '', part] = given.split(/: (.*)/s);
     const names = namesCovering(name).map((each) => `${each}: ${part}`);
-    return this.useEntries(names, (entry) => entry.includes(': '));
+    // A third request may read the wrong data of a race that is accepted for a pair.
+    const isOfPair = (entry: string): boolean => pairsWithin(name).some((pair) => entry.startsWith(`${pair}: `));
+    return (
+      this.useEntries(names, (entry) => entry.includes(': ')) || (part === 'responses' && this.entries.some(isOfPair))
+    );
   }
 
   /** Returns whether a whole table, key or other target of a write is accepted. */

@@ -17,17 +17,21 @@ export function triplesOf<Item>(items: readonly Item[]): readonly (readonly [Ite
   );
 }
 
+export function operationsIn(name: string): readonly string[] {
+  return name.split(PLUS);
+}
+
 export function isTriple(name: string): boolean {
-  return name.split(PLUS).length === 3;
+  return operationsIn(name).length === 3;
 }
 
 /** All ways to write a check's name. */
 export function spellingsOf(name: string): readonly string[] {
-  const operations = name.split(PLUS);
+  const operations = operationsIn(name);
   return operations.length > 3 ? [name] : permutationsOf(operations).map((order) => order.join(PLUS));
 }
 
 /** The names of the pairs within a triple, in all spellings. Any other check has none. */
 export function pairsWithin(name: string): readonly string[] {
-  return isTriple(name) ? permutationsOf(name.split(PLUS)).map((order) => order.slice(0, 2).join(PLUS)) : [];
+  return isTriple(name) ? permutationsOf(operationsIn(name)).map((order) => order.slice(0, 2).join(PLUS)) : [];
 }

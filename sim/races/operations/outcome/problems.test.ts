@@ -38,6 +38,17 @@ test.each([
   expect(entriesOf(actual, outcome(likes(2), 200, 200), outcome(likes(1), 200))).toEqual(entries);
 });
 
+test.each([
+  ['a lost conflict', { status: 409 }, false, undefined],
+  ['a refusal after both others have returned', { status: 409 }, true, ['responses']],
+  ['a failed assertion', { isAssertion: true }, false, ['responses']],
+])('the third of three operations: %s', (_name, ending, wasThirdLast, entries) => {
+  const [alone, two, three] = [1, 2, 3].map((count) => outcome(likes(count), ...Array(count).fill(200)));
+  const actual = { ...two, results: [...two.results, { operation: 'like', isRefused: true, ...ending }] };
+  const race = { outcome: actual, serial: [three], shorter: [two], alone: [alone, alone, alone], observers: [] };
+  expect(raceProblem(knowledge(), { ...race, wasThirdLast })?.entries).toEqual(entries);
+});
+
 test('a server error is a refusal if a serial order refuses too, or the database asked for a retry', () => {
   const [actual, alone] = [outcome(likes(1), 200, 500), outcome(likes(1), 200)];
   expect(entriesOf(actual, outcome(likes(1), 200, 409), alone)).toBeUndefined();

@@ -119,10 +119,12 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
  */
 function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonly PartialOrder[] {
   const { outcome, serial, shorter = [], alone } = race;
+  /** A third operation that ran after both others has met no conflict. */
+  const isLast = (slot: number): boolean => slot === 2 && race.wasThirdLast === true;
   const operations = outcome.results.map((result, slot) => {
     const { rows, results } = itemAt(alone, slot);
     const isLike = (other: Result): boolean => areAlike(comparison, race, [result], [other]);
-    const isInSerialOrder = serial.some((order) => order.results.some(isLike));
+    const isInSerialOrder = [...serial, ...shorter].some((order) => order.results.some(isLike));
     // A login that is refused even when it runs alone must still count its attempt.
     const isRefusedAloneToo = firstOf(results).isRefused && firstOf(results).status === result.status;
     // A value that no serial order returns, such as `false`, may be the operation's way to refuse.
@@ -132,7 +134,7 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
       slot,
       rows,
       isRefused,
-      mayBeRefused: isInSerialOrder || mayLoseConflict(result, effects.onlyReads(rows), race.wasAborted),
+      mayBeRefused: isInSerialOrder || (!isLast(slot) && mayLoseConflict(result, effects.onlyReads(rows), race)),
       respondsAsFirst: serial.some((order) => isLike(firstOf(order.results))),
     };
   });
@@ -140,9 +142,11 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
     if (rest.length === 0) return [[NOTHING, true]];
     if (rest.length === 1) return [[itemAt(alone, firstOf(rest).slot), firstOf(rest).respondsAsFirst]];
     const results = rest.map(({ result }) => result);
+    const areAlikeFrom = (index: number, order: Reference): boolean =>
+      areAlike(comparison, race, results.slice(index), order.results.slice(index));
     return shorter
       .filter((order) => namesOf(order.results) === namesOf(results))
-      .map((order) => [order, areAlike(comparison, race, results, order.results)]);
+      .map((order) => [order, areAlikeFrom(0, order) && (!isLast(lastOf(rest).slot) || areAlikeFrom(1, order))]);
   };
   return subsetsOf(operations.filter(({ isRefused }) => isRefused)).flatMap((leftOut) =>
     ordersOf(operations.filter((one) => !leftOut.includes(one))).map(([nearest, respondsAlike]) => ({
@@ -164,12 +168,13 @@ function namesOf(results: readonly Result[]): string {
 
 /**
  * Whether a refusal may be the result of a lost conflict. A server error is not, and neither is the refusal of an operation
- * that only reads, unless the status or the database asks for a retry. A failed assertion is allowed here, because it is
+ * that only reads, unless the status or the database asks for a retry. A pair's failed assertion is allowed here, because it is
  * reported separately.
  */
-function mayLoseConflict(result: Result, onlyReads: boolean, wasAborted: boolean): boolean {
+function mayLoseConflict(result: Result, onlyReads: boolean, { wasAborted, outcome }: Race): boolean {
   const { errorStatus = 0, status = errorStatus, isAssertion } = result;
-  return isAssertion === true || wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
+  if (isAssertion === true) return outcome.results.length === 2;
+  return wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
 }
 
 /** Whether two lists have the same responses. All refusals of an operation are alike, and so are all responses of an observer. */

@@ -3,7 +3,7 @@ import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { EFFECT_KINDS } from '../checks.js';
 import { isTriple } from '../outcome/check-names.js';
 import { headline, printable, type Finding } from './finding.js';
-import { isEmpty, type SearchResult } from './result.js';
+import { hasFailedPair, isEmpty, type SearchResult } from './result.js';
 
 /** The legend. Each line is printed if a cell matches its pattern. */
 const MARKS = [
@@ -97,7 +97,7 @@ function tableLines(result: SearchResult): readonly string[] {
 }
 
 /** Says how many of the deep orders were tried. */
-function depthLines({ coverage, conflictingTriples }: SearchResult): readonly string[] {
+function depthLines({ coverage, conflictingTriples, checks, findings, gaps }: SearchResult): readonly string[] {
   const { pairs = [], triples = [] } = Object.groupBy(Object.entries(coverage), ([name]) =>
     isTriple(name) ? 'triples' : 'pairs',
   );
@@ -105,13 +105,15 @@ function depthLines({ coverage, conflictingTriples }: SearchResult): readonly st
     const sum = (field: 'deep' | 'untried'): number => checks.reduce((total, [, one]) => total + one[field], 0);
     return `${sum('deep')} of ${sum('deep') + sum('untried')}`;
   };
+  const skipped = checks.filter((name) => hasFailedPair(name, [...findings, ...gaps])).length;
+  const reason = skipped > 0 ? ` Skipped ${skipped} in which a pair has failed.` : '';
   const ofTriples = `${triples.length} of ${counted(conflictingTriples, 'conflicting triple')}`;
   return [
     ...(pairs.some(([, { deep, untried }]) => deep + untried > 0)
-      ? [`These include ${share(pairs)} deeper orders, such as those with two interruptions.`]
+      ? [`These include ${share(pairs)} deep orders, such as those with two interruptions.`]
       : []),
     ...(conflictingTriples > 0
-      ? [`Three requests: tried ${ofTriples}${triples.length > 0 ? `, with ${share(triples)} orders` : ''}.`]
+      ? [`Three requests: tried ${ofTriples}${triples.length > 0 ? `, with ${share(triples)} orders` : ''}.${reason}`]
       : []),
   ];
 }

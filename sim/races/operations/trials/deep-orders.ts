@@ -23,10 +23,7 @@ export interface Start {
 interface Stop {
   readonly place: Place;
   readonly rank: number;
-  /** Whether the step has no statement, as an outside call does. */
-  readonly isCall: boolean;
-  /** The steps that the operation sends after the hold. */
-  readonly rest: readonly Step[];
+  readonly step: Step;
 }
 
 interface Order {
@@ -35,7 +32,7 @@ interface Order {
   readonly rank: number;
 }
 
-/** Outside of two conflicts, a hold matters only for what a server keeps in its memory. A cached read is known to end up there. */
+/** A hold that is not between two conflicts matters only for state in memory. Cached reads come first, because they fill it. */
 const RANK = Object.freeze({ cachedRead: -1, betweenConflicts: 0, elsewhere: 1, secondHold: 0.5 });
 /** Bounds the work of ranking. The orders of further stops count as untried. */
 const STOPS_MAX = 30;
@@ -73,8 +70,9 @@ function ordersOf(
   const [second, third] = [firstOf(rivals), rivals[1]];
   const stepsOf = (rival: Rival | undefined): readonly Step[] => rival?.steps.flat() ?? [];
   const firsts = stopsOf(steps, rivals.flatMap(stepsOf), isAcross, cached);
+  const stepsOfOthers = [...steps, ...stepsOf(third)];
   // The second operation may take either path, because it sees a part of the first one's effect.
-  const ofSecond = second.steps.flatMap((path) => stopsOf(path, [...steps, ...stepsOf(third)], isAcross));
+  const ofSecond = second.steps.flatMap((path) => stopsOf(path, stepsOfOthers, isAcross));
   const seconds = uniqueBy(
     ofSecond.filter(({ place, rank }) => rank === RANK.betweenConflicts || !place.isReply),
     ({ place }) => JSON.stringify(place),
@@ -91,13 +89,15 @@ function ordersOf(
   const alone = firsts.filter(({ rank }) => third !== undefined || rank !== RANK.betweenConflicts);
   const sample = (stops: readonly Stop[]): Stop[] => best(stops, STOPS_MAX, ({ place }) => place);
   const order = (one: Stop, other: Stop | undefined, isNested: boolean): Order => {
-    const skips = one.rest.filter(({ place }) => place.subject === other?.place.subject).length;
+    const skips = steps
+      .slice(steps.indexOf(one.step) + 1)
+      .filter(({ place }) => place.subject === other?.place.subject).length;
     const deep = { isNested, ...(other && { second: { place: other.place, skips } }) };
     const interruption = {
       kind: 'hold',
       place: one.place,
       deep,
-      ...times[one.isCall || other?.isCall ? 'ofCall' : 'usual'],
+      ...times[[one, other].some((stop) => stop?.step.accesses.length === 0) ? 'ofCall' : 'usual'],
     } as const;
     if (other !== undefined) return { operations, interruption, rank: RANK.secondHold + one.rank + other.rank };
     // A third operation that comes after both others can only show what they have left in memory.
@@ -119,20 +119,19 @@ function stopsOf(
   isAcross: boolean,
   cached: readonly Step[] = [],
 ): readonly Stop[] {
-  const conflicting = conflictingSteps(steps, rivalSteps).filter(({ isLatePoll }) => !isLatePoll);
+  const conflicting = conflictingSteps(steps, rivalSteps, !isAcross).filter(({ isLatePoll }) => !isLatePoll);
   const stops = conflicting.flatMap((step, index) => {
-    const common = { isCall: step.accesses.length === 0, rest: steps.slice(steps.indexOf(step) + 1) };
     const before = placeBefore(step, steps, isAcross);
     const isCached = cached.some(({ accesses }) => firstOf(accesses).shape === step.accesses[0]?.shape);
     const reply = {
       place: { ...step.place, isReply: true },
       rank: isCached ? RANK.cachedRead : RANK.elsewhere,
-      ...common,
+      step,
     };
     return [
       ...(before === undefined
         ? []
-        : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, ...common }]),
+        : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, step }]),
       ...(step.accesses.some(isWrite) || step.place.isFileCall ? [] : [reply]),
     ];
   });

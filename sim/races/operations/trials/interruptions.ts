@@ -21,6 +21,8 @@ export interface Step {
   readonly isLatePoll: boolean;
   /** Whether it is a POST to a sink. The order of those is not compared. */
   readonly isSinkPost: boolean;
+  /** Whether its run has written data files. Any step may then lie between two synchronous calls on them. */
+  readonly mayUseFiles: boolean;
 }
 
 /** The interruptions of one operation. `skipsRounds` is set if a loop was too long to interrupt each of its rounds. */
@@ -44,7 +46,7 @@ const LATE_COMMIT_MAX_MS = 31_000;
  * @param afterMs Leaves out the steps that come more than this long after the operation has returned.
  */
 export function stepsOf(
-  { spans, accesses, rows, hasWrittenData }: TrialRun,
+  { spans, accesses, rows, hasWrittenData = false }: TrialRun,
   slot: number,
   polls: Polls,
   afterMs = Infinity,
@@ -62,16 +64,17 @@ export function stepsOf(
   const steps = messages.flatMap((message) => {
     const { place, peer, call, atUs } = message;
     if (atUs > (endMs + afterMs) * 1000) return [];
-    // Any call may race, because a synchronous write or one to an open file names no place. A late one may be a periodic job's.
+    const step = { place, peer, mayUseFiles: hasWrittenData };
+    // A late call on a file may be a periodic job's.
     if (place.isFileCall)
-      return hasWrittenData ? [{ place, peer, isSinkPost: false, accesses: [], isLatePoll: atUs > endMs * 1000 }] : [];
+      return hasWrittenData ? [{ ...step, isSinkPost: false, accesses: [], isLatePoll: atUs > endMs * 1000 }] : [];
     const sent = carried.get(message)?.flatMap((statement) => statement.accesses) ?? [];
     const isSinkPost =
       call !== undefined &&
       place.subject.includes('(POST ') &&
       rows.some(({ name }) => name.startsWith(`POST ${peer}/`));
     return call || sent.length > 0
-      ? [{ place, peer, isSinkPost, accesses: sent, isLatePoll: sent.length > 0 && sent.every(isLatePoll) }]
+      ? [{ ...step, isSinkPost, accesses: sent, isLatePoll: sent.length > 0 && sent.every(isLatePoll) }]
       : [];
   });
   // Polls that lead to no write or request are not the operation's background work.
@@ -96,7 +99,7 @@ export interface Rival {
 export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean): Plan {
   const rivalCommits = rival.steps[0].filter(commitsItself);
   const longestMs = holdLimitMs(steps, [rival], 1);
-  return planFor(conflictingSteps(steps, rival.steps.flat()), (step, index) => {
+  return planFor(conflictingSteps(steps, rival.steps.flat(), !isAcross), (step, index) => {
     // Waiting for background work there would only test the call's timeout, which is the job of `lateRepliesOf`.
     const limitMs = step.isSinkPost ? Math.min(longestMs, foregroundMsOf(rival)) : longestMs;
     const hold = { kind: 'hold', place: step.place, limitMs, settleMs: rival.settleMs } as const;
@@ -104,27 +107,34 @@ export function holdsOf(steps: readonly Step[], rival: Rival, isAcross: boolean)
     const partner = commitsItself(step) && rivalCommits.find((other) => mayOverlap(step, other));
     const meetings = partner ? [{ ...hold, meeting: partner.place }] : [];
     const place = placeBefore(step, steps, isAcross);
-    return index === 0 || place === undefined ? meetings : [{ ...hold, place }, ...meetings];
+    const isSerial = index === 0 && (isAcross || !step.mayUseFiles);
+    return isSerial || place === undefined ? meetings : [{ ...hold, place }, ...meetings];
   });
 }
 
-/** A step conflicts if its statements do. A request to another server conflicts if the rivals use that server too. A call on a file always does. */
-export function conflictingSteps(steps: readonly Step[], rivalSteps: readonly Step[]): readonly Step[] {
+/**
+ * A step conflicts if its statements do. A request to another server conflicts if the rivals use that server too.
+ * @param sharesFiles Whether the rivals run on the same server. Every step that `mayUseFiles` conflicts then.
+ */
+export function conflictingSteps(
+  steps: readonly Step[],
+  rivalSteps: readonly Step[],
+  sharesFiles: boolean,
+): readonly Step[] {
   const rivalData = new ConflictIndex(rivalSteps.map(footprintOf));
   const rivalPeers = new Set(rivalSteps.map(({ peer }) => peer));
-  return steps.filter((step) =>
-    step.accesses.length === 0
-      ? step.place.isFileCall || rivalPeers.has(step.peer)
-      : rivalData.conflictsWith(footprintOf(step)),
-  );
+  return steps.filter((step) => {
+    if (step.mayUseFiles && sharesFiles) return true;
+    if (step.place.isFileCall) return false;
+    return step.accesses.length === 0 ? rivalPeers.has(step.peer) : rivalData.conflictsWith(footprintOf(step));
+  });
 }
 
 /**
  * The message to hold so that an operation stops before a step. A replica has one connection to Redis, so a rival's commands
- * would queue behind a held one. The reply to the previous step is held then, if there is one. Replicas share no files.
+ * would queue behind a held one. The reply to the previous step is held then, if there is one.
  */
 export function placeBefore(step: Step, steps: readonly Step[], isAcross: boolean): Place | undefined {
-  if (isAcross && step.place.isFileCall) return undefined;
   if (isAcross || !usesRedis(step)) return step.place;
   const previous = steps[steps.indexOf(step) - 1]?.place;
   return previous === undefined || previous.isFileCall ? previous : { ...previous, isReply: true };
@@ -199,7 +209,7 @@ function commitsItself(step: Step): boolean {
   return !usesRedis(step) && step.accesses.some((access) => isWrite(access) && isWhole(access));
 }
 
-/** Interrupts the steps. A poller repeats its statement for as long as the trial lasts, so its middle rounds add nothing. */
+/** Interrupts the steps. The middle rounds of a poller add nothing, and neither do those of a long stream to a file. */
 function planFor(steps: readonly Step[], interrupt: (step: Step, index: number) => readonly Interruption[]): Plan {
   const loops = groupBy(
     steps,
@@ -209,6 +219,6 @@ function planFor(steps: readonly Step[], interrupt: (step: Step, index: number) 
   const skipped = new Set(shortened.flatMap((rounds) => rounds.slice(ROUNDS_AT_EACH_END, -ROUNDS_AT_EACH_END)));
   return {
     interruptions: steps.filter((step) => !skipped.has(step)).flatMap(interrupt),
-    skipsRounds: [...skipped].some(({ isLatePoll }) => !isLatePoll),
+    skipsRounds: [...skipped].some(({ isLatePoll, place }) => !isLatePoll && !place.isFileCall),
   };
 }

@@ -18,7 +18,7 @@ import type { Trial, TrialRun } from './trial.js';
 export type BootKind = 'used' | 'fresh' | 'recorded';
 
 /** A boot is replaced before the tokens from `setup` are likely to expire, its memory has grown much, or its pools are empty. */
-const BOOT_MAX = { ms: 600_000, trials: 1_000, trialsKeepingConnections: 3 };
+const BOOT_MAX = { ms: 600_000, trials: 1_000, trialsWithUnreleased: 3 };
 /** A trial waits at least this long for background work. */
 const SETTLE_MS_MIN = 20;
 /** A trial waits this many times as long as the background work has taken before, because a poller may start it later this time. */
@@ -42,7 +42,7 @@ export class Lab {
   private setupUntilMs = 0;
   private boot: Boot | undefined;
   /** How many trials on the current boot have kept a connection of a pool. */
-  private trialsKeepingConnections = 0;
+  private trialsWithUnreleased = 0;
   /** Whether the current boot has run an operation, and not only idle trials. */
   private hasRunOperation = false;
   /** The time until which the current boot may start another trial. Undefined if it must not run any more. */
@@ -86,9 +86,8 @@ export class Lab {
       this.trialsOfBoot++;
       this.hasRunOperation ||= trial.operations.length > 0;
       const run = new TrialRunner(this.currentBoot, trial, this.waitsFor(trial, kind)).run();
-      if (run.keepingConnections?.length) this.trialsKeepingConnections++;
-      if (run.failure !== undefined || this.trialsKeepingConnections >= BOOT_MAX.trialsKeepingConnections)
-        this.retire();
+      if (run.serversWithUnreleased?.length) this.trialsWithUnreleased++;
+      if (run.failure !== undefined || this.trialsWithUnreleased >= BOOT_MAX.trialsWithUnreleased) this.retire();
       return run;
     });
   }
@@ -162,7 +161,7 @@ export class Lab {
     this.close();
     this.boots++;
     this.trialsOfBoot = 0;
-    this.trialsKeepingConnections = 0;
+    this.trialsWithUnreleased = 0;
     this.hasRunOperation = false;
     this.boot = new Boot(this.scenario, kind === 'recorded', this.settings, (error) => {
       // If the idle servers' start-up changes cannot be undone, that costs only one more boot, and needs no warning.

@@ -25,6 +25,7 @@ const RESPONSE_MS_MAX = 120_000;
 const VARIED = { laterMs: 1_100, extraMs: 3 };
 /** Long enough for a held message to reach its receiver. */
 const ARRIVAL_MS = 3;
+const RELEASE_POLL_MS = 5;
 /** No caller is assumed to have a shorter timeout. */
 const TIMEOUT_MS_MIN = 100;
 
@@ -71,7 +72,7 @@ export class TrialRunner {
     const startUs = run.nowMs * 1000;
     boot.onMessage = (message) => this.note(message);
     const stopWatching = boot.watchServers();
-    const keepingConnections = watchPools(run, boot.servers);
+    const serversWithUnreleased = watchPools(run, boot.servers);
     this.runOperations();
     run.runFor(Math.max(this.waits.afterMs, earliestEndMs - run.nowMs));
     const endMs = run.nowMs;
@@ -104,15 +105,19 @@ export class TrialRunner {
     };
     if (failure !== undefined) return ended;
     if (trial.later !== undefined) return { ...ended, laterAccesses: this.runLater(trial.later) };
-    return { ...ended, keepingConnections: this.awaitReleases(keepingConnections) };
+    return { ...ended, serversWithUnreleased: this.awaitReleases(serversWithUnreleased) };
   }
 
-  /** A job may be using a connection at the moment, so this waits for it. Returns the servers that still keep one. */
-  private awaitReleases(keeping: () => readonly string[]): readonly string[] {
-    const { run } = this.boot;
-    if (keeping().length === 0) return [];
-    run.runUntil(() => keeping().length === 0, this.waits.healMs);
-    const servers = keeping();
+  /** A job may be using a connection at the moment, so this waits for it. Returns the servers that never release theirs. */
+  private awaitReleases(unreleased: () => readonly string[]): readonly string[] {
+    // A replay of a recorded boot must read the changes only once.
+    let servers = this.boot.isRecorded ? [] : unreleased();
+    if (servers.length === 0) return [];
+    // A release is no activity, so `runUntil` would not notice it.
+    for (let leftMs = this.waits.healMs; leftMs > 0 && servers.length > 0; leftMs -= RELEASE_POLL_MS) {
+      this.boot.run.runFor(RELEASE_POLL_MS);
+      servers = unreleased().filter((server) => servers.includes(server));
+    }
     // A change log undoes only what it has read.
     this.readChanges();
     return servers;
@@ -234,7 +239,8 @@ export class TrialRunner {
   private runThird(hold: Hold): void {
     if (this.trial.operations.length < 3) return;
     this.awaited = undefined;
-    this.wasThirdLast = this.hasEnded(0) && this.hasEnded(1);
+    const isAnyHeld = hold.deep?.isNested === true || this.interrupted.length > 1;
+    this.wasThirdLast = !isAnyHeld && this.hasEnded(0) && this.hasEnded(1);
     this.start(2);
     this.runTurn(2, hold);
   }
@@ -252,7 +258,7 @@ export class TrialRunner {
     const { boot, trial } = this;
     this.counts.clear();
     this.spans.push({ startMs: boot.run.nowMs, messages: [] });
-    const replica = trial.isOnSecondReplica || (trial.isAcross && slot === 1) ? 2 : 1;
+    const replica = trial.isOnSecondReplica || (trial.isAcross && slot > 0) ? 2 : 1;
     boot.command({ operation: itemAt(trial.operations, slot), slot, replica });
   }
 

@@ -49,7 +49,7 @@ export type Interruption = Hold | { readonly kind: 'reset' | 'crash'; readonly p
 /** One run of some operations, from the data that `setup` left. They run one after the other, unless stated otherwise. */
 export interface Trial {
   readonly operations: readonly string[];
-  /** Whether the second operation goes to another replica than the first and third. */
+  /** Whether the second operation goes to another replica. */
   readonly isAcross?: boolean;
   /** Whether all operations go to the second replica. */
   readonly isOnSecondReplica?: boolean;
@@ -104,7 +104,7 @@ export interface TrialRun extends Outcome, Partial<ServerChanges> {
   /** Unset on a recorded boot. */
   readonly sessionValues?: SessionValues;
   /** The servers that have more of their pools' connections in use than before the trial, even `healMs` after it. */
-  readonly keepingConnections?: readonly string[];
+  readonly serversWithUnreleased?: readonly string[];
   /** The statements of the trial's `later` operation. */
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
