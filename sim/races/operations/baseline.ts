@@ -29,11 +29,11 @@ const LIFETIME_SAMPLES = 3;
 /** A boot may end between two runs, but not twice in a row. */
 const SAME_BOOT_ATTEMPTS = 2;
 
-/** The runs of one serial order. `drifting` and `unstable` name data as the `accept` option does. */
+/** The runs of one serial order. `unstable` names data as the `accept` option does. */
 export interface Repetition {
   readonly runs: Readonly<NonEmpty<TrialRun>>;
-  /** Set if the order has another outcome when the servers remember an earlier trial, with the data that differs then. */
-  readonly needsFreshBoots?: { readonly drifting: readonly string[] };
+  /** Whether the order has another outcome when the servers remember an earlier trial. See `Baseline.drifting`. */
+  readonly needsFreshBoots?: boolean;
   /** The data that differs even between fresh boots. */
   readonly unstable: readonly string[];
 }
@@ -60,6 +60,8 @@ export class Baseline {
   readonly unseenOrders = new Map<string, readonly Trial[]>();
   /** By operation: the reads whose results its server keeps in memory. */
   readonly cachedReads = new Map<string, readonly Step[]>();
+  /** The data that last differed between a used boot and an earlier run. */
+  drifting: readonly string[] = [];
   private readonly sessionState: SessionState;
   /** The actors that change on idle servers. */
   private readonly busyActors = new Set<string>();
@@ -161,8 +163,8 @@ export class Baseline {
     const [fresh, varied] = runs;
     const unstable = this.differingData(fresh, varied);
     if (used.every((run) => this.areSame(fresh, run))) return { runs, unstable };
-    const drifting = used.map((run) => this.differingData(run, fresh)).find((data) => data.length > 0) ?? [];
-    return { runs, unstable, needsFreshBoots: { drifting } };
+    this.drifting = used.map((run) => this.differingData(run, fresh)).find((data) => data.length > 0) ?? [];
+    return { runs, unstable, needsFreshBoots: true };
   }
 
   /** Runs each of these operations alone on the current boot. Returns whether all still do what they did at first. */
@@ -338,8 +340,11 @@ export class Baseline {
   /** Tries to get a run's outcome on a used boot, first with a short wait for background work. Returns whether it did. */
   private async reproduce(original: TrialRun): Promise<boolean> {
     const { operations } = original.trial;
-    for (const waitsFully of [false, true])
-      if (this.areSame(original, await this.run({ operations, waitsFully }, 'used'))) return true;
+    for (const waitsFully of [false, true]) {
+      const run = await this.run({ operations, waitsFully }, 'used');
+      if (this.areSame(original, run)) return true;
+      this.drifting = this.differingData(run, original);
+    }
     return false;
   }
 

@@ -105,7 +105,7 @@ describe.skipIf(!hasDatabases)('operations', () => {
       'a half-finished atomic write',
       'latestParent/1',
       { marks: { atomic: true }, accept: ['* + *'], replicas: 1 },
-      /^Incomplete effect[^]*- lines/m,
+      /^Interrupted write[^]*- lines/m,
     ],
     [
       'a last item that is sold twice',
@@ -247,7 +247,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['a reader that is refused in between', 'move total', {}, /move \+ total: no serial order gives these responses/],
     ['a server error where both should succeed', 'getOrAddTag', {}, /this run.*500/],
     ['an operation that only a periodic job stops', 'lineIfStocked cancel', every(MARK_PAID, 3_000), /Race on items/],
-    ['half-finished writes', 'redisLockedOrder/1', { env, faults: {} }, /^Incomplete effect in lines, orders/m],
+    ['half-finished writes', 'redisLockedOrder/1', { env, faults: {} }, /^Interrupted write in lines, orders/m],
     [
       'a half-finished write after a harmless one',
       'tracked/move',

@@ -30,6 +30,7 @@ import {
   type Gap,
 } from './gaps.js';
 import { allRows } from './outcome/collector.js';
+import { entriesFor } from './outcome/differences.js';
 import { planChecks } from './plan.js';
 import { describeFinding, summaryOf, type Finding } from './report/finding.js';
 import { hasFailedPair, type Coverage, type SearchResult } from './report/result.js';
@@ -190,10 +191,7 @@ export class OperationSearch {
     for (const operation of this.operations) {
       this.status = `running ${operation.name} alone`;
       const { runs, unstable, needsFreshBoots } = await this.baseline.watchAlone(operation.name);
-      if (needsFreshBoots) {
-        const changed = needsFreshBoots.drifting.join(', ') || 'its status';
-        this.host.announce(`each trial of ${operation.name} needs a boot, because earlier trials change ${changed}`);
-      }
+      if (needsFreshBoots) this.announceBoots(operation.name, this.baseline.drifting);
       const failed = runs.find(hasFailed);
       if (failed !== undefined) await this.reportError(operation.name, failed);
       else if (unstable.length > 0) this.reportUnstable(operation.name, unstable);
@@ -216,14 +214,22 @@ export class OperationSearch {
       if (suspects !== 'needs-fresh-boots' && (await baseline.rerunAlone(check.operations))) {
         const areConfirmed = await this.confirm(check, suspects);
         if (areConfirmed) return;
+        this.announceBoots(check.name, entriesFor(suspects.flatMap(({ differences }) => differences)));
         break;
       }
+      if (attempt === USED_BOOTS_MAX - 1) this.announceBoots(check.name, baseline.drifting);
       this.lab.retire();
     }
     const suspects = await this.examine(check, 'fresh');
     assert(suspects !== 'needs-fresh-boots', 'a trial on a fresh boot depends on an earlier one');
     await this.confirm(check, suspects);
     this.lab.retire();
+  }
+
+  private announceBoots(name: string, drifting: readonly string[]): void {
+    this.host.announce(
+      `each trial of ${name} needs a boot, because earlier trials change ${drifting.join(', ') || 'a status'}`,
+    );
   }
 
   /** Says once why the search has become slow. */

@@ -54,7 +54,7 @@ export function summaryOf(suspect: Suspect): string {
     data: `no serial order leaves this in ${tables}`,
     response: 'no serial order gives these responses with this data',
     assertion: `an assertion of ${operation} failed: ${failed?.reason}`,
-    'half-finished': `it had ${hasOnlyExtraRows(suspect) ? 'more than its whole effect' : 'only a part of its effect'}, in ${tables}`,
+    'half-finished': `${hasOnlyExtraRows(suspect) ? 'it had more than its whole effect' : 'its effect differs from that of a complete run'}, in ${tables}`,
     'late-reply': `a reply came late, and no serial order leaves this in ${tables}`,
     repeated: `it did not have its effect exactly once, in ${tables}`,
     error: run.failure,
@@ -117,7 +117,7 @@ function headingOf(suspect: Suspect): string {
       ? 'Both requests succeeded, where the serial order refuses one'
       : 'Responses that no serial order gives',
     assertion: 'An assertion failed',
-    'half-finished': `${hasOnlyExtraRows(suspect) ? 'Extra write' : 'Incomplete effect'} in ${tablesOf(differences)}`,
+    'half-finished': `${hasOnlyExtraRows(suspect) ? 'Extra write' : 'Interrupted write'} in ${tablesOf(differences)}`,
     'late-reply': 'Wrong effect after a late reply',
     repeated: 'Not idempotent',
     error: 'A process failed or hung',
