@@ -6,7 +6,7 @@ import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
 import type { LogEntry } from '../log/log.js';
 import { OBSERVED, type Describe, type ObservedApplied } from '../machine-calls.js';
 import type { Applied } from '../sessions/sessions.js';
-import { addCallerId, DEFAULT_KEEP_MS } from './caller-ids.js';
+import { addCallerId, DEFAULT_KEEP_MS, makeRoom } from './caller-ids.js';
 import type { AnyDefinition, Signature } from './definition.js';
 import { deepCopy, retire, withCopies } from './drafts/copying.js';
 import { TooManyAccesses, Transaction } from './drafts/transaction.js';
@@ -24,6 +24,9 @@ import { newHashing, startHashIfRequested } from './state-hash.js';
  */
 export const VERSION_15: Call = Object.freeze({ name: '(cluster version 15 of Orrery)' });
 
+/** The name of a log entry that only carries the clock of request ids, as `atMs`. */
+export const CLOCK_TICK = '(clock of request ids)';
+
 /** A log entry with a part of the state that all members adopt, together with the definition `upgrade`. */
 export type UpgradePart = {
   readonly upgrade: Signature;
@@ -40,6 +43,7 @@ export function applyEntry(
   command: Plain,
   index: number,
 ): ObservedApplied {
+  if (isCall(command) && command.name === CLOCK_TICK) return { result: null };
   if (isCall(command) && command.name === VERSION_15.name) replica.hasVersion15 = true;
   else if (isCall(command) && replica.agreed !== null) return runCommand(definition, replica, command, index);
   else applyPart(definition, replica, (command ?? {}) as Partial<UpgradePart>, index);
@@ -159,19 +163,22 @@ export function unlessLong<Result>(replica: MachineReplica, apply: () => Result)
   }
 }
 
-/** Before version 15 no id is kept, because a leader of release 0.5.0 would ignore it. */
+/** Applies an entry to `callerIds`. Before version 15 no id is kept, because a leader of release 0.5.0 would ignore it. */
 export function keepCallerId(
   { keepRequestIdsMs: keepMs = DEFAULT_KEEP_MS }: AnyDefinition,
   { hasVersion15, callerIds }: MachineReplica,
   { requestId, command }: LogEntry,
   outcome: Applied,
 ): void {
-  const atMs = isCall(command) ? command.atMs : undefined;
-  if (hasVersion15 && typeof atMs === 'number') addCallerId(callerIds, requestId, outcome, { atMs, keepMs });
+  if (!hasVersion15 || !isCall(command) || command.atMs === undefined) return;
+  if (command.hasCallerId !== true && command.name !== CLOCK_TICK) return;
+  callerIds.clockMs = command.atMs;
+  if (command.name === CLOCK_TICK) makeRoom(callerIds, 1, command.atMs - keepMs);
+  else addCallerId(callerIds, requestId, outcome, keepMs);
 }
 
 export function describeCall({ commands }: AnyDefinition, command: Plain, result: Plain): ReturnType<Describe> {
-  if (!isCall(command) || command.name === VERSION_15.name) return undefined;
+  if (!isCall(command) || command.name === VERSION_15.name || command.name === CLOCK_TICK) return undefined;
   const { thrown, ...returned } = copyPlain(result) as Outcome;
   const outcome = thrown === undefined ? { returned: decode(returned) } : { thrown: thrown.message };
   return { name: command.name, code: String(commands[command.name]), input: decode(copyPlain(command)), outcome };

@@ -1,6 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { Digest } from '../log/digest.js';
+import { lastIndex } from '../log/log.js';
 import { MemberUnderTest } from '../member.fixture.js';
+import { addCallerId, callerIdsOf, findCallerId } from './caller-ids.js';
+import { ANNOUNCEMENT } from './cluster-version.js';
 import { stateMachine } from './state-machine.js';
 
 const HOUR_MS = 3_600_000;
@@ -28,7 +32,7 @@ class Group {
 
   #lead(member) {
     this.member = member;
-    this.wait(0);
+    this.shiftWallClock(0);
     member.lead([]);
     for (let steps = 0; steps < 30; steps++) this.step();
   }
@@ -42,10 +46,17 @@ class Group {
   restart(isClean) {
     if (isClean) this.member.driven.node.stop();
     this.member.sync();
+    this.shiftWallClock(this.member.driven.nowUs / 1000);
     this.#lead(this.member.crashed());
   }
 
   wait(ms) {
+    this.member.advance(ms);
+    this.member.sync();
+    this.step();
+  }
+
+  shiftWallClock(ms) {
     this.member.driven.wallAheadUs = (this.#wallMs += ms) * 1000;
   }
 
@@ -69,18 +80,20 @@ const actions = fc.array(
     { weight: 8, arbitrary: fc.record({ id: fc.nat(30) }) },
     fc.record({ waitHours: fc.constantFrom(1, 5, 11) }),
     fc.record({ isClean: fc.boolean() }),
+    fc.record({ shiftDays: fc.constantFrom(-400, -2, 2, 400) }),
   ),
   { minLength: 30, maxLength: 120 },
 );
 
 it.each([{}, { maxRequestIdBytes: 500 }])(
-  'a repeat within a day never runs, across crashes and snapshots (%o)',
+  'a repeat within a day never runs, across crashes, snapshots and jumps of the wall clock (%o)',
   (options) => {
     const property = fc.property(actions, (all) => {
       const group = new Group(options);
       const firsts = new Map();
       let nowMs = 0;
-      for (const { id, waitHours, isClean } of all) {
+      for (const { id, waitHours, isClean, shiftDays } of all) {
+        if (shiftDays !== undefined) group.shiftWallClock(shiftDays * DAY_MS);
         if (isClean !== undefined) group.restart(isClean);
         if (waitHours !== undefined) {
           group.wait(waitHours * HOUR_MS);
@@ -126,4 +139,93 @@ it('an id is free again after its period', () => {
   group.add('b');
   group.wait(DAY_MS + 60_000);
   expect([group.add('a').result, group.add('a').result]).toEqual([{ value: [3, ''] }, { value: [3, ''] }]);
+});
+
+it('an id is kept when the wall clock jumps ahead, and its bucket gets another id', () => {
+  const bucketOf = (id) => {
+    const digest = new Digest();
+    digest.text(`add:${id}`);
+    return (digest.value() >>> 0) % 16_384;
+  };
+  const neighbour = Array.from({ length: 200_000 }).findIndex((_, id) => bucketOf(id) === bucketOf('a'));
+  const group = new Group();
+  const first = group.add('a');
+  group.shiftWallClock(2 * DAY_MS);
+  group.add(neighbour);
+  expect(group.member.state.replica.machine.callerIds.buckets.size).toBe(1);
+  expect(group.add('a')).toEqual(first);
+});
+
+it('an id expires although the wall clock was ahead when it was added', () => {
+  const group = new Group({ maxRequestIdBytes: 1 });
+  group.shiftWallClock(400 * DAY_MS);
+  group.add('a');
+  group.shiftWallClock(-400 * DAY_MS);
+  group.wait(DAY_MS + 60_000);
+  expect(group.add('b').type).toBe('proposed');
+});
+
+it('ids expire in an idle group that restarts more often than their period, and its log then stops growing', () => {
+  const group = new Group();
+  group.add('a');
+  for (let restarts = 0; restarts < 5; restarts++) {
+    group.wait(5 * HOUR_MS);
+    group.restart(restarts % 2 === 0);
+  }
+  const { applied, replica } = group.member.state;
+  expect(replica.machine.callerIds.bytes).toBe(0);
+  group.wait(HOUR_MS);
+  expect(group.member.state.applied).toBe(applied);
+});
+
+it('a member that keeps ids for longer than an earlier leader returns the latest result of an id', () => {
+  const ids = callerIdsOf([]);
+  for (const index of [1, 2]) {
+    ids.clockMs += HOUR_MS;
+    addCallerId(ids, 'a', { index, result: {} }, DAY_MS);
+  }
+  expect(findCallerId(ids, 'a').index).toBe(2);
+});
+
+it('a leader that returns continues the clock of the leader in between, which may have lost time', () => {
+  const machine = stateMachine({ init: () => ({}), commands: { add() {} }, maxRequestIdBytes: 1 });
+  const member = new MemberUnderTest(['n1', 'n2'], undefined, { checkQuorum: false }, false, machine);
+  const { log, replica } = member.state;
+  const settle = () => {
+    for (let steps = 0; steps < 20; steps++) {
+      member.from('n2', { type: 'confirm-definition', signature: ANNOUNCEMENT });
+      member.advance(20);
+      member.sync();
+      member.accept('n2', lastIndex(log));
+    }
+  };
+  const command = { name: 'add', hasCallerId: true };
+  member.lead();
+  settle();
+  member.ask(1, { type: 'propose', requestId: 'add:a', command });
+  settle();
+
+  const { term } = member.state;
+  const entry = {
+    term: term + 1,
+    requestId: 'add:b',
+    command: { ...command, atMs: replica.machine.callerIds.clockMs },
+  };
+  const [prevIndex, commit] = [lastIndex(log), lastIndex(log) + 1];
+  member.driven.nowUs += 23 * HOUR_MS * 1000;
+  member.from('n2', {
+    type: 'append-entries',
+    term: term + 1,
+    prevIndex,
+    prevTerm: term,
+    entries: [entry],
+    commit,
+    round: 0,
+  });
+  member.lead();
+  settle();
+  member.advance(2 * HOUR_MS);
+  settle();
+  expect(replica.machine.callerIds.clockMs).toBeGreaterThan(2 * HOUR_MS);
+  expect(findCallerId(replica.machine.callerIds, 'add:b')).toBeDefined();
 });

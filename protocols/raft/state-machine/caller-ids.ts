@@ -1,4 +1,3 @@
-import { concatenated } from '../../../runtime/codec/concat-bytes.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { RecordCodec } from '../../../runtime/storage/format/record-codec.js';
@@ -17,6 +16,8 @@ export interface CallerIds {
   /** By bucket number. No bucket is empty. */
   readonly buckets: Map<number, Uint8Array>;
   bytes: number;
+  /** The group's clock at the last applied entry that carried it. It is the same on all members. See `id-clock.ts`. */
+  clockMs: number;
   /** The buckets that `makeRoom` has yet to visit in its current round. */
   unswept: number[];
 }
@@ -38,45 +39,49 @@ type Body = readonly [requestId: string, index: number, inputHash: number, resul
 const CODEC = new RecordCodec();
 
 /** Returns the table that has these buckets, as from a snapshot. */
-export function callerIdsOf(buckets: readonly Uint8Array[]): CallerIds {
-  const ids: CallerIds = { buckets: new Map(), bytes: 0, unswept: [] };
+export function callerIdsOf(buckets: readonly Uint8Array[], clockMs = 0): CallerIds {
+  const ids: CallerIds = { buckets: new Map(), bytes: 0, clockMs, unswept: [] };
   for (const bucket of buckets) store(ids, viewOf(bucket).getUint32(HASH) % BUCKET_COUNT, bucket);
   return ids;
 }
 
-/** Returns the outcome of the command that ran under this id. A large result is marked as dropped. */
+/**
+ * Returns the outcome of the last command that ran under this id. There can be several, if a leader has forgotten the id
+ * earlier than this member. A large result is marked as dropped.
+ */
 export function findCallerId({ buckets }: CallerIds, requestId: string): Applied | undefined {
   const hash = hashOf(requestId);
   const bucket = buckets.get(hash % BUCKET_COUNT);
   if (bucket === undefined) return undefined;
   const view = viewOf(bucket);
+  let found: Applied | undefined;
   for (let at = 0; at < bucket.length; at += view.getUint16(at + LENGTH)) {
     if (view.getUint32(at + HASH) !== hash) continue;
     const body = bucket.subarray(at + HEADER_BYTES, at + view.getUint16(at + LENGTH));
     const [id, index, inputHash, result] = CODEC.decodePlain(body) as Body;
-    if (id === requestId) return { index, inputHash, result };
+    if (id === requestId) found = { index, inputHash, result };
   }
-  return undefined;
+  return found;
 }
 
-/** Adds the id of a command that a leader accepted at `atMs`, and forgets its bucket's ids that are older than `keepMs`. */
+/** Adds an id at the time `clockMs`, and forgets its bucket's ids that are older than `keepMs`. */
 export function addCallerId(
   ids: CallerIds,
   requestId: string,
   { index, inputHash = 0, result }: Applied,
-  { atMs, keepMs }: { readonly atMs: number; readonly keepMs: number },
+  keepMs: number,
 ): void {
   const kept = estimatedBytes(result) <= RESULT_BYTES_MAX ? result : withoutContents(result as Outcome);
   const body = CODEC.encodePlain([requestId, index, inputHash, kept] satisfies Body);
   const hash = hashOf(requestId);
   const number = hash % BUCKET_COUNT;
-  const earlier = recordsSince(ids.buckets.get(number), atMs - keepMs);
+  const earlier = recordsSince(ids.buckets.get(number), ids.clockMs - keepMs);
   const bucket = new Uint8Array(earlier.length + HEADER_BYTES + body.length);
   const view = viewOf(bucket);
   bucket.set(earlier);
   view.setUint16(earlier.length + LENGTH, HEADER_BYTES + body.length);
   view.setUint32(earlier.length + HASH, hash);
-  view.setFloat64(earlier.length + TIME, atMs);
+  view.setFloat64(earlier.length + TIME, ids.clockMs);
   bucket.set(body, earlier.length + HEADER_BYTES);
   store(ids, number, bucket);
 }
@@ -97,18 +102,12 @@ function store(ids: CallerIds, number: number, bucket: Uint8Array): void {
   else ids.buckets.delete(number);
 }
 
-/** The records need not be in the order of their times, because the leaders' clocks differ. */
-function recordsSince(bucket: Uint8Array | undefined, sinceMs: number): Uint8Array {
-  if (bucket === undefined) return new Uint8Array();
+/** The records are in the order of their times. */
+function recordsSince(bucket: Uint8Array = new Uint8Array(), sinceMs: number): Uint8Array {
   const view = viewOf(bucket);
-  const runs: Uint8Array[] = [];
-  let from = 0;
-  for (let at = 0; at < bucket.length; at += view.getUint16(at + LENGTH)) {
-    if (view.getFloat64(at + TIME) >= sinceMs) continue;
-    if (at > from) runs.push(bucket.subarray(from, at));
-    from = at + view.getUint16(at + LENGTH);
-  }
-  return from === 0 ? bucket : concatenated([...runs, bucket.subarray(from)]);
+  let at = 0;
+  while (at < bucket.length && view.getFloat64(at + TIME) < sinceMs) at += view.getUint16(at + LENGTH);
+  return at === 0 ? bucket : bucket.slice(at);
 }
 
 function viewOf(bytes: Uint8Array): DataView {

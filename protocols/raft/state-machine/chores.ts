@@ -11,6 +11,8 @@ export interface MemberState extends RaftState {
   readonly upgrade: Upgrade;
   readonly comparison: Comparison;
   readonly pauses: Pauses;
+  /** Leader: the clock of request ids minus the monotonic clock, in `term`. See `id-clock.ts`. */
+  idClock?: { readonly term: number; readonly offsetMs: number };
 }
 
 type TimerContext = Pick<Context<{ readonly type: 'upgrade-due' }>, 'nowMs' | 'setTimer'>;

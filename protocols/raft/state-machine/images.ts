@@ -20,6 +20,7 @@ type SlicedImage = Pick<MachineReplica, 'upgradedAt' | 'parts'> & {
   /** The first `idBuckets` items are the buckets of `callerIds`. Raft reads only one list in parts. */
   readonly slices: readonly Uint8Array[];
   readonly idBuckets?: number;
+  readonly idClockMs?: number;
 };
 
 /** A restoring member serves no requests, so its steps can be longer than those of a snapshot. */
@@ -76,18 +77,20 @@ function imageWithoutSlices(replica: MachineReplica, version: number): GraphImag
     throw new SnapshotPostponed(`version ${version} of the state is stored only once every member runs it`);
   const { agreed, upgradedAt, parts, incoming, data, callerIds } = replica;
   if (!replica.hasVersion15) return { agreed, upgradedAt, parts, graph: toGraph(data, 'state') };
-  const idBuckets = callerIds.buckets.size;
-  return { signature: agreed, upgradedAt, parts, incoming: incoming.slices, ...(idBuckets > 0 && { idBuckets }) };
+  const [idBuckets, idClockMs] = [callerIds.buckets.size, callerIds.clockMs];
+  const ids = (idBuckets > 0 || idClockMs > 0) && { idBuckets, idClockMs };
+  return { signature: agreed, upgradedAt, parts, incoming: incoming.slices, ...ids };
 }
 
 function startRestoring(definition: AnyDefinition, plain: Plain): MachineReplica {
   const image = (plain ?? {}) as unknown as GraphImage | SlicedImage;
   const replica = { ...newReplica(), upgradedAt: image.upgradedAt, parts: image.parts };
   if (typeof image === 'object' && 'signature' in image) {
-    const { slices, idBuckets = 0 } = image;
+    const { slices, idBuckets = 0, idClockMs } = image;
     const [incoming, restoring] = [startReading(image.incoming), startReading(slices.slice(idBuckets))];
     setAgreed(definition, replica, image.signature);
-    return { ...replica, hasVersion15: true, incoming, restoring, callerIds: callerIdsOf(slices.slice(0, idBuckets)) };
+    const callerIds = callerIdsOf(slices.slice(0, idBuckets), idClockMs);
+    return { ...replica, hasVersion15: true, incoming, restoring, callerIds };
   }
   const { agreed, graph } = image;
   if (agreed === undefined) throw new TypeError(`the snapshot ${FOREIGN}`);

@@ -22,6 +22,7 @@ import { ANNOUNCEMENT, announceVersion, isVersionDue, raiseVersion } from './clu
 import { compareHashes, onHashState, reportHash, requestHashes, type Comparison } from './comparison.js';
 import { findNondeterminism, signatureOf, type AnyDefinition, type Signature } from './definition.js';
 import { checkIntroduction, onFounders } from './founders.js';
+import { readIdClock, tickIfDue } from './id-clock.js';
 import { updateSlack } from './pauses.js';
 import { isProvisional, ownState } from './replica.js';
 import { dropOldResults } from './stored-results.js';
@@ -72,7 +73,7 @@ export function extendMember(raft: RaftActor, machine: AnyStateMachine, definiti
       ...raft.on,
       propose: (context, state, message) => onCommand(turnOf(context, state), definition, own, message),
       'upgrade-due'(context, state) {
-        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), own);
+        if (context.sender === context.self) onUpgradeDue(context, turnOf(context, state), definition, own);
       },
       'confirm-definition'(context, state, { signature }) {
         const peer = sendingMember(context, state);
@@ -135,7 +136,12 @@ function extendState(definition: AnyDefinition, state: RaftState): MemberState {
   return Object.assign(state, { upgrade, comparison, pauses: { dueMs: Infinity, untilMs: 0 } });
 }
 
-function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Signature): void {
+function onUpgradeDue(
+  context: Context<MemberMessage>,
+  turn: RaftTurn,
+  definition: AnyDefinition,
+  own: Signature,
+): void {
   const state = turn.state as MemberState;
   const { upgrade } = state;
   updateSlack(turn, state.pauses);
@@ -156,6 +162,7 @@ function onUpgradeDue(context: Context<MemberMessage>, turn: RaftTurn, own: Sign
   const lacking = agreed?.commands.filter((name) => !own.commands.includes(name)) ?? [];
   if (lacking.length > 0 && state.leader !== '' && state.applied === lastIndex(state.log))
     warn(context, 'lacking', `this member stops if another one calls a command that it lacks: ${lacking.join(', ')}`);
+  if (!isDue) tickIfDue(turn, definition.keepRequestIdsMs ?? DEFAULT_KEEP_MS);
   if (!isDue) requestHashes(turn, state.comparison);
   reportHash(turn, state.comparison);
   compactAfterUpgrade(turn, own);
@@ -201,15 +208,16 @@ function onCommand(turn: RaftTurn, definition: AnyDefinition, own: Signature, me
   }
   const refusal = findRefusal(turn, own, command) ?? (hasCallerId ? findLackOfRoom(turn, definition) : undefined);
   if (refusal !== undefined) return fail(refusal);
-  onPropose(turn, hasCallerId ? { ...message, command: { ...command, atMs: Math.ceil(context.wallMs()) } } : message);
+  onPropose(turn, hasCallerId ? { ...message, command: { ...command, atMs: readIdClock(turn) } } : message);
 }
 
 const NEARLY_FULL = 0.8;
 
-function findLackOfRoom({ context, state }: RaftTurn, definition: AnyDefinition): Refusal | undefined {
+function findLackOfRoom(turn: RaftTurn, definition: AnyDefinition): Refusal | undefined {
+  const { context, state } = turn;
   const { keepRequestIdsMs: keepMs = DEFAULT_KEEP_MS, maxRequestIdBytes: maxBytes = DEFAULT_MAX_BYTES } = definition;
   const { callerIds } = replicaOfMember(state);
-  if (makeRoom(callerIds, NEARLY_FULL * maxBytes, context.wallMs() - keepMs)) return undefined;
+  if (makeRoom(callerIds, NEARLY_FULL * maxBytes, readIdClock(turn) - keepMs)) return undefined;
   const remedy = `raise maxRequestIdBytes (${maxBytes}) or lower keepRequestIdsMs (${keepMs}) in stateMachine()`;
   const warning = `the kept request ids use over ${100 * NEARLY_FULL}% of their space, and new ones are refused when it is full; ${remedy}`;
   warn(context, 'request-ids', warning);

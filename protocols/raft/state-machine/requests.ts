@@ -13,7 +13,7 @@ export type Encoded = { readonly value?: Plain; readonly graph?: Graph };
 /**
  * A call of a command or query. `after` is a log index that was applied before the command was first sent. The leader
  * uses it to refuse a retry that comes too late to be recognised as a duplicate. `hasCallerId` asks the group to keep the
- * request id by time, and the leader then adds its wall clock as `atMs`.
+ * request id by time, and the leader then adds the group's clock as `atMs`.
  */
 export type Call = Encoded & {
   readonly name: string;
