@@ -168,6 +168,19 @@ describe("a caller's requestId", () => {
     await repeat(await start('n3'));
   });
 
+  it('is forgotten by all members of an idle group after its period', async () => {
+    const start = await cluster(THREE);
+    const brief = stateMachine({ ...definition, keepRequestIdsMs: 500 });
+    const members = await Promise.all(THREE.map((id) => start(id, brief)));
+    const isForgotten = ({ replica }) =>
+      replica.machine.callerIds.clockMs > 500 && replica.machine.callerIds.bytes === 0;
+    await members[0].group.add(1, { requestId: 'a', ...PATIENT });
+    for (const { node } of members)
+      await expect.poll(() => node.stateOf('raft', isForgotten), { timeout: 30_000 }).toBe(true);
+    expect(await members[1].group.total(undefined, PATIENT)).toBe(1);
+    expect(members.flatMap(({ warnings }) => warnings)).toEqual([]);
+  });
+
   it('is refused immediately when the group has no room for it, unlike other calls', async () => {
     const small = stateMachine({ ...definition, maxRequestIdBytes: 1 });
     const { group, warnings } = await (await cluster(['n1']))('n1', small);
@@ -260,7 +273,9 @@ it('adds and removes members', async () => {
   const first = await start('n1');
   await first.group.add(7, PATIENT);
   await expect(first.group.addMember('n9')).rejects.toMatchObject(failure('invalid', false, 'n9 is not a peer'));
-  await expect(first.group.addMember('n2', { timeoutMs: 100 })).rejects.toMatchObject(failure('timeout', false));
+  await expect(first.group.addMember('n2', { timeoutMs: 500 })).rejects.toMatchObject(
+    failure('timeout', false, 'n2 does not respond'),
+  );
   await expect(first.group.removeMember('N1', PATIENT)).rejects.toMatchObject(
     failure('invalid', false, 'not a member'),
   );

@@ -257,7 +257,11 @@ class Member {
   async #checkFounders(added: string, attempt: AttemptOptions): Promise<void> {
     const { members } = await this.node
       .ask(`${added}/${this.actor}`, { type: 'get-founders' }, attempt)
-      .catch(withoutEffect);
+      .catch((error: unknown) => {
+        if (!(error instanceof RequestError) || error.code !== 'timeout') return withoutEffect(error);
+        const message = `${added} does not respond; check that it is running, and that its address is right`;
+        throw new RequestError('unavailable', message, false);
+      });
     const theirs = (members as readonly string[]).toSorted().join(', ');
     const ours = this.#founders().toSorted().join(', ');
     if (theirs === ours) return;
