@@ -51,7 +51,7 @@ async function cluster(name, stores, options) {
   const token = (id) =>
     running[id].store.lock(`lock-${lockCount++}`, (held) => held.token, { signal: AbortSignal.timeout(60_000) });
   const haltsOf = () => members.flatMap((id) => running[id].node.signal.reason?.message ?? []);
-  return { start, restartAll, backUp, token, haltsOf };
+  return { start, restartAll, backUp, token, haltsOf, storeOf: (id) => running[id].store };
 }
 
 const REPLICATED = [
@@ -106,4 +106,30 @@ describe.skipIf(!hasCommit(RELEASE))('a store that release 0.5.0 created', () =>
     await start('n1', 'new');
     expect(await token('n2')).toBeGreaterThan(SKIPPED);
   });
+
+  it.each([['old', 'leaseCoordinator', ['n1'], null], ...REPLICATED.map((kind) => ['new', ...kind])])(
+    'keeps the watches of a member (%s) whole across the first skip (%s)',
+    async (age, ...kind) => {
+      const { start, restartAll, token, storeOf } = await cluster(...kind);
+      await restartAll('old');
+      for (const id of ['n2', 'n3']) await start(id, age);
+      const store = storeOf('n2');
+      const put = (key) => store.put(key, 1, { timeoutMs: 30_000 });
+      await put('k/1');
+      const { revision } = await store.list('k/');
+      const firstTwo = async () => {
+        const keys = [];
+        const signal = AbortSignal.timeout(40_000);
+        for await (const { entry } of store.watch('k/', { fromRevision: revision + 1, signal }))
+          if (keys.push(entry.key) === 2) break;
+        return keys;
+      };
+      const live = firstTwo();
+      await put('k/2');
+      await start('n1', 'new');
+      await expect.poll(() => token('n2'), { timeout: 20_000 }).toBeGreaterThan(SKIPPED);
+      await put('k/3');
+      for (const keys of [live, firstTwo()]) expect(await keys).toEqual(['k/2', 'k/3']);
+    },
+  );
 });

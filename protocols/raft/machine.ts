@@ -48,7 +48,7 @@ export interface StateMachine<State> {
    */
   hasVersion15?(state: State): boolean;
   /**
-   * Returns a command that a new leader under `startNode` appends before all others, or undefined.
+   * Returns a command that a leader under `startNode` appends once per term, normally before all others, or undefined.
    * @param areAllNew Whether the group is new, or no member runs release 0.5.0 any more. A leader that learns this later in its
    * term, and has appended no such command, calls the method again.
    */

@@ -68,7 +68,7 @@ export function onWatermarks(turn: RaftTurn, { own, yours }: RaftMessageOf<'wate
   const last = known.find((mark) => mark.incarnation === own.incarnation);
   const isOld = last !== undefined && (plainEqual(last, own) || last.term > own.term || last.index > own.index);
   if (isOld) return;
-  // The peer has just started, and must learn immediately whether it has lost data, and that this member is new.
+  // The peer has just started. It must learn immediately whether it has lost data, and that this member does not run 0.5.0.
   if (last === undefined && (known.length > 0 || isDeployed(state.parameters))) reportTo(turn, peer);
   ofPeers.set(peer, [...known.filter((mark) => mark !== last), own].slice(-INCARNATIONS_KEPT));
   const ofMembers = [...ofPeers].filter(([node]) => state.peers.includes(node));
