@@ -23,17 +23,25 @@ const exchanges = new Map<string, Exchange>();
 
 /**
  * V8 has no fast path for `owner[key] = value` with a varying key, so each list of keys gets a function without a loop.
- * It skips a value that both sides have, because Node's setters validate their input.
+ * V8 can terminate that function only inside an accessor, so it notes its position only there. A setter is not called
+ * with the value that it already has, because Node's setters validate their input.
  */
-function exchangeFor(keys: readonly string[]): Exchange {
-  return getOrInsert(exchanges, keys.join(), () => {
-    const cases = keys.map((key, index) => {
+function exchangeFor(replacements: readonly Replacement[]): Exchange {
+  const properties = replacements.map(([owner, key]) => [key, !isPlainValue(owner, key)] as const);
+  return getOrInsert(exchanges, properties.join(), () => {
+    const steps = properties.map(([key, isAccessor], index) => {
       const [property, other] = [`owners[${index}][${JSON.stringify(key)}]`, `others[${index}]`];
-      return `case ${index}: old = ${property}; if (old !== ${other}) ${property} = ${other}; ${other} = old; slots.next++;`;
+      return isAccessor
+        ? `case ${index + 1}: slots.next = ${index + 1}; old = ${property}; if (old !== ${other}) ${property} = ${other}; ${other} = old;`
+        : `old = ${property}; ${property} = ${other}; ${other} = old;`;
     });
-    const body = `'use strict'; const { owners, others } = slots; let old; switch (slots.next) {${cases.join('\n')}} slots.next = 0;`;
+    const body = `'use strict'; const { owners, others } = slots; let old; switch (slots.next) { case 0: ${steps.join('\n')} } slots.next = 0;`;
     return compileFunction(body, ['slots']) as Exchange;
   });
+}
+
+function isPlainValue(owner: object, key: string): boolean {
+  return getOwnPropertyDescriptor(owner, key)?.writable === true;
 }
 
 /** Exchanges the values of assignable properties. */
@@ -50,7 +58,7 @@ class ValueSlots implements Slot {
     this.owners = replacements.map(([owner]) => owner);
     this.keys = replacements.map(([, key]) => key);
     this.others = replacements.map(([, , value]) => value);
-    this.exchange = exchangeFor(this.keys);
+    this.exchange = exchangeFor(replacements);
   }
 
   swap(): void {
@@ -87,13 +95,16 @@ const restorers: (() => void)[] = [];
 
 /**
  * Turns a missing or read-only property into an assignable one, until the thread's last process ends. Redefining it for
- * each callback would clear V8's inline caches for the whole object. An accessor of the global object, such as `process`,
- * only stores a value and is slow, so it is replaced too.
+ * each callback would clear V8's inline caches for the whole object.
+ *
+ * An accessor of the global object, such as `process`, only stores a value and is slow, so it is replaced too. It is not
+ * restored, because V8 would then discard the optimised code of every function that reads it, after every run.
  */
 function makeAssignable(owner: object, key: string): void {
   const found = getOwnPropertyDescriptor(owner, key);
   if (found?.writable === true || (found?.set !== undefined && owner !== hostGlobal)) return;
   defineProperty(owner, key, { value: get(owner, key), writable: true, configurable: true });
+  if (found?.get !== undefined && owner === hostGlobal) return;
   restorers.push(() => (found === undefined ? deleteProperty(owner, key) : defineProperty(owner, key, found)));
 }
 

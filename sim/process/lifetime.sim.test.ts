@@ -47,6 +47,9 @@ test('a process can redefine and delete simulated globals without changing those
     ...names.map((name) => [Reflect.get(globalThis, name), Object.getOwnPropertyDescriptor(globalThis, name)]),
     Object.getOwnPropertyDescriptor(process, 'emit'),
   ];
+  const [values, emit] = [names.map((name) => Reflect.get(globalThis, name)), describeHost().at(-1)];
+  // The thread's first process turns the accessors `crypto` and `performance` into plain values.
+  await simulateProgram('');
   const before = describeHost();
   const { lines } = await simulateProgram(`
     for (const name of ['crypto', 'performance', 'fetch']) Object.defineProperty(globalThis, name, { get: () => name });
@@ -54,6 +57,8 @@ test('a process can redefine and delete simulated globals without changing those
     setTimeout(() => console.log(crypto, performance, fetch, typeof setInterval), 10);`);
   expect(lines).toEqual(['crypto performance fetch undefined']);
   expect(describeHost()).toEqual(before);
+  expect(describeHost().at(-1)).toEqual(emit);
+  names.forEach((name, index) => expect(Reflect.get(globalThis, name)).toBe(values[index]));
 });
 
 test('the heaps of a run are released after the next run, even while its result is kept', async () => {
