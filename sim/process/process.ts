@@ -160,10 +160,11 @@ export interface Process {
   run(cause: string, callback: () => void, resource?: AsyncResource): void;
   /**
    * Installs the process's globals without starting a callback, for actors whose handlers the process has defined.
-   * Returns the function that restores the host's globals.
    * @param narrate Records what the handlers print.
    */
-  lendGlobals(narrate: (record: Observation) => void): () => void;
+  lendGlobals(narrate: (record: Observation) => void): void;
+  /** Ends `lendGlobals`, and restores the host's globals. */
+  reclaimGlobals(): void;
   readonly tracer: { recordActorTurn(): void; lines(): readonly RanLine[] };
   /** Whether `lendGlobals` is in effect. */
   readonly isLent: boolean;

@@ -73,6 +73,7 @@ export class SimulatedProcess implements Process {
   private ending: Ending | undefined;
   private isInCallback = false;
   private narrateForActor: ((record: Observation) => void) | undefined;
+  private isLentToSloppyCode = false;
   private callbackCount = 0;
   private clockReadings = 0;
 
@@ -170,17 +171,20 @@ export class SimulatedProcess implements Process {
     return this.narrateForActor !== undefined;
   }
 
-  lendGlobals(narrate: (record: Observation) => void): () => void {
+  lendGlobals(narrate: (record: Observation) => void): void {
     this.narrateForActor = narrate;
     this.tracer.start('actor', undefined);
     // Looking for new globals takes a tenth of a service's run, and only sloppy code can assign an undeclared variable.
-    const maybeSloppy = this.modules.commonJs.hasModules;
-    this.globals[maybeSloppy ? 'enter' : 'swap']();
-    return () => {
-      this.narrateForActor = undefined;
-      this.globals[maybeSloppy ? 'leave' : 'swap']();
-      this.shared.takeChanges();
-    };
+    this.isLentToSloppyCode = this.modules.commonJs.hasModules;
+    if (this.isLentToSloppyCode) this.globals.enter();
+    else this.globals.swap();
+  }
+
+  reclaimGlobals(): void {
+    this.narrateForActor = undefined;
+    if (this.isLentToSloppyCode) this.globals.leave();
+    else this.globals.swap();
+    this.shared.takeChanges();
   }
 
   attempt(callback: () => void): void {

@@ -1,5 +1,12 @@
 import type { ActorSpec } from '../../../runtime/actor/actor.js';
-import { actorPathOf, addressOf, localEdgeOf, nodeOf, type NodeId } from '../../../runtime/actor/address.js';
+import {
+  actorPathOf,
+  addressOf,
+  localEdgeOf,
+  nodeOf,
+  type AnyAddress,
+  type NodeId,
+} from '../../../runtime/actor/address.js';
 import type { DeadLetter } from '../../../runtime/actor/dead-letter.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import { dropGuests, startGuests, stopGuests } from '../../../runtime/actor/guests.js';
@@ -66,13 +73,17 @@ export class Guests implements Embedding {
   readonly peers: Peers;
   readonly #early: EarlyMail;
   readonly #outbox: Outbox;
+  readonly #processAddress: AnyAddress;
+  /** How the addresses of the process's local clients start, and those of `RunningNode.ask`. */
+  readonly #clientPrefix: string;
+  readonly #askPrefix: string;
   #ports: NodePorts | undefined;
   /** The guests' process, while they run. */
   #running: Process | undefined;
   #listener: GuestListener | undefined;
   #roots: ReadonlySet<string> = new Set();
-  /** Set while the process's globals are installed for its actors. */
-  #restoreGlobals: (() => void) | undefined;
+  /** The process, while its globals are installed for its actors. */
+  #lender: Process | undefined;
   #actorInTurn = '';
   /** Set during a guest's turn, if its lines are recorded. */
   #recorded: Process | undefined;
@@ -90,11 +101,15 @@ export class Guests implements Embedding {
     private readonly system: OperatingSystem,
     packagesFor: (system: OperatingSystem, guests: Guests) => Embedding['packages'],
   ) {
+    const { node } = system.host;
+    this.#processAddress = addressOf(node, PROCESS_ACTOR);
+    this.#clientPrefix = addressOf(localEdgeOf(node), '');
+    this.#askPrefix = addressOf(node, '$ask-');
     this.inbox = new Inbox(system);
     this.peers = new Peers(system, system.device(GuestHistory).wrongAddresses);
     this.#early = new EarlyMail(system.host, (envelope) => this.#drop(envelope));
     this.#outbox = new Outbox(system, (envelope) => {
-      if (nodeOf(envelope.to) === system.host.node) system.host.deliver(envelope);
+      if (nodeOf(envelope.to) === node) system.host.deliver(envelope);
       else required(this.#ports, "the node's ports").network.send(envelope);
     });
     this.packages = packagesFor(system, this);
@@ -140,10 +155,10 @@ export class Guests implements Embedding {
   }
 
   /** Records what a guest's handler prints, or which lines it ran. */
-  #narrate(observation: Observation): void {
+  readonly #narrate = (observation: Observation): void => {
     const { node, incarnation, step, lamport } = this.system.host.actors();
     this.#ports?.narrate?.({ node, incarnation, step, atUs: 0, actor: this.#actorInTurn, lamport, observation });
-  }
+  };
 
   wrapPorts(ports: NodePorts): NodePorts {
     this.#ports = ports;
@@ -158,7 +173,7 @@ export class Guests implements Embedding {
           ports.guard?.enter(node, actor, step);
         },
         leave: () => {
-          if (this.#restoreGlobals !== undefined && hasSettledPromise()) this.#promiseSettler ??= this.#actorInTurn;
+          if (this.#lender !== undefined && hasSettledPromise()) this.#promiseSettler ??= this.#actorInTurn;
           ports.guard?.leave();
           const lines = this.#recorded?.tracer.lines() ?? [];
           this.#recorded = undefined;
@@ -201,20 +216,20 @@ export class Guests implements Embedding {
   /** Takes the replies to the process's asks, and the messages that the real transport would not deliver. */
   intercept(envelope: Envelope): boolean {
     const { host } = this.system;
-    const isForProcess = actorPathOf(envelope.to) === PROCESS_ACTOR;
+    const isForProcess = envelope.to === this.#processAddress;
     const isKept = isKeepAlive(envelope, host.node);
     if (isForProcess && !isKept) return false;
     if (this.#isEarly(envelope)) {
       this.#early.hold(envelope);
       return true;
     }
-    const sender = nodeOf(envelope.from);
+    const sender = host.nodeOf(envelope.from);
     const isPeer = this.peers.has(sender) || !host.nodes.includes(sender);
     const isHeardStranger = !isPeer && this.peers.table?.isHeard(envelope) === true;
     // An actor's replies to a stranger are dropped without a report.
     if (isHeardStranger) this.#strangers.add(sender);
     const isAdmitted = this.#running !== undefined && (isPeer || isHeardStranger);
-    if (isAdmitted) this.peers.noteReceived(envelope);
+    if (isAdmitted) this.peers.noteReceived(sender);
     if (isAdmitted && isKept) this.peers.checkHello(envelope);
     if (isKept) return true;
     if (isAdmitted && this.#isProcessClient(envelope.to)) this.#passToProcess(envelope);
@@ -233,7 +248,8 @@ export class Guests implements Embedding {
   #startTurn(actor: string): void {
     this.#actorInTurn = actor;
     if (this.#running === undefined || actor === PROCESS_ACTOR || !this.#isGuest(actor)) return this.#returnGlobals();
-    this.#restoreGlobals ??= this.#running.lendGlobals((record) => this.#narrate(record));
+    if (this.#lender === undefined) this.#running.lendGlobals(this.#narrate);
+    this.#lender = this.#running;
     this.#recorded = this.system.host.narratesOnlyAccesses ? undefined : this.#running;
     this.#recorded?.tracer.recordActorTurn();
     watchPromises();
@@ -259,11 +275,11 @@ export class Guests implements Embedding {
   }
 
   #route(envelope: Envelope, ports: NodePorts): void {
-    const sender = actorPathOf(envelope.from);
-    if (sender === PROCESS_ACTOR || !this.#isGuest(sender)) return ports.network.send(envelope);
-    const peer = nodeOf(envelope.to);
+    const { from, to } = envelope;
+    if (from === this.#processAddress || !this.#isGuest(actorPathOf(from))) return ports.network.send(envelope);
+    if (to.startsWith(this.#clientPrefix)) return this.#passToProcess(envelope);
     const { host } = this.system;
-    if (peer === localEdgeOf(host.node)) return this.#passToProcess(envelope);
+    const peer = host.nodeOf(to);
     if (!this.peers.has(peer) && host.nodes.includes(peer)) {
       if (this.#strangers.has(peer)) return;
       this.#strangers.add(peer);
@@ -273,7 +289,7 @@ export class Guests implements Embedding {
       host.dropTooLarge(envelope);
       return this.#report({ type: 'message-dropped', peer, reason: 'too-large', message: envelope.message.type });
     }
-    this.peers.noteSent(envelope);
+    this.peers.noteSent(peer);
     ports.network.send(envelope);
   }
 
@@ -299,8 +315,8 @@ export class Guests implements Embedding {
 
   #returnGlobals(): void {
     if (this.#promiseSettler !== undefined) this.#refusePromise(this.#promiseSettler);
-    this.#restoreGlobals?.();
-    this.#restoreGlobals = this.#promiseSettler = undefined;
+    this.#lender?.reclaimGlobals();
+    this.#lender = this.#promiseSettler = undefined;
   }
 
   /** Fails the run, and lets the promise's callbacks finish while the process's globals are still installed. */
@@ -323,8 +339,7 @@ export class Guests implements Embedding {
 
   /** Whether an address belongs to a local client or to `RunningNode.ask`. */
   #isProcessClient(address: string): boolean {
-    const { node } = this.system.host;
-    return nodeOf(address) === localEdgeOf(node) || address.startsWith(addressOf(node, '$ask-'));
+    return address.startsWith(this.#clientPrefix) || address.startsWith(this.#askPrefix);
   }
 }
 

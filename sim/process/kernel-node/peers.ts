@@ -40,8 +40,8 @@ export class Peers {
     return this.has(peer) && this.#nowUs - (this.#heardUs.get(peer) ?? -Infinity) < SILENCE_US;
   }
 
-  noteReceived({ from }: Envelope): void {
-    this.#heardUs.set(nodeOf(from), this.#nowUs);
+  noteReceived(sender: NodeId): void {
+    this.#heardUs.set(sender, this.#nowUs);
   }
 
   /** Fails the run if a real node would refuse the sender of this keep-alive, and notes if it could not have sent it. */
@@ -56,8 +56,8 @@ export class Peers {
     if (refusal !== undefined) system.host.fail('process-failed', refusal);
   }
 
-  noteSent({ to }: Envelope): void {
-    this.#sentSinceKeepAlive.add(nodeOf(to));
+  noteSent(peer: NodeId): void {
+    this.#sentSinceKeepAlive.add(peer);
   }
 
   /** Sends keep-alives to the peers that get no other messages or have a new address, while `isUp` returns true. */

@@ -134,6 +134,8 @@ export interface MachineHost {
   readonly isClient: boolean;
   /** All nodes of the run, in the order of the setup. */
   readonly nodes: readonly NodeId[];
+  /** Like `nodeOf`, but returns the string from `nodes` if there is one. V8 finds that in a map much faster than a new string. */
+  nodeOf(address: AnyAddress): NodeId;
   readonly nodePlans: readonly NodePlan[];
   /** The requests to all nodes. */
   readonly workload: readonly WorkItem[];

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../runtime/actor/address.js';
+import { nodeOf, type NodeId } from '../../../runtime/actor/address.js';
 import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { ObservedRecord } from '../../../runtime/actor/observation.js';
 import type { WriteAheadLogOptions } from '../../../runtime/storage/index.js';
@@ -63,6 +63,7 @@ type MachineFact =
   | 'node'
   | 'isClient'
   | 'nodes'
+  | 'nodeOf'
   | 'nodePlans'
   | 'workload'
   | 'processPlan'
@@ -81,6 +82,7 @@ export function machineFacts(world: NodeWorld, { id, role }: NodePlan): Pick<Mac
     node: id,
     isClient: role === 'client',
     nodes: world.names.nodes,
+    nodeOf: (address) => world.names.nodes[world.names.indexOfAddress(address)] ?? nodeOf(address),
     nodePlans: world.nodes,
     workload: world.workload,
     processPlan: world.processPlan,
