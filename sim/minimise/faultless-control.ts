@@ -40,16 +40,24 @@ export class FaultlessControl<Asked, Result> {
   /**
    * Whether a failing candidate run can be accepted. A candidate with the original cluster and workload is always
    * accepted.
+   * @param isCostly Whether the budget allows only a few runs of the original.
    */
-  *accepts(candidate: RunCase, result: RunResult, violation: Violation): Generator<Asked, boolean, Result> {
+  *accepts(
+    candidate: RunCase,
+    result: RunResult,
+    violation: Violation,
+    isCostly: boolean,
+  ): Generator<Asked, boolean, Result> {
     const hasFaults = candidate.plan.faults.length > 0 || candidate.arrivals !== undefined;
     if (this.isWhole(candidate.setup)) {
       if (!hasFaults) this.needsNoFault = true;
       return true;
     }
-    this.whole ??= yield* this.tryWhole();
+    const isSeen = this.isSeenToHappen(result, violation);
+    // A removal is unlikely to fake such a violation, so a passing seed is not worth the whole budget.
+    this.whole ??= yield* this.tryWhole(isCostly && isSeen ? 1 : CONTROL_SEEDS);
     const { passingSeed } = this.whole;
-    if (passingSeed === undefined) return this.isSeenToHappen(result, violation) || this.hasAllThatAsk(candidate.setup);
+    if (passingSeed === undefined) return isSeen || this.hasAllThatAsk(candidate.setup);
     if (hasFaults) return yield* this.passes(candidate, candidate.seed);
     return (yield* this.failsWhole(candidate.seed)) && (yield* this.passes(candidate, passingSeed));
   }
@@ -69,9 +77,9 @@ export class FaultlessControl<Asked, Result> {
     return workload.every((item, index) => item === setup.workload[index]);
   }
 
-  private *tryWhole(): Generator<Asked, Whole, Result> {
+  private *tryWhole(seeds: number): Generator<Asked, Whole, Result> {
     const { seed } = this.original;
-    for (let n = 0; n < CONTROL_SEEDS; n++) {
+    for (let n = 0; n < seeds; n++) {
       const violations = yield* this.violationsOf(this.original, seed + n);
       if (violations === undefined) continue;
       if (findTarget(violations, this.target) === undefined) {

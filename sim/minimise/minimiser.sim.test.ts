@@ -88,6 +88,26 @@ describe('minimising with an oracle instead of real runs', () => {
     need.clients.every((n) => clientsOf(runCase).includes(`c${n}`)) &&
     runCase.plan.faults.every(({ forMs = 0 }) => forMs >= need.shortestMs);
 
+  function minimiseCostly(needed: readonly number[]): { readonly kept: readonly number[]; readonly wholeRuns: number } {
+    const minimiser = new Minimiser(cluster, caseOf(2, 900, 0), target, { runsMax: 5000, costlySteps: 500 });
+    let wholeRuns = 0;
+    runSearch(minimiser, (trial) => {
+      const numbers = numbersOf(trial.runCase);
+      if (numbers.length === 900) wholeRuns++;
+      const isFailing = needed.every((n) => numbers.includes(n));
+      return { ...madeUp(trial, isFailing), steps: numbers.length };
+    });
+    return { kept: numbersOf(minimiser.best), wholeRuns };
+  }
+
+  it('runs a costly workload only twice if the violation needs one of its last requests', () => {
+    expect(minimiseCostly([897])).toEqual({ kept: [897], wholeRuns: 2 });
+  });
+
+  it('still finds an early request of a costly workload', () => {
+    expect(minimiseCostly([3, 897]).kept).toEqual([3, 897]);
+  });
+
   it('keeps exactly the required faults, requests and clients, with the shortest durations', async () => {
     await fc.assert(
       fc.property(needs, (need) => {

@@ -80,6 +80,8 @@ const ONE_FAULT_SEEDS = 2;
 const STRONG_FAULT_SEEDS = 8;
 const PAIR_SEEDS = 2;
 const OTHER_CLUSTERS = 8;
+/** `keepLatestRequests` starts with this many requests, and takes this many times more in each further run. */
+const LATEST_FACTOR = 16;
 const STEPS_SLACK = 10_000;
 /** The number of other seeds used to decide whether a fault should start at a fixed time or on an event. */
 const STABILITY_SEEDS = 4;
@@ -125,6 +127,7 @@ export class Minimiser {
     this.target = this.violation;
     this.control = this.controlOf(original);
     this.phase = 'cutting';
+    if (this.isCostly) yield* this.keepLatestRequests();
     yield* this.useOwnLatencies();
     yield* this.useUsualLogs();
     yield* this.cutAfterViolation();
@@ -274,7 +277,7 @@ export class Minimiser {
     const placeIn = ({ failures = [] }: RunResult): string | undefined => placeOfFailure(failures, violation.property);
     if (this.bestResult !== undefined && placeIn(result) !== placeIn(this.bestResult)) return false;
     const cut = this.withCut(candidate, violation);
-    if (!(yield* this.control.accepts(cut, result, violation))) return false;
+    if (!(yield* this.control.accepts(cut, result, violation, this.isCostly))) return false;
     this.best = cut;
     this.bestResult = result;
     return true;
@@ -343,6 +346,17 @@ export class Minimiser {
       const { plan } = this.best;
       return this.stillFails({ ...this.best, plan: { ...plan, processes: { ...plan.processes, slow } } });
     });
+  }
+
+  /**
+   * A violation often needs only the requests just before it. This comes first, because the step budget may allow only a
+   * few runs with the whole workload.
+   */
+  private *keepLatestRequests(): Search<void> {
+    const { best, violation } = this;
+    const sent = best.setup.workload.filter(({ atMs }) => atMs <= violation.atMs).toSorted((a, b) => a.atMs - b.atMs);
+    for (let count = LATEST_FACTOR; count * LATEST_FACTOR <= sent.length; count *= LATEST_FACTOR)
+      if (yield* this.stillFails(withWorkload(best, sent.slice(-count)), true)) return;
   }
 
   /** Removes the faults and requests that had not started by the time of the violation. */
