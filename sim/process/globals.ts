@@ -90,6 +90,12 @@ class DescriptorSlot implements Slot {
   }
 }
 
+/** Node's own accessors on the global object. A getter with another name is someone else's, such as a virtual clock's. */
+const NODE_GETTER_NAMES = new Map<string, string>([
+  ['process', 'get'],
+  ...['performance', 'crypto', 'navigator'].map((name) => [name, `get ${name}`] as const),
+]);
+
 let users = 0;
 const restorers: (() => void)[] = [];
 
@@ -97,14 +103,14 @@ const restorers: (() => void)[] = [];
  * Turns a missing or read-only property into an assignable one, until the thread's last process ends. Redefining it for
  * each callback would clear V8's inline caches for the whole object.
  *
- * An accessor of the global object, such as `process`, only stores a value and is slow, so it is replaced too. It is not
- * restored, because V8 would then discard the optimised code of every function that reads it, after every run.
+ * An accessor of the global object, such as `process`, only stores a value and is slow, so it is replaced too. Node's own
+ * are not restored, because V8 would then discard the optimised code of every function that reads them, after every run.
  */
 function makeAssignable(owner: object, key: string): void {
   const found = getOwnPropertyDescriptor(owner, key);
   if (found?.writable === true || (found?.set !== undefined && owner !== hostGlobal)) return;
   defineProperty(owner, key, { value: get(owner, key), writable: true, configurable: true });
-  if (found?.get !== undefined && owner === hostGlobal) return;
+  if (owner === hostGlobal && found?.get !== undefined && found.get.name === NODE_GETTER_NAMES.get(key)) return;
   restorers.push(() => (found === undefined ? deleteProperty(owner, key) : defineProperty(owner, key, found)));
 }
 

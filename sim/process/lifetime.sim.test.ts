@@ -61,6 +61,24 @@ test('a process can redefine and delete simulated globals without changing those
   names.forEach((name, index) => expect(Reflect.get(globalThis, name)).toBe(values[index]));
 });
 
+test.each(['Date', 'performance'])("a run restores the host's own accessor for %s", async (name) => {
+  const [before, value] = [Object.getOwnPropertyDescriptor(globalThis, name)!, Reflect.get(globalThis, name)];
+  const get = (): unknown => value;
+  Object.defineProperty(globalThis, name, { get, set: () => undefined });
+  try {
+    await simulateProgram('');
+    expect(Object.getOwnPropertyDescriptor(globalThis, name)).toMatchObject({ get });
+  } finally {
+    Object.defineProperty(globalThis, name, before);
+  }
+});
+
+test("Node's accessors on the global object stay plain values after a run", async () => {
+  await simulateProgram('');
+  for (const name of ['process', 'performance', 'crypto', 'navigator'])
+    expect(Object.getOwnPropertyDescriptor(globalThis, name), name).toMatchObject({ writable: true });
+});
+
 test('the heaps of a run are released after the next run, even while its result is kept', async () => {
   const heaps: WeakRef<object>[] = [];
   // Processes share `Math` with the test, but have their own `WeakRef`.
