@@ -62,7 +62,9 @@ export function pairCheck(a: string, b: string, baseline: Baseline, budgets: Bud
       const starts = orders.map((operations, index) => {
         const [heldFirst, rivalFirst] = [itemAt(serial, index), itemAt(serial, orders.length - 1 - index)];
         const rival = rivalOf(rivalFirst, heldFirst, 1, baseline);
-        return { operations, steps: stepsOf(heldFirst, 0, baseline.idle.polls), rivals: [rival] };
+        const { polls } = baseline.idle;
+        const laterSteps = stepsOf(rivalFirst, 1, polls);
+        return { operations, steps: stepsOf(heldFirst, 0, polls), laterSteps, rivals: [rival] };
       });
       const held = starts.flatMap(({ operations, steps, rivals }) => {
         const plan = holdsOf(steps, firstOf(rivals), isAcross);

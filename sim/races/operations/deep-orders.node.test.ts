@@ -3,7 +3,7 @@ import { hasDatabases } from '../../database/database.fixture.js';
 import { postgres } from '../../database/databases.js';
 import { entriesIn, NEXT_TURN, report, TURNS } from './service.fixture.js';
 
-const SCHEMA = `${TURNS} CREATE TABLE mistakes ();`;
+const SCHEMA = `${TURNS} CREATE TABLE mistakes (); CREATE TABLE seen AS SELECT 0 AS at;`;
 const MISTAKE = "await pool.query('INSERT INTO mistakes DEFAULT VALUES')";
 const RAISE = "await pool.query('UPDATE turns SET n = $1', [(await turn('TABLE turns')) + 1])";
 /** Its first holder forgets the lock, although the second one waits for it. */
@@ -28,6 +28,21 @@ describe.skipIf(!hasDatabases)('two interruptions', () => {
     }`);
     expect(entriesIn(text), text).toEqual(['send + send: mistakes']);
     expect(text).toMatch(/this was delayed +\|[^]*\| -- .*this was delayed too/);
+  });
+
+  test('come first at reads and writes, and not among many statements that only overwrite', async () => {
+    const overwrites = Array.from(
+      { length: 12 },
+      (_, n) => `await pool.query('UPDATE seen SET at = 1 WHERE ${n} < ${'1 + '.repeat(n)}1');`,
+    );
+    const text = await run(`async function handle() {
+      ${overwrites.join('')}
+      await pool.query('UPDATE turns SET n = n + 1');
+      if ((await turn('TABLE turns')) < 2 || (await turn('SELECT count(*)::int n FROM mistakes')) > 0) return;
+      ${MISTAKE};
+    }`);
+    expect(entriesIn(text), text).toEqual(['send + send: mistakes']);
+    expect(text.match(/FROM mistakes/g), text).toHaveLength(2);
   });
 });
 

@@ -56,7 +56,10 @@ export function tripleCheck(operations: readonly string[], baseline: Baseline, b
           return rivalOf(firstOf(asFirst), run, slot, baseline);
         });
         const cached = baseline.cachedReads.get(firstOf(order)) ?? [];
-        return { operations: order, steps: stepsOf(run, 0, baseline.idle.polls), cached, rivals };
+        const { polls } = baseline.idle;
+        const asSecond = runs.filter(({ trial }) => trial.operations[1] === firstOf(order));
+        const laterSteps = stepsOf(firstOf(asSecond), 1, polls);
+        return { operations: order, steps: stepsOf(run, 0, polls), laterSteps, cached, rivals };
       });
       return deepTrials(starts, false, budgets.forTriple(operations));
     },

@@ -95,7 +95,7 @@ function withoutPollers({ run, tables, polls }: Case, accesses: readonly Access[
  * Picks the statements that explain the wrong rows, and the ends of their transactions. The interrupted statement and those that
  * waited for a lock are always candidates. In a race, so are those that conflict or change a wrong table. After a fault, all
  * writes are. The candidates with the lowest `RANK` are picked. Any write may be the decisive one, so the first
- * of each shape in each column is picked too.
+ * of each shape in each column is picked too, and so is the last conflicting read before each held statement.
  */
 function select({ run, tables }: Case, columns: readonly (readonly Access[])[], faulted: Faulted): Access[] {
   const rankOf = (access: Access): number => {
@@ -126,7 +126,10 @@ function select({ run, tables }: Case, columns: readonly (readonly Access[])[], 
       ({ shape }) => shape,
     ),
   );
-  const chosen = [...ranked.slice(0, count), ...writes];
+  const isReadBefore = (held: Access | undefined, access: Access): boolean =>
+    access.work === held?.work && !isWrite(access) && orderOf(access) < orderOf(held);
+  const staleReads = faulted.flatMap((held) => candidates.findLast((access) => isReadBefore(held, access)) ?? []);
+  const chosen = [...ranked.slice(0, count), ...writes, ...staleReads];
   const ids = new Set(chosen.flatMap(({ id, transaction }) => [id, transaction?.last]));
   return [...new Set([...chosen, ...columns.flat().filter(({ id }) => ids.has(id))])];
 }

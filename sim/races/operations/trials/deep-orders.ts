@@ -4,8 +4,9 @@
 // The first operation is always held at a conflict, and the second one then starts. It may be held at a conflict of its own. A
 // third one runs either while the first is still held, or after the first has finished.
 import { hash } from 'node:crypto';
-import { isWrite } from '../../access/conflicts.js';
+import { changesData, isWrite, type DataUse } from '../../access/conflicts.js';
 import { firstOf, uniqueBy } from '../../../../runtime/collections/lists.js';
+import { ConflictIndex } from './conflict-index.js';
 import { conflictingSteps, holdLimitMs, placeBefore, type Rival, type Step } from './interruptions.js';
 import type { Hold, Place, Trial } from './trial.js';
 
@@ -14,6 +15,8 @@ export interface Start {
   readonly operations: readonly string[];
   /** The steps of the first operation. */
   readonly steps: readonly Step[];
+  /** Its steps when it runs after another one. It may take that path once its hold ends. */
+  readonly laterSteps: readonly Step[];
   /** The reads whose results the first operation keeps in memory. */
   readonly cached?: readonly Step[];
   readonly rivals: readonly Rival[];
@@ -24,6 +27,8 @@ interface Stop {
   readonly place: Place;
   readonly rank: number;
   readonly step: Step;
+  /** Whether the ordinary trials of a pair have this hold. */
+  readonly isOrdinary?: boolean;
 }
 
 interface Order {
@@ -32,7 +37,7 @@ interface Order {
   readonly rank: number;
 }
 
-/** A hold that is not between two conflicts matters only for state in memory. Cached reads come first, because they fill it. */
+/** A hold between a read and a write that conflict is promising. Others matter mostly for state in memory, which cached reads fill. */
 const RANK = Object.freeze({ cachedRead: -1, betweenConflicts: 0, elsewhere: 1, secondHold: 0.5 });
 /** Bounds the work of ranking. The orders of further stops count as untried. */
 const STOPS_MAX = 30;
@@ -64,17 +69,17 @@ export function best<Item extends { readonly rank: number }>(
 }
 
 function ordersOf(
-  { operations, steps, cached = [], rivals }: Start,
+  { operations, steps, laterSteps, cached = [], rivals }: Start,
   isAcross: boolean,
 ): { orders: Order[]; count: number } {
   const [second, third] = [firstOf(rivals), rivals[1]];
   const stepsOf = (rival: Rival | undefined): readonly Step[] => rival?.steps.flat() ?? [];
   const firsts = stopsOf(steps, rivals.flatMap(stepsOf), isAcross, cached);
-  const stepsOfOthers = [...steps, ...stepsOf(third)];
+  const stepsOfOthers = [...steps, ...laterSteps, ...stepsOf(third)];
   // The second operation may take either path, because it sees a part of the first one's effect.
   const ofSecond = second.steps.flatMap((path) => stopsOf(path, stepsOfOthers, isAcross));
   const seconds = uniqueBy(
-    ofSecond.filter(({ place, rank }) => rank === RANK.betweenConflicts || !place.isReply),
+    ofSecond.filter(({ place, isOrdinary }) => isOrdinary || !place.isReply),
     ({ place }) => JSON.stringify(place),
   );
   const timesFor = (others: readonly Rival[]): Pick<Hold, 'limitMs' | 'settleMs'> => ({
@@ -85,8 +90,7 @@ function ordersOf(
   // To wait for background work during an outside call would only test the call's timeout.
   const times = { usual: timesFor(rivals), ofCall: timesFor(rivals.map((rival) => ({ ...rival, settleMs: 0 }))) };
   const nestings = third === undefined ? [false] : [true, false];
-  // The ordinary trials of a pair have the single holds between two conflicts.
-  const alone = firsts.filter(({ rank }) => third !== undefined || rank !== RANK.betweenConflicts);
+  const alone = firsts.filter(({ isOrdinary }) => third !== undefined || !isOrdinary);
   const sample = (stops: readonly Stop[]): Stop[] => best(stops, STOPS_MAX, ({ place }) => place);
   const order = (one: Stop, other: Stop | undefined, isNested: boolean): Order => {
     const skips = steps
@@ -120,21 +124,37 @@ function stopsOf(
   cached: readonly Step[] = [],
 ): readonly Stop[] {
   const conflicting = conflictingSteps(steps, rivalSteps, !isAcross).filter(({ isLatePoll }) => !isLatePoll);
-  const stops = conflicting.flatMap((step, index) => {
-    const before = placeBefore(step, steps, isAcross);
+  const decisive = new Set(withReadAndWrite(conflicting, rivalSteps).slice(1));
+  const stops = conflicting.flatMap((step, index): Stop[] => {
+    const place = placeBefore(step, steps, isAcross);
+    const rank = decisive.has(step) ? RANK.betweenConflicts : RANK.elsewhere;
+    const before = place === undefined ? [] : [{ place, step, rank, isOrdinary: index > 0 }];
+    if (step.accesses.some(isWrite) || step.place.isFileCall) return before;
     const isCached = cached.some(({ accesses }) => firstOf(accesses).shape === step.accesses[0]?.shape);
-    const reply = {
-      place: { ...step.place, isReply: true },
-      rank: isCached ? RANK.cachedRead : RANK.elsewhere,
-      step,
-    };
     return [
-      ...(before === undefined
-        ? []
-        : [{ place: before, rank: index === 0 ? RANK.elsewhere : RANK.betweenConflicts, step }]),
-      ...(step.accesses.some(isWrite) || step.place.isFileCall ? [] : [reply]),
+      ...before,
+      { place: { ...step.place, isReply: true }, step, rank: isCached ? RANK.cachedRead : RANK.elsewhere },
     ];
   });
   const byRank = stops.toSorted((a, b) => a.rank - b.rank);
   return uniqueBy(byRank, ({ place }) => JSON.stringify(place));
+}
+
+/**
+ * The steps that read what a rival writes, or the reverse, and those without statements. The others only overwrite the same data, as
+ * an update of `last_seen` does, so no decision depends on their order.
+ */
+function withReadAndWrite(steps: readonly Step[], rivalSteps: readonly Step[]): readonly Step[] {
+  const partOf = ({ peer, accesses }: Step, writes: boolean): DataUse => ({
+    database: peer,
+    touches: accesses.flatMap(({ touches }) => touches).filter((touch) => changesData(touch) === writes),
+  });
+  const written = new ConflictIndex(rivalSteps.map((step) => partOf(step, true)));
+  const read = new ConflictIndex(rivalSteps.map((step) => partOf(step, false)));
+  return steps.filter(
+    (step) =>
+      step.accesses.length === 0 ||
+      written.conflictsWith(partOf(step, false)) ||
+      read.conflictsWith(partOf(step, true)),
+  );
 }
