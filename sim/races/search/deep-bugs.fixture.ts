@@ -4,6 +4,8 @@ import type { Bug } from './bugs.fixture.js';
 export interface DeepBug extends Bug {
   /** What the cause must say. */
   readonly cause: RegExp;
+  /** Set if it has three requests or no statements, but one interruption is enough. */
+  readonly isShallow?: true;
 }
 
 const all = (...calls: string[]): string =>
@@ -35,7 +37,12 @@ const handlerWith = (harmless: string): string => `
     }
   }`;
 
-const withDatabase = { background: handlerWith("query('select $1::int', n)") };
+/** Like a session lookup, the harmless statements conflict too. */
+const withDatabase = {
+  init: 'create table visits as select now() as seen_at, 0 as n',
+  background: `${handlerWith(`query(['select $1::int', 'select $1::int, * from visits', 'update visits set seen_at = now() where n < $1'][n < 4 ? n - 1 : 0], n)`)}
+    routes.get = handler(routes.get);`,
+};
 const inMemory = {
   hasNoDatabase: true,
   background: handlerWith("call('setting', n)"),
@@ -54,8 +61,7 @@ export const DEEP_BUGS: Readonly<Record<string, DeepBug>> = {
       return 0;
     })`,
     client: `${all('claim', 'claim')} assert(results.includes(1));`,
-    cause:
-      /^Cause: a race[^]*B ran while A waited[^]*, and then A ran while B waited|A ran while B waited[^]*, and then B ran while A/,
+    cause: /^Cause: a race[^]*B ran while A waited .*, and then A ran while B waited/,
   },
   'a reader that checks a version around a write in progress': {
     ...withDatabase,
@@ -96,26 +102,45 @@ export const DEEP_BUGS: Readonly<Record<string, DeepBug>> = {
       if (isFixed) await add(1, 0, run);
       const [{ count }] = await run('select count(*)::int from items');
       if (count === 0) await run("insert into items (state) values ('first')");
-    })), list: () => query('select from items')`,
+    })), list: handler(() => query('select from items'))`,
     client: `${all('join', 'join', 'join')} assert((await call('list')).length < 3);`,
     cause: /^Cause: a race[^]*, and then [^]*C: api/,
   },
-  'a flag that the first of three requests clears': {
+  'a value that changes and changes back, between three routes': {
     ...withDatabase,
-    routes: `import: handler(async () => {
-        users++, (memory = true);
-        await add(1, 1), await add(2, 1);
-        if (--users === 0 || !isFixed) memory = false;
-      }),
-      check: handler(async () => {
-        if (memory) return true;
-        const { 0: row } = await query('select max(n) - min(n) as gap, max(n) from counters');
-        return memory || row.gap === 0 || row.max === 1;
+    routes: `up: handler(() => transaction(async (run) => [await add(1, 1, run), await add(2, 1, run)])),
+      down: handler(() => transaction(async (run) => [await add(1, -1, run), await add(2, -1, run)])),
+      read: handler(async () => {
+        if (isFixed) return (await query('select max(n) = min(n) as ok from counters'))[0].ok;
+        const [before, other, after] = [await get(1), await get(2), await get(1)];
+        return before !== after || before === other;
       })`,
-    client: `${all('import', 'import', 'check')} assert(results[2]);`,
+    client: `${all('up', 'down', 'read')} assert(results[2]);`,
+    cause: /^Cause: a race[^]*, and then [^]*C: api/,
+  },
+  'three routes that each leave if another stays': {
+    ...withDatabase,
+    routes: `leave: handler(async (id) => transaction(async (run) => {
+        if (isFixed) await add(1, 0, run);
+        if ((await run('select from items')).length === 0) await run('insert into items (state) values ($1)', id);
+      })), one: (id) => routes.leave(id), two: (id) => routes.leave(id), list: handler(() => query('select from items'))`,
+    client: `${all('leave', 'one', 'two')} assert((await call('list')).length < 3);`,
+    cause: /^Cause: a race[^]*, and then [^]*C: api/,
+  },
+  'a lock in Redis that a refused request releases': {
+    isShallow: true,
+    ...withDatabase,
+    hasRedis: true,
+    routes: `pay: handler(async () => {
+      const isMine = await redis.set('lock', 1, 'NX');
+      if (isMine && (await get(1)) === 0) await add(1, 1);
+      if (isMine || !isFixed) await redis.del('lock');
+    })`,
+    client: all('pay', 'pay', 'pay') + counts(1),
     cause: /^Cause: a race[^]*C: api/,
   },
   'a balance in memory around an outside call': {
+    isShallow: true,
     ...inMemory,
     routes: `raise: handler(async () => {
       const before = memory ?? 0;
@@ -126,6 +151,7 @@ export const DEEP_BUGS: Readonly<Record<string, DeepBug>> = {
     cause: /^Cause: a race\. B ran while A waited for GET \/rate to outside \(api\.mjs:\d+\)\.\n/,
   },
   'a token that is saved after its refresh is forgotten': {
+    isShallow: true,
     ...inMemory,
     routes: `use: handler(async () => {
       const save = async (token) => (await writeFile('/tmp/token', String(token)), (memory = token));
@@ -138,6 +164,7 @@ export const DEEP_BUGS: Readonly<Record<string, DeepBug>> = {
       /^Cause: a race\. B ran while A waited for fs\.writeFile \/tmp\/token \(api\.mjs:\d+\)\.\nA waits at .*await writeFile/,
   },
   'a lost update of a file': {
+    isShallow: true,
     ...inMemory,
     routes: `reset: () => writeFile('/tmp/n', '0'), total: async () => Number(await readFile('/tmp/n')),
       async step(id) { await writeFile('/tmp/n' + id, String((await routes.total()) + 1)); await rename('/tmp/n' + id, '/tmp/n'); },
@@ -146,6 +173,7 @@ export const DEEP_BUGS: Readonly<Record<string, DeepBug>> = {
     cause: /^Cause: a race\. B ran while A waited for fs\./,
   },
   'a file that is empty while it is written': {
+    isShallow: true,
     ...inMemory,
     routes: `save: handler(() => (isFixed ? writeFile('/tmp/new', 'text').then(() => rename('/tmp/new', '/tmp/page')) : writeFile('/tmp/page', 'text'))),
       async view() { await sleep(300); return readFile('/tmp/page', 'utf8'); }`,
@@ -159,6 +187,7 @@ export const DEEP_BUGS: Readonly<Record<string, DeepBug>> = {
     cause: /^Cause: a race\. B ran while A waited .*, and then .*C ran while B waited/,
   },
   'a race in memory around an outside call, beside a database': {
+    isShallow: true,
     ...withDatabase,
     outside: inMemory.outside,
     routes: `use: handler(async () => (memory ??= isFixed ? call('token') : await call('token')))`,

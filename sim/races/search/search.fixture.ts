@@ -1,4 +1,6 @@
 import { createCalendar } from '../../../runtime/node/calendar.js';
+import { serviceScenario } from '../../database/database.fixture.js';
+import type { ScenarioDefinition } from '../../define-scenario.js';
 import type { FaultPlan } from '../../faults/plan.js';
 import { fromEventLoop } from '../../process/microtasks.js';
 import type { RunResult } from '../../run.js';
@@ -6,6 +8,7 @@ import type { Scenario } from '../../scenario.js';
 import type { SearchFacts } from '../../usage/coverage.js';
 import { prepareHere } from '../../world/run-in-progress.js';
 import { runInline } from '../../world/run-inline.js';
+import { HELPERS, SCHEMA, type Bug } from './bugs.fixture.js';
 
 const calendar = createCalendar();
 
@@ -23,4 +26,17 @@ export async function* searchedRuns(
     if (hasSpares ? plan.processes!.order !== undefined : searchFacts?.trial !== undefined)
       yield { ...(await runPlan(scenario, seed, plan)), ...searchFacts! };
   }
+}
+
+export function scenarioOf(bug: Bug, isFixed: boolean, options: Partial<ScenarioDefinition> = {}): Scenario {
+  const background = `const isFixed = ${isFixed}; ${HELPERS} ${bug.background ?? ''}`;
+  const service = { ...bug, init: SCHEMA + (bug.init ?? ''), background };
+  return serviceScenario(service, { ...(bug.needsFaults && { faults: {} }), ...options });
+}
+
+export async function firstFailure(
+  ...args: Parameters<typeof searchedRuns>
+): Promise<(RunResult & SearchFacts) | undefined> {
+  for await (const run of searchedRuns(...args)) if (run.verdict === 'failed') return run;
+  return undefined;
 }

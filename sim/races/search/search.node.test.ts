@@ -1,22 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { hasDatabases, serviceScenario } from '../../database/database.fixture.js';
-import type { ScenarioDefinition } from '../../define-scenario.js';
 import { explore, exploreHere } from '../../hunt/explore.js';
 import { describeCoverage } from '../../usage/coverage.js';
 import { prepareRun } from '../../world/inputs/prepared-run.js';
 import { SEARCH_MEMORY_BYTES } from '../../world/inputs/searched-run.js';
-import { BUGS, HELPERS, SCHEMA, type Bug } from './bugs.fixture.js';
-import { runPlan, searchedRuns } from './search.fixture.js';
-
-function scenarioOf(bug: Bug, isFixed: boolean, options: Partial<ScenarioDefinition> = {}) {
-  const background = `const isFixed = ${isFixed}; ${HELPERS} ${bug.background ?? ''}`;
-  return serviceScenario({ ...bug, init: SCHEMA, background }, { ...(bug.needsFaults && { faults: {} }), ...options });
-}
-
-async function firstFailure(...args: Parameters<typeof searchedRuns>) {
-  for await (const run of searchedRuns(...args)) if (run.verdict === 'failed') return run;
-  return undefined;
-}
+import { BUGS } from './bugs.fixture.js';
+import { firstFailure, runPlan, scenarioOf } from './search.fixture.js';
 
 const lostUpdate = BUGS['a lost update']!;
 
@@ -54,7 +43,8 @@ describe.skipIf(!hasDatabases)('the search', () => {
       return { runs, plan, fingerprint };
     };
     const [first, second] = [await inOwnThread(), await inOwnThread()];
-    expect(second).toEqual({ ...first, runs: first.runs - 2 });
+    // Two serial runs, and one with an interruption.
+    expect(second).toEqual({ ...first, runs: first.runs - 3 });
   });
 
   it('warns if a lock hides the schema', async () => {

@@ -4,22 +4,33 @@
 // hold lets the unfinished requests go on, or lets a further request run, or both in either order. Below, A is held first, B runs
 // meanwhile, and C has not had its turn. The run must be observed, because B may block behind A, and either may take a new path.
 import type { PlannedFault } from '../../faults/plan.js';
-import { conflicts } from '../access/conflicts.js';
 import { isSameTrigger, type HoldParams } from '../ordering/messages.js';
 import { firstOf, lastOf } from '../../../runtime/collections/lists.js';
 import { TIER, type Candidate } from './candidate.js';
 import { interruptionsAt } from './interruptions.js';
 import { withIoCalls } from './io-calls.js';
 import { Place } from './place.js';
+import { contested, groupOf, splitAt, tierOf, type Split } from './splits.js';
 import { timelineOf, type RunWith, type Statement, type Timeline } from './timeline.js';
-import { REPEAT_PENALTY, withRepeatsLater, type Interruption, type Trial } from './trials.js';
+import { withRepeatsLater, type Interruption, type Trial } from './trials.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals } from './workload.js';
 
 /** A trial with one interruption, to which a second may be added. */
 interface Base extends Interruption {
   readonly trial: Trial;
   readonly hold: PlannedFault;
+  readonly group: string;
+  readonly rank: number;
 }
+
+interface SecondHold extends Candidate {
+  /** Which request it holds, and what runs meanwhile. */
+  readonly pattern: string;
+  readonly rank: number;
+}
+
+/** Two lists of statements that must have a conflict. */
+type Needed = readonly [readonly Statement[], readonly Statement[]];
 
 /** One choice of what runs during the second hold. */
 interface Choice {
@@ -28,7 +39,9 @@ interface Choice {
   readonly first?: HoldParams;
   /** The second hold ends when this many requests have ended or blocked. */
   readonly requests: number;
-  readonly penalty: number;
+  /** The conflicts without which a single interruption has the same effect, given where the second hold splits its request. */
+  readonly needs: (split: Split) => readonly Needed[];
+  readonly isVariant?: boolean;
 }
 
 /** The budget: how many trials with one interruption are observed for a workload. */
@@ -40,6 +53,8 @@ const BASES_MAX = 10;
 const PENALTY = Object.freeze({ reducible: 1.5, variant: 0.5 });
 /** How much of its base's rank a trial inherits. */
 const BASE_WEIGHT = 0.5;
+/** How far a hold drops for each better one between the same two conflicts, and for each with the same requests and order. */
+const REPEAT_PENALTIES = Object.freeze({ place: 1.5, pattern: 0.5 });
 
 /** Returns the trials with two interruptions, most promising first. */
 export function secondHoldsOf(trials: readonly Trial[], runWith: RunWith): readonly Trial[] {
@@ -51,15 +66,17 @@ export function secondHoldsOf(trials: readonly Trial[], runWith: RunWith): reado
     if (observed.hasFailed) return [{ ...trial, isUncounted: true }];
     const { clients } = workload.options;
     const run = timelineOf(workload.isIo ? firstOf(withIoCalls([observed], clients)) : observed, clients);
-    for (const { description, faults, group, tier, statement } of new InterruptedRun(base, run).candidates())
+    const different = withRepeatsLater(new InterruptedRun(base, run).candidates(), REPEAT_PENALTIES.place);
+    const byPattern = different.map((one) => ({ ...one, group: one.pattern, place: one.group }));
+    for (const { description, faults, place, rank, statement } of withRepeatsLater(byPattern, REPEAT_PENALTIES.pattern))
       proposals.push({
         kind: 'deep',
         description: `${trial.description}, and then ${description}`,
         faults,
-        group,
+        group: base.group + place,
         routing: trial.routing,
         atUs: statement.endUs,
-        rank: tier + BASE_WEIGHT * base.rank,
+        rank: rank + BASE_WEIGHT * base.rank,
       });
   }
   return withRepeatsLater(proposals);
@@ -70,13 +87,17 @@ function basesOf(trials: readonly Trial[]): readonly Base[] {
   const bases = trials.flatMap((trial): Base[] => {
     const { interruption, faults: [hold] = [] } = trial;
     if (interruption?.rivals.kind !== 'requests' || hold === undefined || trial.isSpare === true) return [];
-    const { workload, timeline, rivals, statement, rank } = interruption;
+    const { workload, timeline, rivals, statement } = interruption;
+    if (rivals.requests.length > 2 || !workload.concurrentRequests.has(firstOf(rivals.requests).id)) return [];
     const together = timeline.requests.filter(({ batch }) => batch === statement.request?.batch);
     const isThirdUsedUp = together.length > 2 && lastOf(together) === lastOf(rivals.requests);
-    if (rivals.requests.length > 2 || !workload.concurrentRequests.has(firstOf(rivals.requests).id)) return [];
-    return [{ ...interruption, trial, hold, rank: rank + (isThirdUsedUp ? PENALTY.variant : 0) }];
+    const split = splitAt(statement, hold);
+    const group = groupOf(workload, statement, split, rivals.added);
+    const rank =
+      tierOf(workload, split, rivals.added) + PENALTY.variant * (rivals.requests.length - 1 + Number(isThirdUsedUp));
+    return [{ ...interruption, trial, hold, rank, group: group + rivals.names }];
   });
-  return withRepeatsLater(bases, 2 * REPEAT_PENALTY).slice(0, BASES_MAX);
+  return withRepeatsLater(bases, REPEAT_PENALTIES.place).slice(0, BASES_MAX);
 }
 
 /** The observed run of a base. */
@@ -96,74 +117,85 @@ class InterruptedRun {
     this.admitted = base.rivals.requests.map(({ id }) => id);
   }
 
-  candidates(): readonly Candidate[] {
-    const { held, run, admitted } = this;
+  candidates(): readonly SecondHold[] {
+    const { held, run, admitted, base } = this;
     if (held === undefined) return [];
-    const ownRest = held.chain.slice(held.index + 1);
+    const split = splitAt(held, base.hold);
+    const ownRest = split.after.filter((one) => one !== held);
     const ofRivals = run.statements.filter(({ request }) => admitted.includes(request?.id ?? ''));
     // The first sign that A has gone on.
     const resumedUs = ownRest[0]?.message.atUs ?? held.work.ended?.atUs ?? held.endUs;
-    return [...ofRivals.slice(0, NEARBY_STATEMENTS), ...ownRest.slice(0, NEARBY_STATEMENTS)].flatMap((statement) => {
+    return [...ofRivals.slice(0, NEARBY_STATEMENTS), ...ownRest].flatMap((statement) => {
       const choices =
         statement.message.atUs < resumedUs
-          ? this.duringFirstHold(statement, held)
-          : this.afterFirstHold(statement, [...ofRivals, ...ownRest]);
+          ? this.duringFirstHold(statement, split)
+          : this.afterFirstHold(statement, split, ofRivals);
       return choices.flatMap((choice) => this.candidatesAt(statement, choice));
     });
   }
 
-  /** B is stopped while A is still held. The orders of what follows are A B, A C B, C A B and C B A. */
-  private duringFirstHold(statement: Statement, held: Statement): readonly Choice[] {
-    const rest = this.restOf([...roundOf(held), ...roundOf(this.base.statement)]);
+  /** B is stopped while A is still held. The orders of what follows are A B, C A B, A C B and C B A. */
+  private duringFirstHold(statement: Statement, ofHeld: Split): readonly Choice[] {
+    const rest = this.restOf([...ofHeld.after, ...roundOf(this.base.statement)]);
     const turns = this.admitted.indexOf(statement.request?.id ?? '') + 1;
-    // If B's first part commutes with either part of A, the two could swap, and one interruption would be left.
-    const firstPart = statement.chain.slice(0, statement.index + 1);
-    const isBetween = [held.chain.slice(0, held.index + 1), rest.statements].every((part) => meet(firstPart, part));
-    const penalty = isBetween ? 0 : PENALTY.reducible;
     const until = { until: statement.message.at };
-    const handOver = { rivals: rest, first: until, requests: 1, penalty };
+    // B's first part must conflict with both parts of A. Otherwise it could swap with one, and one interruption would be left.
+    const handOver = { first: until, needs: ({ before }: Split) => pairsOf(before, ofHeld.before, rest.statements) };
     const next = this.nextRequest(statement);
-    if (next === undefined) return [handOver];
+    const alone = { ...handOver, rivals: rest, requests: 1 };
+    if (next === undefined) return [alone];
     // Likewise, A may as well finish before C starts if they have no conflict.
-    const bothHeld = meet(rest.statements, next.statements) ? 0 : PENALTY.reducible;
+    const needs = (): readonly Needed[] => pairsOf(rest.statements, next.statements);
     return [
-      handOver,
-      { rivals: inTurn(next, rest), first: { requests: turns }, requests: 2, penalty: bothHeld },
-      { rivals: inTurn(rest, next), first: until, requests: 2, penalty: penalty + PENALTY.variant },
-      { rivals: next, first: { requests: turns + 1 }, requests: 1, penalty: bothHeld + PENALTY.variant },
+      alone,
+      { needs, rivals: inTurn(next, rest), first: { requests: turns }, requests: 2 },
+      { ...handOver, rivals: inTurn(rest, next), requests: 2, isVariant: true },
+      { needs, rivals: next, first: { requests: turns + 1 }, requests: 1, isVariant: true },
     ];
   }
 
   /** A has gone on. It is stopped again, or B is, which has waited for A. Then C runs, or another unfinished request does. */
-  private afterFirstHold(statement: Statement, all: readonly Statement[]): readonly Choice[] {
-    const { work, index, shape, message } = statement;
-    const { chain, work: heldWork } = this.base.statement;
-    // The serial run has shown A's usual path, on which a single interruption gets here too.
-    const penalty = work.id === heldWork.id && chain[index]?.shape === shape ? PENALTY.reducible : 0;
-    const unfinished = all.filter((other) => other.work.id !== work.id && other.message.atUs >= message.atUs);
+  private afterFirstHold(statement: Statement, ofHeld: Split, ofRivals: readonly Statement[]): readonly Choice[] {
+    const { work, message } = statement;
+    // If A is stopped again, what it did in between must conflict with B. Otherwise B could as well run in the second hold.
+    const isAgain = ofHeld.after.includes(statement);
+    const between = ({ before }: Split): Statement[] => before.filter((one) => ofHeld.after.includes(one));
+    const needs = (split: Split): readonly Needed[] => (isAgain ? pairsOf(between(split), ofRivals) : []);
+    const unfinished = [...ofRivals, ...ofHeld.after].filter(
+      (other) => other.work.id !== work.id && other.message.atUs >= message.atUs,
+    );
     const next = this.nextRequest(statement);
     return [
-      ...(next === undefined ? [] : [{ rivals: next, requests: 1, penalty }]),
-      ...(unfinished.length === 0 ? [] : [{ rivals: this.restOf(unfinished), requests: 1, penalty }]),
+      ...(next === undefined ? [] : [{ needs, rivals: next, requests: 1 }]),
+      ...(unfinished.length === 0 ? [] : [{ needs, rivals: this.restOf(unfinished), requests: 1 }]),
     ];
   }
 
-  private candidatesAt(statement: Statement, { rivals, first, requests, penalty }: Choice): readonly Candidate[] {
-    const { workload, hold, group } = this.base;
-    const found = interruptionsAt(new Place(workload, this.run, statement, rivals));
-    return found.flatMap((candidate) => {
+  private candidatesAt(statement: Statement, choice: Choice): readonly SecondHold[] {
+    const { workload, hold } = this.base;
+    const { rivals, first, requests } = choice;
+    return interruptionsAt(new Place(workload, this.run, statement, rivals)).flatMap((candidate) => {
       const [second] = candidate.faults ?? [];
       if (second === undefined || candidate.tier >= TIER.spare) return [];
       const forMs = Math.min(workload.options.holdMaxMs, (hold.forMs ?? 0) + (first ? (second.forMs ?? 0) : 0));
-      // The hold may be on the statement's reply, and then that is what A waits for.
-      const until = first?.until && [statement.reply?.at].find((at) => at && isSameTrigger(at, second.at));
-      const params = { ...hold.params, ...first, ...(until && { until }) };
+      // If the second hold is on a reply, A waits for that instead.
+      const replies = first?.until ? statement.chain.flatMap(({ reply }) => reply?.at ?? []) : [];
+      const until = replies.find((at) => isSameTrigger(at, second.at));
       const faults = [
-        { ...hold, forMs, params },
+        { ...hold, forMs, params: { ...hold.params, ...first, ...(until && { until }) } },
         { ...second, name: 'hold-2', params: { ...second.params, requests } },
       ];
-      // Once A has gone on, it matters little where it was held.
-      return { ...candidate, faults, tier: candidate.tier + penalty, group: candidate.group + (first ? group : '') };
+      const split = splitAt(statement, second);
+      const tier = tierOf(workload, split, rivals.statements);
+      // A conflict with A's first part also separates two places, because A's path may depend on it.
+      const group = groupOf(workload, statement, split, [
+        ...rivals.statements,
+        ...this.base.statement.chain.slice(0, NEARBY_STATEMENTS),
+      ]);
+      const isReducible = choice.needs(split).some(([own, others]) => contested(workload, own, others).length === 0);
+      const penalty = (isReducible ? PENALTY.reducible : 0) + (choice.isVariant ? PENALTY.variant : 0);
+      const pattern = `${statement.work.id} ${rivals.names}`;
+      return { ...candidate, faults, pattern, rank: tier + penalty, group: pattern + group };
     });
   }
 
@@ -182,14 +214,15 @@ class InterruptedRun {
       requests: [],
       statements,
       added: statements,
-      // They were observed with the first hold in between, so their times say nothing about what fits into a hold.
-      last: [],
+      last: statements,
+      // They were observed behind the first hold, so their times do not limit what fits into the second.
+      fromUs: Infinity,
     };
   }
 }
 
-function meet(some: readonly Statement[], others: readonly Statement[]): boolean {
-  return some.some((one) => others.some((other) => conflicts(one, other)));
+function pairsOf(own: readonly Statement[], ...others: (readonly Statement[])[]): readonly Needed[] {
+  return others.map((other) => [own, other]);
 }
 
 function inTurn(first: Rivals, second: Rivals): Rivals {

@@ -33,9 +33,6 @@ export interface Interruption {
   readonly timeline: Timeline;
   readonly statement: Statement;
   readonly rivals: Rivals;
-  /** The group and the tier of its candidate. */
-  readonly group: string;
-  readonly rank: number;
 }
 
 /** A candidate, with the observed run that it changes. */
@@ -162,7 +159,7 @@ function withRivals(timeline: Timeline, workload: Workload): readonly Proposal[]
         const place = new Place(workload, timeline, statement, rivals);
         const interruptions = interruptionsAt(place).map((one) => ({
           ...one,
-          interruption: { workload, timeline, statement, rivals, group: one.group, rank: one.tier },
+          interruption: { workload, timeline, statement, rivals },
         }));
         const others = workload.isIo ? [] : [...meetingsAt(place), ...expiriesAt(place)];
         return [...interruptions, ...others].map((one) => ({ ...one, timeline }));
