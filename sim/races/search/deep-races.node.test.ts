@@ -14,11 +14,12 @@ async function causeOf(scenario: Scenario, { seed, setup, plan, violations }: Ru
   return cause && causeLines(cause).join('\n');
 }
 
-describe.each(Object.entries(DEEP_BUGS))('%s', (name, bug) => {
-  const test = it.skipIf(!hasDatabases && !bug.hasNoDatabase);
+const runnable = Object.entries(DEEP_BUGS).filter(([, bug]) => hasDatabases || bug.hasNoDatabase);
+
+describe.each(runnable)('%s', (name, bug) => {
   const isUsual = /forgotten|themselves|empty/.test(name);
 
-  test('is found and explained', { tags: isUsual ? [] : ['long'], timeout: 600_000 }, async () => {
+  it('is found and explained', { tags: isUsual ? [] : ['long'], timeout: 600_000 }, async () => {
     const scenario = scenarioOf(bug, false);
     const failure = await firstFailure(scenario, { count: 100 });
     expect(failure?.violations[0]!.message).toMatch(/AssertionError/);
@@ -26,7 +27,7 @@ describe.each(Object.entries(DEEP_BUGS))('%s', (name, bug) => {
     expect(await causeOf(scenario, failure!)).toMatch(bug.cause);
   });
 
-  test('passes once it is fixed', { tags: ['long'], timeout: 600_000 }, async () => {
+  it('passes once it is fixed', { tags: ['long'], timeout: 600_000 }, async () => {
     const failure = await firstFailure(scenarioOf(bug, true));
     expect(failure && [failure.trial, failure.violations]).toBeUndefined();
   });
@@ -34,7 +35,14 @@ describe.each(Object.entries(DEEP_BUGS))('%s', (name, bug) => {
 
 describe('a service without a database', () => {
   const balance = DEEP_BUGS['a balance in memory around an outside call']!;
-  const concurrently = (scenario: Scenario) => runPlan(scenario, 1, { faults: [] });
+
+  async function concurrently(scenario: Scenario): Promise<RunResult> {
+    for (let seed = 1; seed <= 40; seed++) {
+      const run = await runPlan(scenario, seed, { faults: [] });
+      if (run.verdict === 'failed') return run;
+    }
+    throw new Error('no seed failed');
+  }
 
   it('says what a pass covered', async () => {
     const { races } = await explore(scenarioOf(balance, true), { seeds: { first: 2, last: 2 } });

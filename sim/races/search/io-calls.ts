@@ -7,7 +7,7 @@ import type { Access, AccessLog, Moment, Reply, Touch, Work } from '../access/ac
 import { findWrappers, withoutWrappers } from '../access/callers.js';
 import { Numbering } from '../access/works.js';
 import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
-import { countUpTo, groupBy, lastOf } from '../../../runtime/collections/lists.js';
+import { countUpTo, groupBy, itemAt, lastOf } from '../../../runtime/collections/lists.js';
 import { requestsOf, type ObservedRun } from './timeline.js';
 
 export interface IoCall extends Access {
@@ -125,10 +125,13 @@ function replyOf(text: string, offset: number, sent: Moment, received: Moment | 
 class Connections {
   private readonly orders: ReadonlyMap<LoggedActivity, number>;
   private readonly byConnection: ReadonlyMap<string | undefined, readonly LoggedActivity[]>;
+  private readonly httpRequests: Connections['byConnection'];
 
   constructor(activities: readonly LoggedActivity[]) {
     this.orders = new Map(activities.map((activity, order) => [activity, order]));
     this.byConnection = groupBy(activities, ({ connection }) => connection);
+    const calls = activities.filter(({ call }) => call !== undefined);
+    this.httpRequests = groupBy(calls, ({ connection }) => connection);
   }
 
   /** An activity does not say in which step it happened. */
@@ -138,18 +141,22 @@ class Connections {
 
   next({ connection, atUs }: Message, type: LoggedActivity['type'], node?: NodeId): LoggedActivity | undefined {
     const all = this.byConnection.get(connection) ?? [];
-    const first = countUpTo(all, (one) => one.atUs, atUs);
-    return all.find((one, index) => index >= first && one.type === type && (node ?? one.at.node) === one.at.node);
+    for (let index = countUpTo(all, (one) => one.atUs, atUs); index < all.length; index++) {
+      const one = itemAt(all, index);
+      if (one.type === type && (node ?? one.at.node) === one.at.node) return one;
+    }
+    return undefined;
   }
 
   /** The HTTP request for which a sender works. */
   requestOf({ connection, startUs }: Sender): LoggedActivity | undefined {
-    return this.byConnection.get(connection)?.findLast(({ call, atUs }) => call !== undefined && atUs < startUs);
+    const requests = this.httpRequests.get(connection) ?? [];
+    return requests[countUpTo(requests, ({ atUs }) => atUs, startUs - 1) - 1];
   }
 
   /** Whether a message is a further piece of an HTTP request. */
   continuesRequest({ call, connection }: Message): boolean {
-    return call === undefined && this.byConnection.get(connection)?.some((one) => one.call !== undefined) === true;
+    return call === undefined && this.httpRequests.has(connection);
   }
 
   exchangeOf(message: Message): Pick<Access, 'started' | 'reply'> {

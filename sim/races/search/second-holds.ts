@@ -10,9 +10,9 @@ import { TIER, type Candidate } from './candidate.js';
 import { interruptionsAt } from './interruptions.js';
 import { withIoCalls } from './io-calls.js';
 import { Place } from './place.js';
-import { contested, groupOf, splitAt, tierOf, type Split } from './splits.js';
+import { contestedBy, groupOf, splitAt, tierOf, type Split } from './splits.js';
 import { timelineOf, type RunWith, type Statement, type Timeline } from './timeline.js';
-import { withRepeatsLater, type Interruption, type Trial } from './trials.js';
+import { byRank, withRepeatsLater, type Interruption, type Trial } from './trials.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals } from './workload.js';
 
 /** A trial with one interruption, to which a second may be added. */
@@ -44,8 +44,11 @@ interface Choice {
   readonly isVariant?: boolean;
 }
 
-/** The budget: how many trials with one interruption are observed for a workload. */
-const BASES_MAX = 10;
+/**
+ * The budget of a workload: how many of its best trials with one interruption are rated, how many of those are observed, and how
+ * many trials with two interruptions are kept.
+ */
+const BUDGET = Object.freeze({ rated: 300, observed: 10, kept: 200 });
 /**
  * By how many tiers a trial drops: if it probably has the same effect as one with a single interruption, and if it is a less
  * common variant of another.
@@ -79,12 +82,13 @@ export function secondHoldsOf(trials: readonly Trial[], runWith: RunWith): reado
         rank: rank + BASE_WEIGHT * base.rank,
       });
   }
-  return withRepeatsLater(proposals);
+  return withRepeatsLater(proposals).slice(0, BUDGET.kept);
 }
 
 /** Prefers different places to repeats, and runs in which a further request still waits for its turn. */
 function basesOf(trials: readonly Trial[]): readonly Base[] {
-  const bases = trials.flatMap((trial): Base[] => {
+  const best = trials.toSorted(byRank).slice(0, BUDGET.rated);
+  const bases = best.flatMap((trial): Base[] => {
     const { interruption, faults: [hold] = [] } = trial;
     if (interruption?.rivals.kind !== 'requests' || hold === undefined || trial.isSpare === true) return [];
     const { workload, timeline, rivals, statement } = interruption;
@@ -97,7 +101,7 @@ function basesOf(trials: readonly Trial[]): readonly Base[] {
       tierOf(workload, split, rivals.added) + PENALTY.variant * (rivals.requests.length - 1 + Number(isThirdUsedUp));
     return [{ ...interruption, trial, hold, rank, group: group + rivals.names }];
   });
-  return withRepeatsLater(bases, REPEAT_PENALTIES.place).slice(0, BASES_MAX);
+  return withRepeatsLater(bases, REPEAT_PENALTIES.place).slice(0, BUDGET.observed);
 }
 
 /** The observed run of a base. */
@@ -192,7 +196,7 @@ class InterruptedRun {
         ...rivals.statements,
         ...this.base.statement.chain.slice(0, NEARBY_STATEMENTS),
       ]);
-      const isReducible = choice.needs(split).some(([own, others]) => contested(workload, own, others).length === 0);
+      const isReducible = choice.needs(split).some(([own, others]) => !own.some(contestedBy(workload, others)));
       const penalty = (isReducible ? PENALTY.reducible : 0) + (choice.isVariant ? PENALTY.variant : 0);
       const pattern = `${statement.work.id} ${rivals.names}`;
       return { ...candidate, faults, pattern, rank: tier + penalty, group: pattern + group };

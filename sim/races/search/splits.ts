@@ -23,16 +23,16 @@ export function splitAt({ chain, index, reply }: Statement, hold: PlannedFault):
 }
 
 /**
- * The statements of `own` that conflict with any of `others`. A conflict does not count if only routine statements write the data, as
- * when each request updates the user's `last_seen`.
+ * Returns a test for whether a statement conflicts with any of `others`. A conflict does not count if only routine statements write
+ * the data, as when each request updates the user's `last_seen`.
  */
-export function contested(workload: Workload, own: readonly Statement[], others: readonly Statement[]): Statement[] {
-  const matters = (one: Statement): boolean => !workload.isRoutine(one) && locksOf(one).touches.length > 0;
-  const rivals = others.map((other) => ({ ...effectOf(other), matters: matters(other) }));
-  return own.filter((one) => {
-    const [effect, isWriter] = [effectOf(one), matters(one)];
-    return rivals.some((other) => (isWriter || other.matters) && conflicts(effect, other));
-  });
+export function contestedBy(workload: Workload, others: readonly Statement[]): (statement: Statement) => boolean {
+  const isWriter = (one: Statement): boolean => !workload.isRoutine(one) && locksOf(one).touches.length > 0;
+  const [all, writers] = [others.map(effectOf), others.filter(isWriter).map(effectOf)];
+  return (statement) => {
+    const effect = effectOf(statement);
+    return (isWriter(statement) ? all : writers).some((other) => conflicts(effect, other));
+  };
 }
 
 /** Until its transaction commits, a write only locks its rows, and nobody notices an insert. */
@@ -59,5 +59,6 @@ export function groupOf(workload: Workload, statement: Statement, split: Split, 
 
 /** The last conflict before the hold, and the first one after it. */
 function neighboursOf(workload: Workload, split: Split, others: readonly Statement[]): (Statement | undefined)[] {
-  return [contested(workload, split.before, others).at(-1), contested(workload, split.after, others)[0]];
+  const isContested = contestedBy(workload, others);
+  return [split.before.findLast(isContested), split.after.find(isContested)];
 }
