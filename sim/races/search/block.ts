@@ -198,11 +198,15 @@ export class Block {
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
     if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));
     const workload = new Workload(runs, options);
-    return { workload, ...this.trialsFrom(workload, runWith), isRandom };
+    return { workload, ...this.trialsFrom(workload, runWith, seed === this.firstSeed), isRandom };
   }
 
-  /** Some trials take further runs to derive. */
-  private trialsFrom(workload: Workload, runWith: RunWith): Pick<ObservedWorkload, 'trials' | 'extras'> {
+  /** Some trials take further runs to derive. So only the block's first workload gets second holds. */
+  private trialsFrom(
+    workload: Workload,
+    runWith: RunWith,
+    isFirst: boolean,
+  ): Pick<ObservedWorkload, 'trials' | 'extras'> {
     const timeouts = timeoutTrialsOf(workload, (routing, fault) => runWith(routing, fault).activities);
     const atCalls = ioTrialsOf(workload.timelines, workload.options);
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
@@ -210,7 +214,8 @@ export class Block {
     const others = this.hasDatabase ? atCalls : [];
     const failed = this.hasDatabase || atCalls.length > 0 ? failedRunsOf(workload) : [];
     const isPossible = (trial: Trial): boolean => this.isPossible(trial);
-    const bases = failed.length === 0 && this.maxFaults > 1 ? [...usual, ...others].filter(isPossible) : [];
+    const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
+    const bases = goesDeeper ? [...usual, ...others].filter(isPossible) : [];
     const deep = secondHoldsOf(bases, runWith).filter(isPossible);
     return { trials: [...timeouts, ...failed, ...usual], extras: [...others, ...deep] };
   }

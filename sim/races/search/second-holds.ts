@@ -45,7 +45,7 @@ interface Choice {
 }
 
 /**
- * The budget of a workload: how many of its best trials with one interruption are rated, how many of those are observed, and how
+ * The budget of a block of seeds: how many of its best trials with one interruption are rated, how many of those are observed, and how
  * many trials with two interruptions are kept.
  */
 const BUDGET = Object.freeze({ rated: 300, observed: 10, kept: 200 });
