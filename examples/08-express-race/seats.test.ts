@@ -11,8 +11,8 @@ import buggy from './scenario.js';
 
 const read = (name: string): string => readFileSync(new URL(name, import.meta.url), 'utf8');
 
-/** Seeds and step numbers depend on the Node version, because a process runs Node's own HTTP code. */
-const normalised = (text: string): string => text.replaceAll(/(seed |shop:|once-)\d+/g, '$1N').replaceAll(/ +/g, ' ');
+/** Seeds depend on the Node version, because a process runs Node's own HTTP code. */
+const normalised = (text: string): string => text.replaceAll(/(seed |once-)\d+/g, '$1N').replaceAll(/ +/g, ' ');
 
 test('seats.spec.ts fails as the tutorial shows, and its artifact can be explained', () => {
   const cwd = writeProject({ 'server.ts': read('server.ts'), 'seats.spec.ts': read('seats.spec.ts') });
@@ -28,7 +28,8 @@ test('seats.spec.ts fails as the tutorial shows, and its artifact can be explain
     expect(rest).toContain(part);
     rest = rest.slice(rest.indexOf(part) + part.length);
   }
-  expect(run('dist/cli/main.js', 'explain', /artifact: (\S+)/.exec(failure)![1])).toContain('No fault is needed');
+  const explained = run('dist/cli/main.js', 'explain', /orrery explain (\S+)/.exec(failure)![1]);
+  expect(explained).toMatch(/Cause: a race\. B ran while A[^]*server\.ts:9 +if \(booked\.has/);
 });
 
 test('the buggy server sells a seat twice', async () => {

@@ -9,7 +9,7 @@ export const ACTIVITY_VERBS = Object.freeze({
   'socket:read': 'read data from',
   'socket:close': 'closed its connection to',
   'lock:wait': 'started to wait for a lock for',
-  'file:call': 'made a system call for',
+  'file:call': 'prepared a system call for',
   'file:write': 'changed',
   'file:sync': 'started to sync',
   'timer:set': 'set a timer of',

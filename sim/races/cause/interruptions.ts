@@ -49,6 +49,7 @@ export function proveInterruptions(trials: Trials, failing: Trial): Interruption
   const interruptions = holds.map((hold) => ({ held: hold.access, meanwhile: requestsDuring(failing, hold) }));
   if (holds.some((hold) => hold.log !== log) || interruptions.some(({ meanwhile }) => meanwhile.length === 0))
     return undefined;
+  if (trials.run({ ...plan, faults: [] })?.outcome !== 'passes') return undefined;
   const requests = new Set(
     interruptions.flatMap(({ held, meanwhile }) => [held.work, ...meanwhile]).map(({ id }) => id),
   );
