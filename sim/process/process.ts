@@ -1,5 +1,4 @@
 // The interfaces on which the simulated Node.js APIs are built.
-import type { ConnectionPools } from './tracing/connection-pools.js';
 import type { AsyncResource } from 'node:async_hooks';
 import type { AnyAddress } from '../../runtime/actor/address.js';
 import type { Observation } from '../../runtime/actor/observation.js';
@@ -140,7 +139,7 @@ export interface Process {
   /** Set if the run records its accesses to databases. */
   readonly origins: OriginTracker | undefined;
   /** Only the trials of `operations` have this. */
-  readonly pools: ConnectionPools | undefined;
+  readonly pools: PoolTracker | undefined;
   /** Only the client of `simulateServers` has this. */
   readonly leftover: WorkTracker | undefined;
   /** Undefined in the main thread. */
@@ -201,6 +200,12 @@ export interface WorkTracker {
   noteTimer(timer: Callback, handler: () => void): void;
   /** @param request A request of `node:http`, or the result of `fetch`. */
   noteRequest(request: object): void;
+}
+
+/** Finds a process's connection pools. See `tracing/connection-pools.ts`. */
+export interface PoolTracker {
+  loaded(file: string, module: { readonly exports: unknown }): void;
+  countInUse(): number;
 }
 
 /** Knows on whose behalf the code of a process runs. See `tracing/origins.ts`. */

@@ -1,5 +1,6 @@
 // Finds the connection pools of a process, so that a test with `operations` can see a connection that is never released.
 // The traffic does not show that, because such a connection looks like an idle one.
+import type { PoolTracker } from '../process.js';
 
 type Pool = Record<string, { readonly length: number }>;
 
@@ -24,7 +25,7 @@ const LIBRARIES: readonly Library[] = [
 // A process sees a wrapper of this function, which would take these changes for the program's.
 const { defineProperty } = Object;
 
-export class ConnectionPools {
+export class ConnectionPools implements PoolTracker {
   private readonly pools = new Map<Pool, Library>();
 
   /** Called for each CommonJS module. */
