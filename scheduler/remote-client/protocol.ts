@@ -1,6 +1,7 @@
 import { messages, t, type Infer, type MessageOf } from '../../runtime/schema/schema.js';
 import { attemptOutcomeType, runStateType } from '../model/run/records.js';
 import { runDetailsType, workInputType } from '../model/executors/work.js';
+import { drawnDefaultsType } from '../model/workflow/steps.js';
 import { handlerOptionsType, inputType } from '../model/handler-options.js';
 import { durableEndType, journalCallType, journalReplyType } from '../model/durable/protocol.js';
 
@@ -107,7 +108,11 @@ const commandType = t.variants({
     options: t.optional(handlerOptionsType),
     clusterVersion: t.optional(t.int),
     isInSaga: t.optional(t.bool),
+    isFinal: t.optional(t.bool),
     graphId: t.optional(t.string),
+    defaults: t.optional(t.array(drawnDefaultsType)),
+    /** A field of `work.failure`. */
+    keepsEffects: t.optional(t.bool),
   },
   /** Signal the attempt to stop, and report its result when it has stopped. */
   abort: attemptIdFields,

@@ -86,9 +86,13 @@ function obey(port: RemoteWorkerPort, worker: RemoteWorker, command: WorkerComma
       result: null,
       progress: null,
     });
-    const { details, options, isInSaga, graphId } = command;
-    const inSaga = isInSaga === true ? { ...command.work, isInSaga } : command.work;
-    const work = graphId === undefined ? inSaga : { ...inSaga, graphId };
+    const { details, options, isInSaga, isFinal, graphId, defaults, keepsEffects } = command;
+    let { work } = command;
+    if (isInSaga === true) work = { ...work, isInSaga };
+    if (isFinal === true) work = { ...work, isFinal };
+    if (graphId !== undefined) work = { ...work, graphId };
+    if (defaults !== undefined) work = { ...work, defaults };
+    if (keepsEffects === true && work.failure) work = { ...work, failure: { ...work.failure, keepsEffects } };
     return port.startWork(
       workId,
       details && options ? { details, options, ...work } : { ...work, ...(details && { details }) },

@@ -1,7 +1,7 @@
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import type { WorkInput } from '../model/executors/work.js';
+import type { RunFailure, WorkInput } from '../model/executors/work.js';
 import type { SchedulerObservation } from '../observations.js';
 import type { WorkerCommand } from '../remote-client/protocol.js';
 import type { RunnerContext } from '../worker/assigned/state.js';
@@ -46,22 +46,28 @@ export function sessionContext(context: SessionsContext, session: Session, answe
   };
 }
 
-function startCommand(
-  { details, options, isInSaga, graphId, ...work }: WorkInput,
+export function startCommand(
+  { details, options, isInSaga, isFinal, graphId, defaults, ...given }: WorkInput,
   clusterVersion: number,
 ): WorkerCommand {
-  if (details === undefined || options === undefined) return { kind: 'start', work };
+  const { keepsEffects, ...failure } = given.failure ?? {};
+  const work = keepsEffects === undefined ? given : { ...given, failure: failure as RunFailure };
+  const told = keepsEffects === true && { keepsEffects };
+  if (details === undefined) return { kind: 'start', work, ...told };
   // A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version.
   const durable = work.durable && { clusterVersion: OLDEST_VERSION };
   // A member of 0.5.0 that forwards the poll would drop a response with `options`. Without them, a worker amends no run.
-  if (clusterVersion === OLDEST_VERSION) return { kind: 'start', work, details, ...durable };
+  if (clusterVersion === OLDEST_VERSION || options === undefined) return { kind: 'start', work, details, ...durable };
   return {
     kind: 'start',
     work,
     details,
     options,
     ...durable,
+    ...told,
     ...(isInSaga && { isInSaga }),
+    ...(isFinal && { isFinal }),
+    ...(defaults && { defaults }),
     ...(graphId !== undefined && { graphId }),
   };
 }

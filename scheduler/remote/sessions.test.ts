@@ -4,12 +4,14 @@ import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js
 import type { ActorSpec } from '../../runtime/actor/actor.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../model/cluster-versions.js';
+import type { WorkInput } from '../model/executors/work.js';
 import { PERMANENT_FAILURE } from '../model/retry/failure-classes.js';
 import { DEFAULT_RETRY } from '../model/task.js';
 import type { SchedulerOptions } from '../options.js';
 import { schedulerActors } from '../program.js';
 import type { SessionHandle, WorkerResponse } from '../remote-client/protocol.js';
 import { intercepted, SingleNode, taskOf, withHandlers } from '../single-node.fixture.js';
+import { startCommand } from './session-context.js';
 
 const OPEN = { type: 'open', name: 'web', slots: 2, offer: {} };
 
@@ -356,6 +358,24 @@ test('an inherited durable run keeps waiting while its worker does not poll, bec
   const { length } = starts();
   member.passMs(2_500, 20);
   expect(starts()).toHaveLength(length);
+});
+
+test('the command that starts a run has no field in `work` that a worker of 0.5.0 would reject', () => {
+  const failure = { text: '', task: '', runId: '', outcome: '', reason: '', attempts: 1, endedMs: 1, output: '' };
+  const work = { executionId: 'alert=1', failure } as WorkInput;
+  const command = startCommand(
+    {
+      ...work,
+      failure: { ...failure, keepsEffects: true },
+      defaults: [],
+      isFinal: true,
+      details: {} as never,
+      options: {},
+    },
+    NEWEST_VERSION,
+  );
+  expect(command).toMatchObject({ keepsEffects: true, defaults: [], isFinal: true });
+  expect(command).toHaveProperty('work', work);
 });
 
 test.each([

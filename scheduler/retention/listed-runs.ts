@@ -1,6 +1,5 @@
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { rootRunIdOf } from '../model/run/ids.js';
-import type { SchedulerOptions } from '../options.js';
 import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
 import { deleteInput, LARGE_BYTES } from '../store/inputs.js';
 import { deleteJournal, deleteJournalAndInbox } from '../store/journal.js';
@@ -11,6 +10,7 @@ import { opaqueRunIn } from '../store/stored-run.js';
 import { SHRINKABLE_BYTES } from './finished-runs.js';
 import { isRememberedKey, isToBeRemembered, keyMsOf, receiptOf, rememberedKey } from './remembered-key.js';
 import type { Removal } from './selection.js';
+import type { RetentionState } from './state.js';
 import type { RunRecord } from '../model/run/records.js';
 
 /** The size of a receipt without a failure reason, and of its line in the index, at two bytes per character. */
@@ -46,7 +46,7 @@ export function hasWorkflowEnded(stepId: string): Compare {
 export function operationsOf(
   removal: Removal,
   records: ReadonlyMap<string, KeyValue>,
-  options: SchedulerOptions,
+  state: Pick<RetentionState, 'options' | 'clusterVersion'>,
   nowMs: number,
 ): readonly Operation[] {
   const { entry, action } = removal;
@@ -57,13 +57,13 @@ export function operationsOf(
       others.push(run);
       continue;
     }
-    const { compare, then, lines } = changesOf(removal, [run], records, options);
+    const { compare, then, lines } = changesOf(removal, [run], records, state);
     const key = endedKey(Math.max(Math.floor(nowMs), finishedMsOf(entry.key) + 1), run.executionId);
     compare.push(hasWorkflowEnded(run.executionId));
     then.push(...lines.map((line) => put(key, line)));
     ofSteps.push({ kind: 'txn', compare, then, else: [put(key, lineOf(run))] });
   }
-  const { compare, then, lines } = changesOf(removal, others, records, options);
+  const { compare, then, lines } = changesOf(removal, others, records, state);
   const unlist: Operation = { kind: 'delete', key: entry.key };
   if (isDeleted || others.length === 0)
     return [{ kind: 'txn', compare, then: [unlist, ...then], else: [unlist] }, ...ofSteps];
@@ -76,12 +76,12 @@ function changesOf(
   removal: Removal,
   runs: readonly EndedRun[],
   records: ReadonlyMap<string, KeyValue>,
-  options: SchedulerOptions,
+  { options, clusterVersion }: Pick<RetentionState, 'options' | 'clusterVersion'>,
 ): { compare: Compare[]; then: Operation[]; lines: string[] } {
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
   const stubOf = (run: RunRecord): RunRecord =>
-    staysListed ? receiptOf(run, options) : rememberedKey(run, keyMsOf(run, options));
+    staysListed ? receiptOf(run, options, clusterVersion) : rememberedKey(run, keyMsOf(run, options), clusterVersion);
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
   for (const run of runs) {
     const { executionId } = run;

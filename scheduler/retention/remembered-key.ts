@@ -1,3 +1,4 @@
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
 import { hasKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
@@ -51,7 +52,7 @@ export function keyMsOf(run: RunRecord, { dedupeKeyMs }: SchedulerOptions): numb
  * Builds the stub that replaces a deleted run, so that a repeated submission is still recognised. Nodes delete a stub
  * one day after its `finishedMs`, so that field is shifted to make the stub last `keepMs`.
  */
-export function rememberedKey(run: RunRecord, keepMs: number): RunRecord {
+export function rememberedKey(run: RunRecord, keepMs: number, clusterVersion?: number): RunRecord {
   const { executionId, task, state, finishedMs } = run;
   // A duplicate can still ask for the result, and would take null for the real one.
   const hadResult = state === 'SUCCEEDED' && (run.result !== null || run.steps !== undefined);
@@ -78,7 +79,10 @@ export function rememberedKey(run: RunRecord, keepMs: number): RunRecord {
     history: [],
     result: hadResult ? { notKept: 'the run has expired' } : null,
     finishedMs: finishedMs + keepMs - EXPIRY_OFFSET_MS,
-    ...(isToBeRemembered(executionId) && mayBeReversed(run) && { isKeptLonger: true }),
+    // An older member cannot read the mark.
+    ...(clusterVersion !== OLDEST_VERSION &&
+      isToBeRemembered(executionId) &&
+      mayBeReversed(run) && { isKeptLonger: true }),
     ...(state !== 'SUCCEEDED' && hasKeptEffects(run) && { leftEffects: KEPT_EFFECTS }),
   };
 }
@@ -89,12 +93,12 @@ const REASON_LENGTH = RECEIPT_RESULT_BYTES / 2;
 const REASON_START_LENGTH = 80;
 
 /** A caller may not have asked for the outcome yet, so a receipt keeps a small result or a short failure reason. */
-export function receiptOf(run: RunRecord, options: SchedulerOptions): RunRecord {
+export function receiptOf(run: RunRecord, options: SchedulerOptions, clusterVersion?: number): RunRecord {
   const { result, resultTypes, steps } = run;
   const isKept = steps === undefined && bytesOfValue(storedValue(result, resultTypes)) <= RECEIPT_RESULT_BYTES;
   const kept = isKept ? typedResult(result, resultTypes) : { result: { notKept: 'the store needed the space' } };
   const reason = shortReasonOf(run);
-  const marker = rememberedKey(run, rememberedForMs(run, options));
+  const marker = rememberedKey(run, rememberedForMs(run, options), clusterVersion);
   return Object.assign(marker, kept, reason === undefined ? {} : { reason });
 }
 

@@ -247,7 +247,7 @@ function changeOfRun(state: RetentionState, round: Round, entry: KeyValue): Oper
     round.scanDueMs = Math.min(round.scanDueMs, round.nowMs + options.retentionLeastMs);
     return void noteExpiry(round, round.scanDueMs);
   }
-  const leftByTimestamp = leftOf(options, round, run);
+  const leftByTimestamp = leftOf(state, round, run);
   const mustWait = leftByTimestamp !== run && isTooRecent(state, round, run, measuredMs);
   const left = mustWait ? run : leftByTimestamp;
   // A run whose removal is delayed stays out of the age sample. It would count as surplus there, and restart the scan.
@@ -284,11 +284,15 @@ function isTooRecent(state: RetentionState, { nowMs }: Round, run: RunRecord, me
 }
 
 /** Returns what to keep of a run: the whole record, a dedupe marker, or nothing. */
-function leftOf(options: SchedulerOptions, { nowMs, runsFromMs }: Round, run: RunRecord): RunRecord | undefined {
+function leftOf(
+  { options, clusterVersion }: RetentionState,
+  { nowMs, runsFromMs }: Round,
+  run: RunRecord,
+): RunRecord | undefined {
   if (keyEndMsOf(options, run) < nowMs) return undefined;
   if (isRememberedKey(run) || run.finishedMs >= runsFromMs) return run;
   if (!isToBeRemembered(run.executionId)) return undefined;
-  const key = rememberedKey(run, keyMsOf(run, options));
+  const key = rememberedKey(run, keyMsOf(run, options), clusterVersion);
   return forgottenMs(key) >= nowMs ? key : undefined;
 }
 

@@ -151,6 +151,8 @@ export interface Trim {
 
 export interface RetentionState extends KnowsTime {
   readonly options: SchedulerOptions;
+  /** Set by `afterUpgrade`. */
+  readonly clusterVersion?: number;
   readonly store: StoreClient<RetentionContinuation>;
   readonly rounds: Map<Records, Round>;
   /** The cutoff from the last scan: runs that ended before this time exceed `retentionCount` or `retentionBytes`. */

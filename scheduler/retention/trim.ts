@@ -282,7 +282,7 @@ function write(
 ): void {
   const records = new Map(results.flatMap((result) => foundIn(result) ?? []).map((record) => [record.key, record]));
   const nowMs = clusterMs(context, state);
-  const then = batch.flatMap((removal) => operationsOf(removal, records, state.options, nowMs));
+  const then = batch.flatMap((removal) => operationsOf(removal, records, state, nowMs));
   for (const removal of batch) if (removal.action === 'mark') noteMarkers(state, removal, records);
   for (const { entry } of batch) notePruned(state, entry.createRevision, finishedMsOf(entry.key));
   commit(context, state, pass, state.options.hasArchive === true ? [...then, put(KEYS.pruned, state.pruned)] : then);

@@ -37,6 +37,7 @@ import { assert } from '../../runtime/assert.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import { finishingMs } from '../model/executors/work.js';
+import type { RunRecord } from '../model/run/records.js';
 import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
@@ -163,13 +164,18 @@ function moveTransaction(
 ): Transaction {
   assert(run.executionId === before.value.execution.executionId, 'an update must not change the id of its run');
   assert(started.length === 0 || !isTerminal(run.state), 'a run that has ended must not start steps');
-  // An older member cannot read the mark.
-  const isInSaga = clusterVersion > OLDEST_VERSION && started.length > 0 && stepsIn(run.task).some(hasUndo);
+  const isInSaga = started.length > 0 && stepsIn(run.task).some(hasUndo);
+  const toStore = (step: RunRecord): RunRecord => {
+    if (clusterVersion > OLDEST_VERSION) return isInSaga ? { ...step, isInSaga } : step;
+    // An older member can read neither field.
+    const { graphId: _graphId, ...readable } = step;
+    return readable;
+  };
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
       ...listingEnd(run, moveOn(before, run)).then,
-      ...started.flatMap((record) => putInPlace(isInSaga ? { ...record, isInSaga } : record, 1, 0)),
+      ...started.flatMap((record) => putInPlace(toStore(record), 1, 0)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],

@@ -3,6 +3,7 @@ import { readStore, type Completed, type Transaction } from '../../../protocols/
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { expiringKeyIn, RETRY_WINDOW_MS, type ExpiringKey } from '../../store/expiring-key.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { dedupedRunId, isResubmissionId } from '../../model/run/ids.js';
 import { doneKey, expiringKey, inboxKey, KEYS, openKey, runKey, successorKey } from '../../store/keys.js';
 import { CANCEL_MESSAGE } from '../../store/inbox.js';
@@ -140,7 +141,11 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
   const taken: ExpiringKey =
     task.dedupeForMs === undefined
       ? { executionId, untilMs: notBeforeMs, whileOpen: true }
-      : { executionId, untilMs: createdMs + task.dedupeForMs, isAddress: true };
+      : {
+          executionId,
+          untilMs: createdMs + task.dedupeForMs,
+          ...(state.clusterVersion > OLDEST_VERSION && { isAddress: true }),
+        };
   const ofPlainRun = openKey(dedupedRunId(task.id, task.dedupeKey));
   createQueued(context, state, submission, {
     compare: [...noSchedule, ...compare, isAbsent(ofPlainRun)],

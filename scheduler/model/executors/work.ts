@@ -117,6 +117,8 @@ export const workInputType = t.object({
   durable: t.optional(durableWorkType),
   /** For a durable run: see `RunRecord.isInSaga`. */
   isInSaga: t.optional(t.bool),
+  /** For a durable run: it has passed a point of no return before it continued as new. */
+  isFinal: t.optional(t.bool),
   /** See `RunRecord.graphId`. Absent if the member cannot amend a run. */
   graphId: t.optional(t.string),
   details: t.optional(runDetailsType),
@@ -142,6 +144,7 @@ export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, o
   if (run.retryOf !== undefined) input = { ...input, idempotencyKey: run.retryOf };
   if (task.durable === true) input = { ...input, durable: durableWorkOf(run, startedMs) };
   if (task.durable === true && run.isInSaga === true) input = { ...input, isInSaga: true };
+  if (run.past?.isFinal === true) input = { ...input, isFinal: true };
   if (run.graphId !== undefined && options !== undefined) input = { ...input, graphId: run.graphId };
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (run.progress !== undefined) input = { ...input, checkpoint: run.progress.value };

@@ -2,7 +2,6 @@ import type { OperationResult } from '../../../protocols/coordinator/index.js';
 import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
-import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { isTerminal, succeeded } from '../../model/run/run.js';
 import type { RunRecord, Stored } from '../../model/run/records.js';
 import type { AttemptResult } from '../../model/executors/work.js';
@@ -55,7 +54,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     // A stripped input can still be large. The index of finished runs must list it as detached.
     const detached = attempt.strippedInput && isTerminal(ended.state) ? detachInput(ended) : undefined;
     const grown = withGrowth(state.store, attempt, detached?.run ?? ended);
-    const after = withLastRead(grown, attempt, state.clusterVersion);
+    const after = withLastRead(grown, attempt);
     const move = listingEnd(after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
@@ -164,9 +163,7 @@ function forgetIfDeleted(state: RunnerState, key: string): void {
 }
 
 /** Adds what a durable run has said about its effects. */
-function withLastRead(run: RunRecord, { hasUndo, leftEffects }: AssignedAttempt, clusterVersion?: number): RunRecord {
-  // An older member cannot read the field.
-  if (run.parent === undefined && clusterVersion === OLDEST_VERSION) return run;
+function withLastRead(run: RunRecord, { hasUndo, leftEffects }: AssignedAttempt): RunRecord {
   const marked = hasUndo && run.state === 'SUCCEEDED' ? withEffect(run, true) : run;
   return leftEffects !== undefined && isTerminal(run.state) ? { ...marked, leftEffects } : marked;
 }

@@ -22,6 +22,7 @@ import {
   OVERDUE_GRACE_MS,
   stillRunning,
   workInput,
+  type WorkInput,
   type AttemptFailure,
   type AttemptResult,
 } from '../../model/executors/work.js';
@@ -99,8 +100,9 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
     const tag = workTag.make({ executionId, token });
     attempt.startedMs = context.nowMs();
     const startedMs = task.durable === true ? attemptTimeMs(context, state, attempt) : 0;
-    const options = task.executor.kind === 'function' ? optionsForWorker(state, attempt.execution) : undefined;
-    const input = workInput(run, token, startedMs, options);
+    const options = task.executor.kind === 'function' ? optionsOf(attempt.execution.task, OF_OTHER_WORK) : undefined;
+    const whole = workInput(run, token, startedMs, options);
+    const input = state.clusterVersion === OLDEST_VERSION ? withoutOptions(whole) : whole;
     attempt.workId = context.startWork(task.executor.kind, input, tag);
     this.#scheduleOverdueCheck(context, state, attempt, attempt.startedMs);
     observe(context, { type: 'attempt-started', executionId, attempt: number, token });
@@ -336,10 +338,9 @@ function reportStored(after: RunRecord, token: number, revision: number): Schedu
   return { type: 'attempt-reported', ...(outcome === 'lost' ? { ...report, ...lostAttemptOf(after) } : report) };
 }
 
-function optionsForWorker({ clusterVersion }: BaseWorkerState, { task }: RunRecord): HandlerOptions {
-  const options = optionsOf(task, OF_OTHER_WORK);
-  // An older member cannot read a second limit. A worker asks for none if the run seems to have two.
-  return clusterVersion === OLDEST_VERSION && task.limit ? { outerLimit: task.limit, ...options } : options;
+/** Without `options`, an executor reports nothing that would add a field to the run. An older member could not read it. */
+function withoutOptions({ options: _options, ...input }: WorkInput): WorkInput {
+  return input;
 }
 
 /** Replaces the input of a run that has ended. An open run, and a step for its workflow, note the stripped fields. */
