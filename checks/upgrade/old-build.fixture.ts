@@ -16,7 +16,7 @@ export function hasCommit(commit: string): boolean {
 /** Builds modules of a commit. `exports` lists the wanted names for each module. */
 export async function loadCommit(commit: string, exports: Record<string, string>): Promise<unknown> {
   const folder = temporaryFolder();
-  const folders = new Set(['protocols', ...Object.keys(exports).map((path) => path.replace(/\/.*/, ''))]);
+  const folders = new Set(['protocols', 'runtime', ...Object.keys(exports).map((path) => path.replace(/\/.*/, ''))]);
   const sources = execFileSync('git', ['archive', commit, ...folders], { cwd: root, maxBuffer: 2 ** 28 });
   execFileSync('tar', ['-x', '-C', folder], { input: sources });
   const lines = Object.entries(exports).map(([place, names]) => `export { ${names} } from './${place}.js';`);

@@ -59,9 +59,11 @@ export function afterDurableEnd(
   random: Random,
 ): RunRecord {
   // A producer need not know that the function is durable. The first attempt then only marks the run.
-  const run =
+  const marked =
     before.task.durable === true ? withoutLastStep(before) : { ...before, task: { ...before.task, durable: true } };
-  const failed = (detail: string, from = run): RunRecord =>
+  // A workflow cancels its steps at its deadline. The function must then still run, to compensate or keep its effects.
+  const { deadlineMs: _deadlineMs, ...run } = marked;
+  const failed = (detail: string, from: RunRecord = run): RunRecord =>
     withEffect(attemptFailed(from, 'failed', atMs, detail, random, { classes: [PERMANENT_FAILURE] }), true);
   if (before.task.durable !== true && hasCalledPlainHandler(before)) return failed(WAS_NOT_DURABLE, before);
   switch (end.kind) {
@@ -111,8 +113,9 @@ export function withHints(before: RunRecord, given: RunRecord, end: DurableEnd):
   return end.kind === 'suspended' && end.isUrgent === true ? urgent(after) : after;
 }
 
-export function hasUnreadSignal({ history }: RunRecord): boolean {
-  return history.at(-1)?.detail.startsWith(UNREAD_SIGNAL) === true;
+/** The function's own error may have the same words, but then its steps were compensated. */
+export function hasUnreadSignal({ history, undo }: RunRecord): boolean {
+  return undo === undefined && history.at(-1)?.detail.startsWith(UNREAD_SIGNAL) === true;
 }
 
 /** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */

@@ -108,10 +108,10 @@ function putEvent(runId: string, value: WorkflowEvent): Operation {
 }
 
 export function endOf(run: RunRecord): StepEnd {
-  const { state, result, resultTypes, history, snooze, isInSaga } = run;
+  const { state, result, resultTypes, history, snooze, isInSaga, undo } = run;
   const marks = {
     ...(history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true }),
-    ...(forbidsRollback(run) && { keepsEffects: true }),
+    ...((forbidsRollback(run) || (isInSaga === true && undo?.state === 'UNDO_FAILED')) && { keepsEffects: true }),
   };
   if (state === 'SUCCEEDED')
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...marks };

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RunRecord } from '../../scheduler/model/index.js';
+import { KEPT_EFFECTS, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
+import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
 import type { JournalRecord } from '../journal/records.js';
 import type { AskScheduler } from './replies.js';
@@ -60,6 +61,25 @@ test('a compensated call is not repeated while the compensation of its child has
   ];
   expect(await retried([parent, child], records)).toContain('retry that child first');
   expect(await retried([parent, child], records, ['c'])).toBe('accepted');
+});
+
+test("a run's compensation is not resumed if the retry of its child has kept its effects", async () => {
+  const child: RunRecord = { ...failed('child'), undo: UNDO_FAILED };
+  const next = { ...failed('child'), executionId: resumedCompensationId(child)! };
+  const parent: RunRecord = { ...failed('parent'), undo: UNDO_FAILED };
+  const records: JournalRecord[] = [
+    { type: 'started', step: 'c', kind: 'call', atMs: 1, runId: child.executionId, taskId: 'child' },
+    {
+      type: 'ended',
+      step: 'c',
+      kind: 'call',
+      atMs: 2,
+      error: { name: 'TaskFailed', message: 'x' },
+      isUndoFailed: true,
+    },
+  ];
+  expect(await retried([parent, child, next], records)).toBe('accepted');
+  expect(await retried([parent, child, { ...next, leftEffects: KEPT_EFFECTS }], records)).toContain('kept its effects');
 });
 
 test('a compensated workflow step is not repeated if it is a durable function whose compensation has failed', async () => {

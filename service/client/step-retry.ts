@@ -168,7 +168,12 @@ export class RetryJournals {
     const { old } = await this.#read(source);
     if (old.length === 0) throw lost(source.executionId);
     await mapInBatches(readFailedRun(old, false).calls, async ({ child, outcome }) => {
-      if (child && outcome?.error) await this.#compensated(await this.#find(child.runId));
+      const last = child && outcome?.error ? await this.#compensated(await this.#find(child.runId)) : null;
+      // A child that had lost its workers could not tell its parent so.
+      if (last && hasKeptEffects(last) && outcome?.isUndoFailed)
+        throw new Refusal(
+          `its child ${last.executionId} has kept its effects, so this run must not compensate; settle both by hand`,
+        );
     });
     const inbox = (await this.#read(run)).unread.flatMap(({ message, isOmitted }) => (isOmitted ? [] : message));
     const messages = inbox.filter(({ body }) => body.kind === 'signal');

@@ -81,7 +81,7 @@ export type Ended = OfStep &
     readonly wasQueued?: true;
     /** The child has failed without compensating. */
     readonly keepsEffects?: true;
-    /** The child has succeeded, and has passed a point of no return. */
+    /** It is a point of no return that may have had its effect, or a child that has succeeded past one. */
     readonly isFinal?: true;
     /** The child has succeeded after it compensated a step. */
     readonly hasCompensated?: true;
@@ -147,7 +147,7 @@ export type Earlier = {
   readonly hadNoEffect?: true;
   /** The call runs again, and may have had its effect. So the function must make it again, under the same name. */
   readonly isOwed?: true;
-  /** The call runs again, and its earlier child has failed without compensating. */
+  /** The call runs again. It has passed a point of no return, or its earlier child has failed without compensating. */
   readonly keepsEffects?: true;
   /** The call has kept its key after the cut, and did not follow the failure. No unknown step may take its place. */
   readonly isExpected?: true;
@@ -202,6 +202,8 @@ export type JournalRecord =
   | Ended
   | Stopped
   | { readonly type: 'child-cancelled'; readonly child: string }
+  /** The run rejects signals from here on, because it is about to compensate those that it has accepted. */
+  | { readonly type: 'inbox-closed' }
   | { readonly type: 'value'; readonly key: string; readonly value: number | string }
   | Patch
   | Retried

@@ -87,7 +87,9 @@ export function cutOf(
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, kind, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
     const same = { type: 'earlier', id, kind, ...(undone && { undone }), ...(child && { child }) } as const;
-    const late = { ...same, late: true, ...(isExpected(call) && { isExpected: true as const }) };
+    const keepsEffects = outcome?.isFinal ?? (outcome?.innerEffects === undefined ? call : outcome).keepsEffects;
+    const final = keepsEffects && { keepsEffects };
+    const late = { ...same, ...final, late: true, ...(isExpected(call) && { isExpected: true as const }) };
     if (!isBefore(call)) return keepOthers && effects.has(id) && isWork(call) ? late : unused;
     const after = call.after ?? ((call.turn ?? Infinity) < turn || !wasMade(call) ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
@@ -95,9 +97,7 @@ export function cutOf(
     const step = { ...same, ...origin, ...(hadNoEffect && { hadNoEffect }) };
     const keptTurn = isKept(call) ? keptTurns.get(call.turn) : undefined;
     if (outcome && keptTurn) return { ...step, turn: keptTurn, outcome, ...(isLong && { isLong }) };
-    if (kind === 'signal' || !mayHaveEffect(call)) return step;
-    const { keepsEffects } = outcome?.innerEffects === undefined ? call : outcome;
-    return { ...step, isOwed: true, ...(keepsEffects && { keepsEffects }) };
+    return kind !== 'signal' && mayHaveEffect(call) ? { ...step, ...final, isOwed: true } : step;
   });
   const drawn = [...run.renumbered].filter(([, own]) => own < Math.min(turn, drawTurn));
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));

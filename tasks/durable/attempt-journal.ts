@@ -268,6 +268,7 @@ function attemptEnded(): CallRefused {
 }
 
 function startsCompensating(record: JournalRecord): boolean {
+  if (record.type === 'inbox-closed') return true;
   return record.type === 'stopped' && record.cause !== 'finished' && !(record.keepsEffects ?? record.mayBeFinal);
 }
 

@@ -193,6 +193,8 @@ class AttemptPort implements DurablePort<Child> {
   readonly isResumed: boolean;
   readonly isNew: boolean;
   readonly isInSaga: boolean | undefined;
+  readonly isFinal: boolean | undefined;
+  readonly isClusterOld: boolean;
   readonly dueAt: Date | undefined;
   readonly shard: DurablePort['shard'];
   readonly signal: AbortSignal;
@@ -209,13 +211,15 @@ class AttemptPort implements DurablePort<Child> {
     private readonly journal: AttemptJournal,
     hints: Hints,
   ) {
-    const { executionId, details, nominalMs, durable, isInSaga } = attempt.work;
+    const { executionId, details, nominalMs, durable, isInSaga, isFinal, options } = attempt.work;
     this.runId = durable.compensates ?? executionId;
     this.idempotencyKey = attempt.keyPrefix ?? durable.scope;
     // No earlier attempt has executed the journal of an unstarted run.
     this.isNew = details?.isUnstarted === true;
     this.isResumed = !this.isNew;
     this.isInSaga = isInSaga;
+    this.isFinal = isFinal;
+    this.isClusterOld = options === undefined;
     this.dueAt = nominalMs === 0 ? undefined : new Date(nominalMs);
     this.shard = context.shard;
     this.signal = context.signal;

@@ -14,7 +14,8 @@ export class AcceptedSignals {
   readonly #taken: Operation[] = [];
   /** The ids of the signals that this execution has reversed. */
   readonly #reversed = new Set<string>();
-  #isReadDue = false;
+  readonly #names = new Set<string>();
+  readonly #preparations: ('close' | 'read')[] = ['close', 'read'];
 
   constructor(private readonly waits: Waits) {}
 
@@ -24,7 +25,9 @@ export class AcceptedSignals {
 
   /** Returns the `undo` of the empty step. */
   undoFor(name: string, undo: UndoSignal): UndoSignal {
-    this.#isReadDue = true;
+    if (this.#names.has(name))
+      throw new TypeError(`undoSignal(${JSON.stringify(name)}): this signal already has a compensation; call it once`);
+    this.#names.add(name);
     return async (_result, context) => {
       for (const [id, payload] of this.#signalsOf(name)) {
         await undo(restoreValue(payload), { ...context, idempotencyKey: `${context.idempotencyKey}+${id}` });
@@ -33,11 +36,9 @@ export class AcceptedSignals {
     };
   }
 
-  /** Returns true once if the inbox must be read before the compensations. */
-  takeDueRead(): boolean {
-    const isDue = this.#isReadDue;
-    this.#isReadDue = false;
-    return isDue;
+  /** What to do next with the inbox before the compensations. Only a closed inbox that was read has no further signal. */
+  takePreparation(): 'close' | 'read' | undefined {
+    return this.#names.size === 0 ? undefined : this.#preparations.shift();
   }
 
   areReversed(name: string): boolean {

@@ -184,12 +184,14 @@ export class Compensations {
   }
 
   /**
-   * Returns the next compensation. There is none after one has failed, because earlier steps may depend on it.
+   * Returns the next compensation. There is none after one has failed, here or in a child, because earlier steps may
+   * depend on it.
    * @param recorded In a replay, the step whose compensation the journal has next. An unwanted effect is compensated at
    * a point that depends on timing, so the journal decides.
    */
   next(which: Extent, recorded?: string): Operation | undefined {
     if (which === 'none' || this.open !== undefined || this.#current?.ended?.error !== undefined) return undefined;
+    if (recorded === undefined && this.hasUncompensatedChild) return undefined;
     const compensated =
       (recorded === undefined ? undefined : this.#unwanted.values().find(({ step }) => step === recorded)) ??
       (which === 'all' ? this.#owed.at(-1) : this.#owed.findLast((step) => this.#unwanted.has(step)));

@@ -185,7 +185,7 @@ export interface DurableContext<Signals = AnySignals> {
    * Gives the signals with this name a compensation. If the run is compensated, `undo` is called for each such signal
    * that the run has accepted, read or not, with an idempotency key of its own. It must be idempotent.
    *
-   * Make this the first call of the function. It is recorded like a step, so guard a new call with `patched`.
+   * Make this the first call of the function, once for each name. It is recorded like a step, so guard a new call with `patched`.
    *
    * @example
    * ```ts

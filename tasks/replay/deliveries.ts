@@ -30,6 +30,8 @@ export class Deliveries {
   readonly #owed = new Set<Earlier>();
   /** The same for `isExpected`. */
   readonly #unmade = new Set<Earlier>();
+  /** The same for the calls that forbid a rollback. */
+  readonly #final = new Set<Earlier>();
   /** The undelivered operations that have a position from an earlier run. */
   readonly #ordered = new Map<number, Operation>();
   /** A heap of the positions in `#ordered`, which gives the lowest one. */
@@ -51,6 +53,7 @@ export class Deliveries {
       this.#earlier.set(record.id, record);
       if (record.isOwed) this.#owed.add(record);
       if (record.isExpected) this.#unmade.add(record);
+      if (record.keepsEffects ?? record.outcome?.isFinal) this.#final.add(record);
       if (record.turn !== undefined) this.#earlierByPosition.set(record.turn, record);
     }
     this.#expected = this.#earlierByPosition.get(1);
@@ -70,6 +73,11 @@ export class Deliveries {
   /** A call from after the cut whose effect still stands, and that the function has not made again. */
   get unmade(): Earlier | undefined {
     return this.#unmade.size === 0 ? undefined : this.#unmade.values().next().value;
+  }
+
+  /** Whether an earlier run has passed a point of no return that the function has not reached again. */
+  get lacksFinalCall(): boolean {
+    return this.#final.size > 0;
   }
 
   /** The labels of the calls from after the cut whose effects the operator has kept. */
@@ -92,6 +100,7 @@ export class Deliveries {
     if (earlier.kind !== operation.kind && !isUnused) return;
     this.#owed.delete(earlier);
     this.#unmade.delete(earlier);
+    this.#final.delete(earlier);
     operation.earlier = earlier;
     operation.hadNoEffect = earlier.hadNoEffect === true;
     // Once the function has had a new outcome, its calls may have other arguments. So an old success is not reused.

@@ -181,6 +181,9 @@ export class Launcher {
           : { ...ended, hadNoEffect: true };
     }
     if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true, ...(isHarmless && { isHarmless }) };
+    // A retry may fail before it makes this call again.
+    if (operation.request.isFinal && !ended.hadNoEffect && ended.innerEffects?.length !== 0)
+      ended = { ...ended, isFinal: true };
     this.recordsOrigins ||= this.isStopping || canBeCut(ended);
     return this.recordsOrigins && origin !== undefined ? { ...ended, after: origin } : ended;
   }

@@ -67,6 +67,10 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly isContinued?: boolean;
   /** Whether the run's parent or workflow may run a compensation after it. */
   readonly isInSaga?: boolean | undefined;
+  /** Whether the run has passed a point of no return before it continued as new. */
+  readonly isFinal?: boolean | undefined;
+  /** Whether the cluster is at version 14, which can neither store kept effects nor close an inbox. */
+  readonly isClusterOld?: boolean;
   readonly records: readonly JournalRecord[];
   /** Aborted when the worker loses the run. A cancellation is a message instead. */
   readonly signal: AbortSignal;

@@ -37,6 +37,7 @@ const RECORDS_PER_YIELD = 1_000;
 /** A run whose next child does not fit in the store tries again after this long, or when another child ends. */
 const ROOM_POLL_MS = 10_000;
 const WAITS_FOR_ROOM = 'waiting for room in the store for its next child';
+const AWAITS_UPGRADE = 'keeping its effects or compensating its signals needs cluster version 15; finish the upgrade';
 
 /** Replays a run's journal through `durable`, and continues until the run ends or has to wait. */
 export function runDurable<Input, Child extends PreparedChild>(
@@ -98,6 +99,7 @@ class Execution {
   /** `attachment` holds the port and the options. The helpers share it, so that `#resume` can replace both for all. */
   constructor(private readonly attachment: Attachment) {
     this.#deliveries = new Deliveries(attachment.port.records);
+    this.#compensations.isFinal = attachment.port.isFinal === true;
     this.#interruptions = new Interruptions(attachment, this.#open, this.#waits);
     // A retry keeps the idempotency keys of the run that it continues.
     const keyPrefix = this.#deliveries.retried?.scope ?? attachment.port.idempotencyKey;
@@ -422,16 +424,9 @@ class Execution {
   }
 
   get #status(): RunStatus {
-    const [waits, accepted] = [this.#waits, this.#accepted];
-    const unread = this.#function.unreadSignal(this.#open, waits);
-    return {
-      waits,
-      open: this.#open,
-      compensations: this.#compensations,
-      deliveries: this.#deliveries,
-      accepted,
-      unread,
-    };
+    const [waits, open, accepted] = [this.#waits, this.#open, this.#accepted];
+    const unread = this.#function.unreadSignal(open, waits);
+    return { waits, open, compensations: this.#compensations, deliveries: this.#deliveries, accepted, unread };
   }
 
   #stopIfNeeded(): void {
@@ -442,7 +437,10 @@ class Execution {
     if (wouldUndo && this.#interruptions.defersCancellation(this.#runnable.operations)) return;
     if (stop.isMistake) this.#port.warn(stop.reason);
     this.#launcher.isStopping = true;
-    this.#writer.add(stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#status));
+    const record = stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#status);
+    // A worker of 0.5.0 would compensate the run.
+    if (record.keepsEffects ?? record.mayBeFinal) this.#writer.add(NEWER_FORMAT);
+    this.#writer.add(record);
   }
 
   /** Ends each wait whose deadline or message has come. For a step between attempts, that starts the next attempt. */
@@ -495,16 +493,19 @@ class Execution {
   #compensateOrEnd(): void {
     const { awaitedCall } = this.#runnable;
     if (awaitedCall !== undefined) return this.#mismatch(labelOf({ kind: awaitedCall.kind, step: awaitedCall.id }));
-    // A run that has stopped accepts no more signals, but its worker may not have heard of the last ones.
-    if (this.#stopped !== undefined && this.#accepted.takeDueRead()) return this.#readInbox();
+    const [stopped, status, { isClusterOld }] = [this.#stopped, this.#status, this.#port];
+    const preparation = whichToCompensate(stopped, status) === 'all' && this.#accepted.takePreparation();
+    if (preparation === 'read') return this.#readInbox();
+    if (preparation) return isClusterOld ? this.#pause(AWAITS_UPGRADE) : this.#writer.add({ type: 'inbox-closed' });
     if (this.#nextCompensation() !== undefined) return;
-    const [stopped, status] = [this.#stopped, this.#status];
     const outcome = finalOutcome(this.#function, stopped, status);
     // The run's owner may compensate it next, and must not overtake a request that is still on its way.
     const quietMs = this.#compensations.cutOffMs + finishingMs(this.attachment.options.abortGraceMs);
     if (this.#port.isInSaga === true && 'reason' in outcome && quietMs > this.#port.nowMs())
       return this.#suspend(quietMs, 'waiting for the request of a step that was cut off');
     const lastRead = this.#lastRead ? undefined : lastReadOf(this.#function, outcome, stopped, status, this.#port);
+    const isKept = outcome.type === 'continued' ? outcome.past?.isFinal : lastRead?.leftEffects?.areKept;
+    if (isKept && isClusterOld) return this.#pause(AWAITS_UPGRADE);
     if (lastRead === undefined) return this.#end(outcome);
     this.#lastRead = lastRead;
     this.#readInbox();

@@ -4,6 +4,7 @@ import {
   KEPT_EFFECTS,
   keptEffectsNote,
   remainingEffectsNote,
+  rootRunIdOf,
   uncoveredEffectsNote,
   unreadSignalsNote,
   whyNotKept,
@@ -128,8 +129,10 @@ export function stoppedRecordOf(
 }
 
 /** Whether the run may be past a point of no return, or has a child that has kept its effects. */
-function isFinal({ compensations, open }: RunStatus): boolean {
-  return compensations.isFinal || open.values().some(({ forbidsRollback }) => forbidsRollback);
+function isFinal({ compensations, deliveries, open }: RunStatus): boolean {
+  return (
+    compensations.isFinal || deliveries.lacksFinalCall || open.values().some(({ forbidsRollback }) => forbidsRollback)
+  );
 }
 
 /** @param recorded The step whose compensation the journal has next. A replay must repeat that. */
@@ -163,7 +166,9 @@ export function lastReadOf(
   if (!hasFailed && outcome.type !== 'returned') return undefined;
   const bare = hasFailed || !status.waits.isInboxEmpty ? {} : undefined;
   const areKept = hasFailed ? keepsEffects(durable, stopped, status) : status.compensations.isFinal;
-  if (!isChildRunId(runId)) return areKept ? { leftEffects: KEPT_EFFECTS } : bare;
+  // After a success, only a parent or a workflow could compensate.
+  const matters = hasFailed || rootRunIdOf(runId) !== runId;
+  if (!isChildRunId(runId)) return areKept && matters ? { leftEffects: KEPT_EFFECTS } : bare;
   const { irreversible, keepsReversible, lastSignal } = durable.effects;
   // A child that has only read a signal must not count as having done nothing, because the signal may be a payment.
   const named = irreversible.length > 0 || (keepsReversible && !hasFailed) ? irreversible : lastSignal;

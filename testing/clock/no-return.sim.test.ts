@@ -24,15 +24,21 @@ async function suspiciousShop() {
 }
 
 /** Submits a workflow as a task file does, because only there can a step be a durable function. */
-async function submitSaga(scheduler: TestScheduler) {
+async function submitSaga(scheduler: TestScheduler, shape = 'step') {
   const task = (name: string) => definitionOf(name, name, { value: null }, { kind: 'now' }, ONCE);
   const work = (name: string) => {
     const { executor, retry, timeoutMs, leaseMs, simulate } = task(name);
     return { executor, retry, timeoutMs, leaseMs, simulate };
   };
+  const inner = { kind: 'workflow', steps: [{ ...work('ship'), id: 'inner', after: [], when: 'succeeded' }] } as const;
+  const ship = {
+    ...work('ship'),
+    ...(shape.includes('fan-out') && { shards: { count: 1, atOnce: 1 } }),
+    ...(shape.includes('sub-workflow') && { executor: inner }),
+  };
   const steps = [
     { ...work('charge'), id: 'charge', after: [], when: 'succeeded', undo: work('refund') },
-    { ...work('ship'), id: 'ship', after: ['charge'], when: 'succeeded' },
+    { ...ship, id: 'ship', after: ['charge'], when: 'succeeded' },
     { ...work('mail'), id: 'mail', after: ['ship'], when: 'succeeded' },
     { ...work('refund'), id: 'refund', after: ['mail'], when: 'failed' },
   ] as const;
@@ -111,6 +117,20 @@ test('the wording of an error does not decide whether a run has kept its effects
   await expect(run.signal('paid', 1)).rejects.toMatchObject({ code: 'ended' });
 });
 
+test('the wording of an error does not make a retry take a refunded charge as paid', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  let isDown = true;
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    if (isDown) fail('the function returned without reading a signal, says another run');
+    await run.step('ship', act('ship'));
+  });
+  const run = await order.submit(null);
+  await reasonOf(run);
+  isDown = false;
+  expect(await endOf(await run.retry({ keepOthers: true }))).toBe('SUCCEEDED charge refund charge ship');
+});
+
 describe.each(['step', 'call', 'step of a child', 'step of a child that continues as new'])(
   "after a %s with undo: 'impossible'",
   (kind) => {
@@ -185,13 +205,95 @@ test("a child with undo: 'impossible' that is cancelled before it starts does no
   expect(await endOf(run)).toBe('CANCELLED charge refund');
 });
 
-test("a workflow is not compensated once its durable step has passed undo: 'impossible'", async () => {
-  const { scheduler, act, endOf } = await startedShop();
-  for (const name of ['charge', 'refund']) scheduler.handle(name, act(name));
-  scheduler.handle('mail', decline);
-  scheduler.durable('ship', (_input: null, run) => run.step('ship', act('ship'), { undo: 'impossible' }));
-  expect(await endOf(await submitSaga(scheduler))).toBe('FAILED charge ship');
+describe.each(['step', 'fan-out', 'sub-workflow', 'fan-out of sub-workflows'])('a workflow whose %s', (shape) => {
+  test.each([
+    ['succeeds', 'FAILED'],
+    ['fails', 'FAILED'],
+    ['is cancelled', 'CANCELLED'],
+    ['exceeds the deadline', 'FAILED'],
+  ])('has shipped is not compensated if that %s', async (how, state) => {
+    const { scheduler, act, endOf } = await startedShop();
+    for (const name of ['charge', 'refund']) scheduler.handle(name, act(name));
+    scheduler.handle('mail', decline);
+    scheduler.durable('ship', async (_input: null, run) => {
+      await run.step('ship', act('ship'), { undo: 'impossible' });
+      if (how !== 'succeeds') await (how === 'fails' ? decline() : run.waitFor('delivered'));
+    });
+    const run = await submitSaga(scheduler, shape);
+    if (how === 'is cancelled') await scheduler.advance('5s').then(() => run.cancel());
+    expect(await endOf(run)).toBe(`${state} charge ship`);
+  });
 });
+
+describe('around a run whose compensation has failed', () => {
+  async function bookedShop() {
+    const shop = await startedShop();
+    const carrier = { isDown: true };
+    const undo = (_result: unknown, step: unknown) => (carrier.isDown ? fail('down') : shop.act('recall')(step));
+    const ship = shop.scheduler.durable('ship', async (_input: null, run) => {
+      await run.step('book', shop.act('book'), { ...ONCE, undo });
+      await decline();
+    });
+    return { ...shop, carrier, ship };
+  }
+
+  test('a parent compensates only after the retry of that run', async () => {
+    const { scheduler, act, endOf, carrier, ship } = await bookedShop();
+    let childId = '';
+    scheduler.on('failed', ({ runId }) => void (childId ||= runId));
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      await run.call('ship', ship, null);
+    });
+    const run = await order.submit(null);
+    expect(await endOf(run)).toBe('FAILED charge book');
+    carrier.isDown = false;
+    await reasonOf(await scheduler.run(childId).retry());
+    expect(await endOf(await run.retry())).toBe('FAILED charge book recall refund');
+  });
+
+  test('a workflow is not compensated', async () => {
+    const { scheduler, act, endOf } = await bookedShop();
+    for (const name of ['charge', 'refund']) scheduler.handle(name, act(name));
+    expect(await endOf(await submitSaga(scheduler))).toBe('FAILED charge book');
+  });
+});
+
+test('a point of no return outlasts continueAsNew', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (isShipped: boolean, run) => {
+    if (!isShipped) await run.step('ship', act('ship'), { undo: 'impossible' }).then(() => run.continueAsNew(true));
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    await decline();
+  });
+  const run = await order.submit(false);
+  expect(await endOf(run)).toBe('FAILED ship charge');
+  await expect(run.signal('paid', 1)).rejects.toMatchObject({ code: 'uncompensated' });
+});
+
+test.each(['step', 'child'])(
+  'a retry that fails before it repeats the %s that has shipped refunds nothing',
+  async (kind) => {
+    const { scheduler, act, endOf } = await startedShop();
+    const shipIn = (run: DurableContext) => run.step('ship', act('ship'), { undo: 'impossible' });
+    const ship = scheduler.durable('ship', (_input: null, run) => shipIn(run));
+    let mail = (): unknown => fail('down');
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      const [mailed] = await Promise.allSettled([run.step('mail', () => mail(), ONCE)]);
+      if (mailed.status === 'rejected' && String(mailed.reason).includes('declined')) throw mailed.reason;
+      await (kind === 'step' ? shipIn(run) : run.call('ship', ship, null));
+      if (mailed.status === 'rejected') throw mailed.reason;
+    });
+    let run = await order.submit(null);
+    expect(await endOf(run)).toBe('FAILED charge ship');
+    mail = decline;
+    for (let count = 0; count < 2; count++) {
+      run = await run.retry({ keepOthers: true });
+      expect(await endOf(run)).toBe('FAILED charge ship');
+    }
+  },
+);
 
 test('a run does not succeed if a child that has lost a race has shipped', async () => {
   const { scheduler, act, endOf } = await startedShop();

@@ -93,3 +93,38 @@ test('not even keepOthers gives a retry the refunded payment that came with the 
   await scheduler.advance('1m');
   expect([await retry.state(), ledger.includes('ship')]).toEqual(['PENDING', false]);
 });
+
+test('a run that is cancelled before its first start runs no step, although it has accepted a signal', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', (_input: null, run) => run.step('ship', act('ship')));
+  await order.pause();
+  const run = await order.submitWithSignal(null, { name: 'paid', payload: 1 }, { key: 'o1' });
+  await run.cancel().then(() => order.resume());
+  expect(await endOf(run)).toBe('CANCELLED');
+});
+
+test('a payment that comes during the refunds is refunded, although the run first seemed to have shipped', async () => {
+  const { scheduler, act, endOf, ledger } = await startedShop();
+  const ship = scheduler.handle('ship', act('ship'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.undoSignal<string>('paid', (id, step) => act(`refund-${id}`, 5_000)(step));
+    await run.call('ship', ship, null, { undo: 'impossible' });
+  });
+  await ship.pause();
+  const run = await order.submitWithSignal(null, { name: 'paid', payload: 'e1' }, { key: 'o1' });
+  await scheduler.advance('1s').then(() => run.cancel());
+  await scheduler.advance('2s');
+  await run.signal('paid', 'e2').catch(({ code }: TaskRejected) => code === 'ended' && ledger.push('refund-e2'));
+  expect(await endOf(run)).toBe('CANCELLED refund-e2 refund-e1');
+});
+
+test('a second undoSignal for a name throws, so that no payment is refunded twice', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    for (let count = 0; count < 2; count++) await run.undoSignal('paid', act('refund'));
+    await run.waitFor('paid').then(() => fail('sold out'));
+  });
+  const run = await order.submitWithSignal(null, { name: 'paid', payload: 1 }, { key: 'o1' });
+  expect(await endOf(run)).toBe('FAILED refund');
+  expect(await reasonOf(run)).toContain('already');
+});

@@ -19,6 +19,8 @@ export function describeRecord(record: JournalRecord): string {
       return record.cause === 'cancelled' ? 'the cancellation' : 'the end of the function';
     case 'child-cancelled':
       return `the cancellation of child "${record.child}"`;
+    case 'inbox-closed':
+      return 'the closing of the inbox';
     case 'undo-resumed':
       return 'the retry of the compensation';
     case 'retried':

@@ -24,7 +24,7 @@ const endFields = {
   isCutOff: t.optional(t.bool),
   /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),
-  /** The step, or one inside it, is a durable run that `forbidsRollback`. */
+  /** The step, or one inside it, is a durable run that `forbidsRollback`, or whose own compensation has failed. */
   keepsEffects: t.optional(t.bool),
 };
 
