@@ -14,7 +14,7 @@ import { mixing } from './mixing.js';
 import { upgrading } from './upgrading.js';
 import type { PlainObject } from '../../runtime/schema/data.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';
-import { Turn } from '../../runtime/actor/turn.js';
+import { OBSERVE, Turn, WARN } from '../../runtime/actor/turn.js';
 
 const clone = process.env['OTHER_BUILD'];
 if (clone === undefined)
@@ -39,11 +39,13 @@ const otherScenarios = await importFromOther<{ readonly builtInReference: typeof
 );
 
 // The other build's actors run on this build's `Turn`, but call its internal methods by their own build's symbols.
+const SYMBOLS_OF_RELEASE = new Map<string | undefined, symbol>([
+  ['observe', OBSERVE],
+  ['warn', WARN],
+]);
 const otherTurn = await importFromOther<{ readonly Turn: typeof Turn }>('runtime/actor/turn');
 for (const theirs of Object.getOwnPropertySymbols(otherTurn?.Turn.prototype ?? {})) {
-  const ours = Object.getOwnPropertySymbols(Turn.prototype).find(
-    ({ description }) => description === theirs.description,
-  );
+  const ours = SYMBOLS_OF_RELEASE.get(theirs.description);
   if (ours !== undefined) Reflect.set(Turn.prototype, theirs, Reflect.get(Turn.prototype, ours));
 }
 
