@@ -63,6 +63,19 @@ describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => 
     expect(entriesIn(text), text).toEqual(['send + send: unreleased connection']);
   });
 
+  test('a restore after TRUNCATE keeps new ids in their range', async () => {
+    const code = `const sessions = mysqlPool();
+      async function handle(response) {
+        const { insertId } = (await sessions.query('insert into items values ()')).rows;
+        await sessions.query('truncate items');
+        if (insertId < 10_000 && !(await sessions.query('select n from done')).rows[0].n) response.statusCode = 500;
+        await sessions.query('update done set n = 1');
+      }`;
+    const init = 'create table items (id int auto_increment primary key); create table done as select 0 as n';
+    const text = await report(code, { db: mysql({ init }) }, 1, { accept: ['send + send'] });
+    expect(text).not.toContain('a boot for each trial');
+  });
+
   test('a race shows in every kind of write', async () => {
     const text = await reportOf(WAS_OVERTAKEN, writes);
     for (const name of Object.keys(COMPARED)) expect(entriesIn(text).join(), text).toContain(name);

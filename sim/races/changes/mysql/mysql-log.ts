@@ -50,6 +50,9 @@ type Trigger = Record<'db' | 'name' | 'event' | 'table' | 'body' | 'mode', strin
 
 export class MysqlLog implements ChangeLog {
   private readonly copies = new Map<string, TableCopy>();
+  /** By table: where its range of new ids starts. */
+  private readonly firstIds = new Map<string, bigint>();
+  private hasTruncated = false;
   private counters = new Map<string, string>();
   private schema = '';
   /** The names of the writes that could not be compared. None of them can be restored. */
@@ -72,8 +75,7 @@ export class MysqlLog implements ChangeLog {
       // As in PostgreSQL, new ids move to a range of their own, so that equal numbers in two tables are the same id.
       const isWide = own.some(({ isSerial, type }) => isSerial && WIDE_INTEGER.test(type));
       const skipped = skippedIds + (isWide ? 10_000 * (index + 1) : 0);
-      if (nextId !== null && skipped > 0)
-        yield* query(`alter table ${sqlNameOf(db, name)} auto_increment = ${BigInt(nextId) + BigInt(skipped)}`);
+      if (nextId !== null && skipped > 0) yield* this.setFirstId(sqlNameOf(db, name), BigInt(nextId) + BigInt(skipped));
     }
     // MariaDB cannot switch triggers off for a restore. A trigger that is created again goes last, so their order remains.
     for (const { db, name, event, table, body, mode } of yield* query<Trigger>(TRIGGERS))
@@ -92,6 +94,7 @@ export class MysqlLog implements ChangeLog {
     const moved = [...counters.keys()].filter((name) => counters.get(name) !== before.get(name));
     this.counters = counters;
     const growth = (name: string): number => Number(counters.get(name) ?? 0) - Number(before.get(name) ?? 0);
+    this.hasTruncated ||= moved.includes('com_truncate');
     if (moved.includes('SET GLOBAL')) irreversible.add('SET GLOBAL');
     if (growth('com_create_temporary_table') > growth('com_drop_temporary_table') + growth('com_drop_table'))
       irreversible.add('CREATE TEMPORARY TABLE');
@@ -121,6 +124,22 @@ export class MysqlLog implements ChangeLog {
     } finally {
       yield* query('commit');
     }
+    if (this.hasTruncated) yield* this.restoreIdRanges();
+  }
+
+  /** `TRUNCATE` restarts a table's ids at 1. Later trials would then not get the ids that a fresh boot has. */
+  private *restoreIdRanges(): Calls {
+    for (const { db, name, nextId } of yield* query<Table>(TABLES)) {
+      const firstId = this.firstIds.get(sqlNameOf(db, name)) ?? 0n;
+      if (nextId !== null && BigInt(nextId) < firstId) yield* this.setFirstId(sqlNameOf(db, name), firstId);
+    }
+    this.hasTruncated = false;
+    this.counters = yield* readCounters();
+  }
+
+  private *setFirstId(table: string, id: bigint): Calls {
+    this.firstIds.set(table, id);
+    yield* query(`alter table ${table} auto_increment = ${id}`);
   }
 
   /** Returns undefined for a sequence, a system table, a table with history, and a table that is new, altered or locked. */

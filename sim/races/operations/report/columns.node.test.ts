@@ -22,6 +22,12 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
       setTimeout(() => pool.query("UPDATE parcels SET state = 'paid'"), 300);
     },
     swap: () => pool.query('BEGIN; LOCK parcels IN SHARE MODE; SELECT pg_sleep(0.1); UPDATE parcels SET scans = 1; COMMIT').catch(() => 500),
+    async close() {
+      await pool.query('SELECT org FROM visits');
+      if ((await pool.query("SELECT FROM parcels WHERE state = 'new'")).rowCount === 0) return 500;
+      await pool.query("UPDATE parcels SET state = 'closed'");
+      await pool.query('UPDATE visits SET org = 0');
+    },
     count: async () => pool.query('WITH done AS (UPDATE parcels SET scans = $1) SELECT 1', [Number(await routes.read()) + 1]),
     read: async () => String((await pool.query('SELECT scans FROM parcels')).rows[0].scans),
     write: (scans) => pool.query('UPDATE parcels SET scans = $1', [scans]),
@@ -34,6 +40,7 @@ const API = `const pool = new (require('pg').Pool)({ host: 'db', user: 'postgres
   }).listen(80);`;
 
 const SCHEMA = `CREATE TABLE parcels AS SELECT 'new' AS state, '' AS label, 0 AS scans; CREATE TABLE fees ();
+  CREATE TABLE visits AS SELECT 1 AS org;
   CREATE FUNCTION set_scans(int) RETURNS void LANGUAGE sql AS 'UPDATE parcels SET scans = $1'`;
 
 async function reportOf(url: string): Promise<string> {
@@ -83,6 +90,12 @@ describe.skipIf(!hasDatabases)('a finding', () => {
     const report = await reportOf('http://api/scan');
     expect.soft(report).toMatch(/^Race on parcels, at .*set_scans\(\) on parcels/m);
     expect.soft(report.match(/SELECT set_scans/g)).toHaveLength(2);
+  });
+
+  test('blames the read that decided, and not an earlier one that conflicts too', async () => {
+    expect(await reportOf('http://api/close')).toMatch(
+      /^Both requests succeeded.* at SELECT parcels .*UPDATE parcels/m,
+    );
   });
 
   test('calls a deadlock a deadlock', async () => {

@@ -11,7 +11,7 @@ import { interruptedAccess, lineOf } from './statements.js';
  * @param shown The statements that the finding shows.
  */
 export function placesOf(run: TrialRun, tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
-  if (isRace(run.trial)) return conflictOf(tables, shown);
+  if (isRace(run.trial)) return conflictOf(tables, shown, interruptedAccess(run, shown));
   const subject = run.interrupted && run.trial.interruption?.place.subject;
   if (subject === undefined) return [];
   const access = interruptedAccess(run, shown);
@@ -22,18 +22,26 @@ export function placesOf(run: TrialRun, tables: ReadonlySet<string>, shown: read
   return [placeOf(callOf(access) ?? statement, access)];
 }
 
-function conflictOf(tables: ReadonlySet<string>, shown: readonly Access[]): readonly string[] {
+function conflictOf(
+  tables: ReadonlySet<string>,
+  shown: readonly Access[],
+  held: Access | undefined,
+): readonly string[] {
   const statements = shown.filter((access) => !endsTransaction(access));
   const pairs = statements.flatMap((first) =>
     statements
       .filter((second) => second.work.id !== first.work.id && isBefore(startOf(first), startOf(second)))
       .flatMap((second) => sharedNames(first, second).map((name) => ({ first, second, name }))),
   );
-  // The usual cause is a read that ran before another request's write. Prefer such a pair, then one on the wrong data, and then
-  // the earliest.
+  // The usual cause is a read that ran before another request's write. Prefer such a pair, and then one on the wrong data. Earlier holds
+  // did not show the race, so among equals the last statement before the hold is to blame, or else the earliest.
   const scoreOf = ({ first, second, name }: (typeof pairs)[number]): number =>
     2 * Number(readsWriteOf(first, second)) + Number(tables.has(name));
-  const [best] = pairs.sort((a, b) => scoreOf(b) - scoreOf(a) || startOf(a.first).order - startOf(b.first).order);
+  const distanceOf = ({ first }: (typeof pairs)[number]): number => {
+    const isBeforeHold = first.work === held?.work && isBefore(first.sent, held.sent);
+    return isBeforeHold ? -first.sent.order : startOf(first).order;
+  };
+  const [best] = pairs.sort((a, b) => scoreOf(b) - scoreOf(a) || distanceOf(a) - distanceOf(b));
   if (best === undefined) return [];
   const name = best.name === REDIS_DATABASE ? '' : best.name;
   // A cache entry goes stale through the write that follows the lookup.
