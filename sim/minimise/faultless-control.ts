@@ -7,8 +7,8 @@ import { findTarget, withFaults, type RunCase, type TargetViolation } from './ru
 /** Executes a run on behalf of the minimiser. */
 type Execute<Asked, Result> = (runCase: RunCase) => Generator<Asked, RunResult | undefined, Result>;
 
-/** The minimiser looks for a seed with which the original cluster passes without faults. It tries this many seeds. */
-const CONTROL_SEEDS = 4;
+/** The minimiser looks for a seed with which the original cluster passes without faults. It adds these to the original seed. */
+const CONTROL_OFFSETS = [0, 1, 2, 3] as const;
 
 /** How the original cluster and workload behave without faults. */
 interface Whole {
@@ -26,7 +26,7 @@ interface Whole {
 export class FaultlessControl<Asked, Result> {
   private whole: Whole | undefined;
   /** True once the original cluster and workload have been seen to fail without faults, for at least one seed. */
-  private needsNoFault = false;
+  private needsNoFault: boolean;
   /** Whether the fault-free control run passed, for each setup. The inner key is the seed and `cutAtMs`. */
   private readonly known = new WeakMap<Setup, Map<string, boolean>>();
 
@@ -35,7 +35,9 @@ export class FaultlessControl<Asked, Result> {
     private readonly original: RunCase,
     private readonly target: TargetViolation,
     private readonly execute: Execute<Asked, Result>,
-  ) {}
+  ) {
+    this.needsNoFault = !hasFaults(original);
+  }
 
   /**
    * Whether a failing candidate run can be accepted. A candidate with the original cluster and workload is always
@@ -48,17 +50,17 @@ export class FaultlessControl<Asked, Result> {
     violation: Violation,
     isCostly: boolean,
   ): Generator<Asked, boolean, Result> {
-    const hasFaults = candidate.plan.faults.length > 0 || candidate.arrivals !== undefined;
     if (this.isWhole(candidate.setup)) {
-      if (!hasFaults) this.needsNoFault = true;
+      if (!hasFaults(candidate)) this.needsNoFault = true;
       return true;
     }
     const isSeen = this.isSeenToHappen(result, violation);
-    // A removal is unlikely to fake such a violation, so a passing seed is not worth the whole budget.
-    this.whole ??= yield* this.tryWhole(isCostly && isSeen ? 1 : CONTROL_SEEDS);
+    // A costly workload gets one control run if the violation happened mid-run, because removals rarely fake those. That run
+    // takes another seed: the original seed would repeat a race, which would then look like a failure on every seed.
+    this.whole ??= yield* this.tryWhole(isCostly && isSeen ? [1] : CONTROL_OFFSETS);
     const { passingSeed } = this.whole;
     if (passingSeed === undefined) return isSeen || this.hasAllThatAsk(candidate.setup);
-    if (hasFaults) return yield* this.passes(candidate, candidate.seed);
+    if (hasFaults(candidate)) return yield* this.passes(candidate, candidate.seed);
     return (yield* this.failsWhole(candidate.seed)) && (yield* this.passes(candidate, passingSeed));
   }
 
@@ -77,9 +79,9 @@ export class FaultlessControl<Asked, Result> {
     return workload.every((item, index) => item === setup.workload[index]);
   }
 
-  private *tryWhole(seeds: number): Generator<Asked, Whole, Result> {
+  private *tryWhole(offsets: readonly number[]): Generator<Asked, Whole, Result> {
     const { seed } = this.original;
-    for (let n = 0; n < seeds; n++) {
+    for (const n of offsets) {
       const violations = yield* this.violationsOf(this.original, seed + n);
       if (violations === undefined) continue;
       if (findTarget(violations, this.target) === undefined) {
@@ -137,4 +139,8 @@ export class FaultlessControl<Asked, Result> {
     const asked = whole.workload.filter(({ to }) => ids.has(nodeOf(to)));
     return whole.nodes.every(({ id, role }) => role === 'server' || ids.has(id)) && workload.length === asked.length;
   }
+}
+
+function hasFaults({ plan, arrivals }: RunCase): boolean {
+  return plan.faults.length > 0 || arrivals !== undefined;
 }

@@ -108,6 +108,17 @@ describe('minimising with an oracle instead of real runs', () => {
     expect(minimiseCostly([3, 897]).kept).toEqual([3, 897]);
   });
 
+  it('keeps the set-up request of a costly workload, if the others fail on every seed without it', () => {
+    const original = caseOf(2, 900, 0);
+    const minimiser = new Minimiser(cluster, original, target, { runsMax: 5000, costlySteps: 500 });
+    runSearch(minimiser, (trial) => {
+      const numbers = numbersOf(trial.runCase);
+      const isFailing = numbers.includes(897) && (trial.runCase.seed === original.seed || !numbers.includes(3));
+      return { ...madeUp(trial, isFailing), steps: numbers.length };
+    });
+    expect(numbersOf(minimiser.best)).toEqual([3, 897]);
+  });
+
   it('keeps exactly the required faults, requests and clients, with the shortest durations', async () => {
     await fc.assert(
       fc.property(needs, (need) => {
