@@ -22,7 +22,7 @@ import type { RunHooks } from '../../world/run-hooks.js';
 import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
 import { TIER } from './candidate.js';
 import { isScripted, searchOptionsOf } from './options.js';
-import { assignSeeds } from './seats.js';
+import { assignSeeds } from './assign-seeds.js';
 import { secondHoldsOf } from './second-holds.js';
 import { requestsOf, type ObservedRun, type Routing, type RunWith } from './timeline.js';
 import { timeoutTrialsOf } from './timeouts.js';
@@ -59,7 +59,7 @@ interface SeededTrial extends Trial {
 interface ObservedWorkload {
   readonly workload: Workload;
   readonly trials: readonly Trial[];
-  /** The trials that get only the seeds that the others leave, and a reserve (`seats.ts`). */
+  /** The trials that get only a reserve of seeds, and half of the leftover ones (`assign-seeds.ts`). */
   readonly extras: readonly Trial[];
   /** Whether other seeds may send other requests. */
   readonly isRandom: boolean;
