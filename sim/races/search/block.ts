@@ -26,7 +26,7 @@ import { assignSeeds } from './assign-seeds.js';
 import { secondHoldsOf } from './second-holds.js';
 import { requestsOf, type ObservedRun, type Routing, type RunWith } from './timeline.js';
 import { timeoutTrialsOf } from './timeouts.js';
-import { byRank, failedRunsOf, ioTrialsOf, trialsOf, type Trial } from './trials.js';
+import { byRank, FAILED_RUN_RANK, failedRunsOf, ioTrialsOf, trialsOf, type Trial } from './trials.js';
 import { Workload } from './workload.js';
 
 /** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
@@ -217,7 +217,10 @@ export class Block {
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
     const bases = goesDeeper ? [...usual, ...others].filter(isPossible) : [];
     const deep = secondHoldsOf(bases, runWith).filter(isPossible);
-    return { trials: [...timeouts, ...failed, ...usual], extras: [...others, ...deep] };
+    const trials = [...timeouts, ...failed, ...usual];
+    // An extra may get no seed, but a failure that has been seen must get one.
+    if (deep[0]?.rank === FAILED_RUN_RANK) return { trials: [...trials, ...deep], extras: others };
+    return { trials, extras: [...others, ...deep] };
   }
 
   /**

@@ -12,7 +12,7 @@ import { withIoCalls } from './io-calls.js';
 import { Place } from './place.js';
 import { contestedBy, groupOf, splitAt, tierOf, type Split } from './splits.js';
 import { timelineOf, type RunWith, type Statement, type Timeline } from './timeline.js';
-import { byRank, withRepeatsLater, type Interruption, type Trial } from './trials.js';
+import { byRank, FAILED_RUN_RANK, withRepeatsLater, type Interruption, type Trial } from './trials.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals } from './workload.js';
 
 /** A trial with one interruption, to which a second may be added. */
@@ -59,14 +59,16 @@ const BASE_WEIGHT = 0.5;
 /** How far a hold drops for each better one between the same two conflicts, and for each with the same requests and order. */
 const REPEAT_PENALTIES = Object.freeze({ place: 1.5, pattern: 0.5 });
 
-/** Returns the trials with two interruptions, most promising first. */
+/**
+ * Returns the trials with two interruptions, most promising first. If a trial with one interruption fails while it is observed,
+ * returns only that trial, with `FAILED_RUN_RANK`.
+ */
 export function secondHoldsOf(trials: readonly Trial[], runWith: RunWith): readonly Trial[] {
   const proposals: (Trial & { readonly group: string })[] = [];
   for (const base of basesOf(trials)) {
     const { trial, workload } = base;
     const observed = runWith(trial.routing, base.hold);
-    // If one interruption is enough for a failure, make sure that it gets a seed.
-    if (observed.hasFailed) return [{ ...trial, isUncounted: true }];
+    if (observed.hasFailed) return [{ ...trial, rank: FAILED_RUN_RANK, isUncounted: true }];
     const { clients } = workload.options;
     const run = timelineOf(workload.isIo ? firstOf(withIoCalls([observed], clients)) : observed, clients);
     const different = withRepeatsLater(new InterruptedRun(base, run).candidates(), REPEAT_PENALTIES.place);

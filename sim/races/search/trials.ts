@@ -51,7 +51,7 @@ const POLLS_MAX = 2;
 const FAMILY_SHARE = 12;
 
 /** An observed run that failed by itself comes before all others. */
-const FAILED_RUN_RANK = TIER.first - 1;
+export const FAILED_RUN_RANK = TIER.first - 1;
 /** How far a candidate drops for each earlier one of its group. */
 export const REPEAT_PENALTY = 0.75;
 
