@@ -207,12 +207,14 @@ export class Block {
     runWith: RunWith,
     isFirst: boolean,
   ): Pick<ObservedWorkload, 'trials' | 'extras'> {
-    const timeouts = timeoutTrialsOf(workload, (routing, fault) => runWith(routing, fault).activities);
+    const failed = failedRunsOf(workload);
+    // A correct test may need its requests to overlap, as that of a single-flight proxy does. Its seeds then stay random.
+    if (!this.hasDatabase && failed.length > 0) return { trials: [], extras: [] };
+    const timeouts = timeoutTrialsOf(workload, runWith);
     const atCalls = ioTrialsOf(workload.timelines, workload.options);
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
     // With a database, most races are between statements, so the holds at I/O calls are extras.
     const others = this.hasDatabase ? atCalls : [];
-    const failed = this.hasDatabase || atCalls.length > 0 ? failedRunsOf(workload) : [];
     const isPossible = (trial: Trial): boolean => this.isPossible(trial);
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
     const bases = goesDeeper ? [...usual, ...others].filter(isPossible) : [];

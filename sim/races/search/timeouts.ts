@@ -4,18 +4,14 @@
 // when the caller gives up. The trial then holds the reply for that long. A caller that never gives up gets no trial, because a
 // long wait would only make the test's client time out.
 import type { NodeId } from '../../../runtime/actor/address.js';
-import type { PlannedFault } from '../../faults/plan.js';
 import { giveUpUsOf, lateReplyFault, requestsLike, type UsualCall } from '../ordering/late-replies.js';
 import { isMessage, routeOf, type LoggedActivity, type Message } from '../ordering/messages.js';
 import { countUpTo, groupBy, itemAt, uniqueBy } from '../../../runtime/collections/lists.js';
 import { TIER } from './candidate.js';
 import type { SearchOptions } from './options.js';
-import type { ClientRequest, Routing, Timeline } from './timeline.js';
+import type { ClientRequest, RunWith, Timeline } from './timeline.js';
 import { REPEAT_PENALTY, type Trial } from './trials.js';
 import type { Workload } from './workload.js';
-
-/** Repeats an observed run with one fault. */
-export type Probe = (routing: Routing, fault: PlannedFault) => readonly LoggedActivity[];
 
 interface ObservedCall extends UsualCall {
   readonly timeline: Timeline;
@@ -30,20 +26,25 @@ const CALLS_PER_GROUP = 20;
 /** A reply that the caller has abandoned arrives this long afterwards, when the caller has moved on. */
 const LINGER_MS = 1_000;
 
-export function timeoutTrialsOf({ timelines, options }: Workload, probe: Probe): readonly Trial[] {
+export function timeoutTrialsOf({ timelines, options }: Workload, runWith: RunWith): readonly Trial[] {
   const groupsOfRuns = timelines.flatMap((timeline) => [
     ...groupBy(callsOf(timeline, options), ({ description }) => description),
   ]);
   // Other orders mostly repeat the same calls, so the run with the most calls of a group supplies it.
   const largestFirst = groupsOfRuns.sort(([, a], [, b]) => b.length - a.length);
   const groups = uniqueBy(largestFirst, ([description]) => description);
-  return groups.flatMap(([, calls]) => trialsOfGroup(calls.slice(0, CALLS_PER_GROUP), options.callers, probe));
+  return groups.flatMap(([, calls]) => trialsOfGroup(calls.slice(0, CALLS_PER_GROUP), options.callers, runWith));
 }
 
-function trialsOfGroup(calls: readonly ObservedCall[], callers: ReadonlySet<NodeId>, probe: Probe): readonly Trial[] {
+function trialsOfGroup(
+  calls: readonly ObservedCall[],
+  callers: ReadonlySet<NodeId>,
+  runWith: RunWith,
+): readonly Trial[] {
   /** The timeout of each probed call, or zero if the caller kept waiting. */
   const probedMs = calls.slice(0, PROBES_PER_GROUP).map((call) => {
-    const giveUpUs = giveUpUsOf(call, probe(call.timeline.routing, lateReplyFault(call.reply)), callers);
+    const probe = runWith(call.timeline.routing, lateReplyFault(call.reply));
+    const giveUpUs = giveUpUsOf(call, probe.activities, callers);
     return giveUpUs === undefined ? 0 : Math.ceil((giveUpUs - call.reply.atUs) / 1000);
   });
   return calls.flatMap(({ description, reply, timeline: { routing } }, index): Trial[] => {
