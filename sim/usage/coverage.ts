@@ -34,6 +34,8 @@ export interface SearchFacts {
 }
 
 const LEFT_MAX = 100;
+/** The kinds of trials that are too many to try them all, so the report does not list them as left. */
+const EXTRA = /^(deep|call)\n/;
 const UNREAD = 'unread ';
 const NO_DATABASE = 'no database';
 
@@ -80,9 +82,10 @@ export function coverageOf(usage: Usage): RaceCoverage | undefined {
     const all = trials.filter((name) => name.startsWith(kind));
     return { tried: all.filter((name) => tried.has(name)).length, total: all.length };
   };
-  const impossible = usage.names('impossible-trial').filter((name) => !tried.has(name));
+  const isLeft = (name: string): boolean => !tried.has(name) && !EXTRA.test(name);
+  const impossible = usage.names('impossible-trial').filter(isLeft);
   const isImpossible = new Set(impossible);
-  const open = trials.filter((name) => !tried.has(name) && !isImpossible.has(name) && !name.startsWith('deep'));
+  const open = trials.filter((name) => isLeft(name) && !isImpossible.has(name));
   const describe = (names: readonly string[]): string[] =>
     [...new Set(names.map((name) => name.split('\n')[1] ?? ''))].slice(0, LEFT_MAX / 2);
   return {

@@ -214,7 +214,7 @@ export class Block {
     const atCalls = ioTrialsOf(workload.timelines, workload.options);
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
     // With a database, most races are between statements, so the holds at I/O calls are extras.
-    const others = this.hasDatabase ? atCalls : [];
+    const others = this.hasDatabase ? atCalls.map((one): Trial => ({ ...one, kind: 'call' })) : [];
     const isPossible = (trial: Trial): boolean => this.isPossible(trial);
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
     const bases = goesDeeper ? [...usual, ...others].filter(isPossible) : [];

@@ -14,8 +14,11 @@ import { Workload, type Rivals } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
 export interface Trial extends Pick<Candidate, 'description' | 'faults'> {
-  /** `late` is a late reply of a sink, and `deep` an order with two interruptions. */
-  readonly kind: Candidate['kind'] | 'late' | 'deep';
+  /**
+   * `late` is a late reply of a sink, and `deep` an order with two interruptions. `call` is a hold at an I/O call of a service
+   * with a database.
+   */
+  readonly kind: Candidate['kind'] | 'late' | 'deep' | 'call';
   readonly routing: Routing;
   /** Lower ranks are tried first. See `TIER`. */
   readonly rank: number;
