@@ -183,13 +183,17 @@ class InterruptedRun {
     return interruptionsAt(new Place(workload, this.run, statement, rivals)).flatMap((candidate) => {
       const [second] = candidate.faults ?? [];
       if (second === undefined || candidate.tier >= TIER.spare) return [];
-      const forMs = Math.min(workload.options.holdMaxMs, (hold.forMs ?? 0) + (first ? (second.forMs ?? 0) : 0));
+      const secondMs = second.forMs ?? 0;
+      const firstMs = (hold.forMs ?? 0) + (first ? secondMs : 0);
+      // One request may wait through both holds, so they share one limit.
+      const scale = Math.min(1, workload.options.holdMaxMs / (firstMs + secondMs));
+      const limited = (ms: number): number => Math.max(1, Math.floor(scale * ms));
       // If the second hold is on a reply, A waits for that instead.
       const replies = first?.until ? statement.chain.flatMap(({ reply }) => reply?.at ?? []) : [];
       const until = replies.find((at) => isSameTrigger(at, second.at));
       const faults = [
-        { ...hold, forMs, params: { ...hold.params, ...first, ...(until && { until }) } },
-        { ...second, name: 'hold-2', params: { ...second.params, requests } },
+        { ...hold, forMs: limited(firstMs), params: { ...hold.params, ...first, ...(until && { until }) } },
+        { ...second, name: 'hold-2', forMs: limited(secondMs), params: { ...second.params, requests } },
       ];
       const split = splitAt(statement, second);
       const tier = tierOf(workload, split, rivals.statements);
