@@ -67,8 +67,13 @@ export function findInterruption(
   isPlausible: (held: Access) => boolean,
 ): InterruptionProof | undefined {
   const { processes } = trials.original.plan;
+  const { holdsFiles } = trials.searchOptions;
   const serial = [0, 1].flatMap((order) => {
-    const routing = { order, holdsFiles: true, ...(processes?.replicas && { replicas: processes.replicas }) };
+    const routing = {
+      order,
+      ...(holdsFiles && { holdsFiles }),
+      ...(processes?.replicas && { replicas: processes.replicas }),
+    };
     const trial = trials.run({ faults: [], processes: { ...routing, seedOffset: processes?.seedOffset ?? 0 } });
     return trial?.outcome === 'passes' ? { plan: trial.plan, routing, ...trial.observed } : [];
   });

@@ -174,6 +174,7 @@ export class Block {
   private observeWorkload(seed: number, observe: Observe): ObservedWorkload {
     const setup = this.setupOf(seed);
     const options = searchOptionsOf(this.scenario, setup);
+    const { holdsFiles } = options;
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
@@ -187,7 +188,7 @@ export class Block {
       return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
     const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun =>
-      runWith({ order, holdsFiles: true, ...(hasReplicas && { replicas }) });
+      runWith({ order, ...(holdsFiles && { holdsFiles }), ...(hasReplicas && { replicas }) });
     const runs = [run(0)];
     const { activities } = firstOf(runs);
     // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.

@@ -18,6 +18,8 @@ export interface SearchOptions {
   readonly holdMaxMs: number;
   readonly expiryMaxMs: number;
   readonly maxFaults: number;
+  /** Whether file operations are held. Each of their system calls then takes `minLatencyMs` longer, so that must be short. */
+  readonly holdsFiles: boolean;
   /** Whether the scenario allows the fault `reset`. */
   readonly losesConnections: boolean;
   /** The servers that the scenario allows to crash. */
@@ -48,6 +50,7 @@ export function searchOptionsOf(scenario: Scenario, setup: Setup): SearchOptions
     holdMaxMs,
     expiryMaxMs: omitsDuration(scenario, 'faultMs') ? Math.max(holdMaxMs, usualExpiryMs) : holdMaxMs,
     maxFaults,
+    holdsFiles: (scenario.minLatencyMs ?? 1) <= 1,
     losesConnections,
     crashable: new Set(nodes.filter(({ role }) => hasCrashes && role === 'server').map(({ id }) => id)),
     sinks: new Set(slowSinksOf(scenario, setup).map(({ id }) => id)),
