@@ -4,10 +4,11 @@
 // The rule: the requests take turns, and a hold lets others in. The hold is a cause if the run passes when the same message
 // waits just as long, but nobody gets in. The requests must also pass one at a time, or else their order would be the cause.
 import { holdMessage } from '../../faults/kinds/database.js';
-import type { FaultPlan, PlannedFault } from '../../faults/plan.js';
-import { firstOf, itemAt } from '../../../runtime/collections/lists.js';
+import type { PlannedFault } from '../../faults/plan.js';
+import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
 import type { Access, AccessLog, Work } from '../access/access.js';
 import { isSameTrigger, type Message } from '../ordering/messages.js';
+import { requestsOf } from '../search/timeline.js';
 import { ioTrialsOf } from '../search/trials.js';
 import { periodOf, type Trial, type Trials } from './trials.js';
 
@@ -36,8 +37,8 @@ interface Hold {
 
 /** How many holds are tried to reproduce a failure that a random seed has found. */
 const GUESSES_MAX = 24;
-/** The orders 0 to 5 are all permutations of three requests. */
-const ORDERS_MAX = 6;
+/** A batch of n requests has 2n orders: each rotation, forwards and in reverse. For three requests, those are all permutations. */
+const ORDERS_MAX = 8;
 
 /** Tests the holds of a failing run. Returns undefined unless the run has only holds, and needs them all. */
 export function proveInterruptions(trials: Trials, failing: Trial): InterruptionProof | undefined {
@@ -49,12 +50,9 @@ export function proveInterruptions(trials: Trials, failing: Trial): Interruption
   const interruptions = holds.map((hold) => ({ held: hold.access, meanwhile: requestsDuring(failing, hold) }));
   if (holds.some((hold) => hold.log !== log) || interruptions.some(({ meanwhile }) => meanwhile.length === 0))
     return undefined;
-  if (trials.run({ ...plan, faults: [] })?.outcome !== 'passes') return undefined;
-  const requests = new Set(
-    interruptions.flatMap(({ held, meanwhile }) => [held.work, ...meanwhile]).map(({ id }) => id),
-  );
-  const isProven =
-    holds.every((_, index) => isNeeded(trials, failing, holds, index)) && passesSerially(trials, plan, requests.size);
+  const serial = trials.run({ ...plan, faults: [] });
+  if (serial?.outcome !== 'passes') return undefined;
+  const isProven = holds.every((_, index) => isNeeded(trials, failing, holds, index)) && passesSerially(trials, serial);
   return isProven ? { failing, log, interruptions } : undefined;
 }
 
@@ -145,7 +143,10 @@ function outlasting(earlier: PlannedFault, later: PlannedFault): PlannedFault {
   return until === undefined ? earlier : { ...earlier, params, forMs: (earlier.forMs ?? 0) + (later.forMs ?? 0) };
 }
 
-function passesSerially(trials: Trials, { processes }: FaultPlan, requestCount: number): boolean {
-  const orders = Array.from({ length: requestCount > 2 ? ORDERS_MAX : 2 }, (_, order) => order);
+/** An `order` permutes a whole batch, so the requests that took no part in the interruption count too. */
+function passesSerially(trials: Trials, { plan: { processes }, observed }: Trial): boolean {
+  const batches = groupBy(requestsOf(observed.activities, trials.searchOptions.clients), ({ batch }) => batch);
+  const size = batches.values().reduce((most, { length }) => Math.max(most, length), 0);
+  const orders = Array.from({ length: size > 2 ? Math.min(2 * size, ORDERS_MAX) : 2 }, (_, order) => order);
   return orders.every((order) => trials.run({ faults: [], processes: { ...processes, order } })?.outcome === 'passes');
 }
