@@ -50,8 +50,17 @@ type Finding = Pick<Cause, 'kind' | 'summary' | 'notes'>;
 const FEW_RUNS = 12;
 const NAMES_MAX = 3;
 const RESULT_LENGTH_MAX = 120;
+const CUT_SHORT: Omit<Cause, 'property'> = Object.freeze({
+  kind: 'unknown',
+  summary: 'No cause was proven, because the experiments ended early.',
+  isCutShort: true,
+  notes: [],
+  titles: [],
+  rows: [],
+  keySteps: [],
+});
 
-/** Returns undefined if the run does not fail, or if it had neither a statement nor a late reply and no race was proven. */
+/** Returns undefined if the run does not fail, or if it had neither a statement nor a late reply and its experiments show no race. */
 export function findCause(
   scenario: Scenario,
   runCase: RunCase,
@@ -62,11 +71,15 @@ export function findCause(
   const original = trials.run(runCase.plan);
   if (original?.outcome !== 'fails') return undefined;
   const interrupted = proveInterruptions(trials, original);
-  if (interrupted?.log === original.io) return raceAtCalls(trials, interrupted, target);
+  const atCall = interrupted?.log === original.io ? interrupted : undefined;
+  if (atCall && !holdsBetweenConflicts(original)) return raceAtCalls(trials, atCall, target);
   if (original.order.log.accesses.length === 0 && !runCase.plan.faults.some(isLateReply))
-    return findRaceAtCalls(trials, target);
+    return (
+      findRaceAtCalls(trials, target) ?? (trials.isCutShort ? { property: target.property, ...CUT_SHORT } : undefined)
+    );
   const table = new Table(original.order.log, trials.settleMs * 1000);
-  const finding = investigate(trials, original, table, interrupted);
+  const finding = investigate(trials, original, table, atCall ? undefined : interrupted);
+  if (atCall && finding.kind !== 'race') return raceAtCalls(trials, atCall, target);
   const atCalls = finding.kind === 'unknown' ? findRaceAtCalls(trials, target) : undefined;
   if (atCalls !== undefined) return atCalls;
   addContext(table, original.order, { showsWrites: finding.kind === 'fault' });
@@ -77,13 +90,25 @@ export function findCause(
   return { ...cause, ...(trials.isCutShort && { isCutShort: true }), ...table.finish() };
 }
 
+/** Whether one work has statements before and after a hold that conflict with those during it, as in `SELECT; fetch; UPDATE`. */
+function holdsBetweenConflicts({ faults, order }: Trial): boolean {
+  const { accesses } = order.log;
+  return faults.values().some(({ startUs, endUs }) => {
+    const during = accesses.filter(({ sent }) => startUs <= sent.atUs && sent.atUs < endUs);
+    const contested = accesses.filter((one) => during.some((other) => conflicts(one, other)));
+    const started = new Set(contested.filter(({ sent }) => sent.atUs < startUs).map(({ work }) => work.id));
+    return contested.some(({ sent, work }) => sent.atUs >= endUs && started.has(work.id));
+  });
+}
+
 /** Tries to reproduce a failure by holding one I/O call. That needs two requests that overlapped, and no fault but delays. */
 function findRaceAtCalls(trials: Trials, target: TargetViolation): Cause | undefined {
   const { original } = trials;
   const requests = original.io.works.filter(({ connection }) => original.clientConnections.has(connection));
   const hasOverlap = requests.some(({ started }, index) => index > 0 && !isBefore(requests[index - 1]?.ended, started));
   if (!hasOverlap || !original.plan.faults.every(isDelay)) return undefined;
-  const proof = findInterruption(trials, (held) => wasInterruptedAt(held, trials.narrate(original)));
+  let narration: ReturnType<Trials['narrate']> | undefined;
+  const proof = findInterruption(trials, (held) => wasInterruptedAt(held, (narration ??= trials.narrate(original))));
   return proof && raceAtCalls(trials, proof, target);
 }
 
@@ -98,7 +123,11 @@ function raceAtCalls(trials: Trials, proof: InterruptionProof, { property }: Tar
   }
   // The rows would point at the steps of another run.
   const notes = [...finding.notes, 'The experiments reproduced this failure with requests that take turns.'];
-  return { property, ...finding, notes, titles: table.finish().titles, rows: [], keySteps: [] };
+  const cause = { property, ...finding, notes, titles: table.finish().titles, rows: [], keySteps: [] };
+  if (trials.original.faults.size === 0) return cause;
+  // The original run may have failed because of its own delays, for example by a timeout.
+  const summary = `Possible cause (not proven): a race. Another schedule fails in the same way: ${describeInterruptions(proof, table)}.`;
+  return { ...cause, kind: 'unknown', summary };
 }
 
 function describeInterrupted(proof: InterruptionProof, table: Table): Finding {

@@ -28,6 +28,16 @@ export async function* searchedRuns(
   }
 }
 
+/** The plans that the search gives to the seeds 1 to 40. */
+export async function searchedPlans(scenario: Scenario): Promise<{ seed: number; plan: FaultPlan }[]> {
+  const plans = [];
+  for (let seed = 1; seed <= 40; seed++) {
+    const { plan } = await fromEventLoop(() => prepareHere(scenario, { seed }, { calendar }));
+    if (plan.processes!.order !== undefined) plans.push({ seed, plan });
+  }
+  return plans;
+}
+
 export function scenarioOf(bug: Bug, isFixed: boolean, options: Partial<ScenarioDefinition> = {}): Scenario {
   const background = `const isFixed = ${isFixed}; ${HELPERS} ${bug.background ?? ''}`;
   const service = { ...bug, init: SCHEMA + (bug.init ?? ''), background };
