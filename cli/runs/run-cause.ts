@@ -16,7 +16,7 @@ interface Failure {
 
 const NOTE_EVERY_MS = 10_000;
 
-/** Takes the cause of a run with a database from the artifact if that holds the same run, or else finds it. */
+/** Takes the cause of a run from the artifact if that holds the same run, or else finds it. */
 export async function causeOfRun(
   { scenario, artifact, target, retriesIfCutShort = false }: Failure,
   runCase: RunCase,

@@ -90,7 +90,10 @@ class DescriptorSlot implements Slot {
   }
 }
 
-/** Node's own accessors on the global object. A getter with another name is someone else's, such as a virtual clock's. */
+/**
+ * The function name of Node's own getter for each of these globals. A getter with another name was installed by other code,
+ * such as a virtual clock, so `makeAssignable` must restore it.
+ */
 const NODE_GETTER_NAMES = new Map<string, string>([
   ['process', 'get'],
   ...['performance', 'crypto', 'navigator'].map((name) => [name, `get ${name}`] as const),

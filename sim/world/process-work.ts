@@ -1,5 +1,5 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { isAboutWaiting } from '../faults/aiming/activity.js';
+import { isIgnoredByRandomFaults } from '../faults/aiming/activity.js';
 import { Aimer } from '../faults/aiming/aimer.js';
 import { FirstWrites } from '../faults/aiming/first-writes.js';
 import { Hits } from '../faults/aiming/hits.js';
@@ -100,7 +100,7 @@ export class ProcessWork {
       const { id } = prepared.setup.nodes[nodeIndex]!;
       this.firstWrites.add(id, activity);
       ledger.schedule.react(type, id, startUs, activity);
-      if (isAboutWaiting(activity)) continue;
+      if (isIgnoredByRandomFaults(activity)) continue;
       this.pollers.noteActivity(activity);
       this.hits.add(activity, ledger.active);
       if (aimer === undefined) continue;

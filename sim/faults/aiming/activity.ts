@@ -81,8 +81,8 @@ export function isActivityType(type: string): type is ActivityType {
   return Object.hasOwn(ACTIVITY_VERBS, type);
 }
 
-/** Whether the activity only shows that a process waits or has stopped waiting. Random faults are not aimed at it. */
-export function isAboutWaiting({ type }: Activity): boolean {
+/** Random faults are not aimed at an activity that only shows that a process waits or has stopped waiting. */
+export function isIgnoredByRandomFaults({ type }: Activity): boolean {
   return type === 'lock:wait' || type === 'socket:close' || type === 'timer:wake' || type === 'file:call';
 }
 

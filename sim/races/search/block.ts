@@ -140,10 +140,9 @@ export class Block {
     }
 
     // Give the trials that the scenario allows to the seeds. The coverage report lists the others as impossible.
-    const isPossible = (trial: Trial): boolean => this.isPossible(trial);
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     const all = [...trials, ...extras];
-    const ranked = (list: readonly SeededTrial[]): SeededTrial[] => list.filter(isPossible).sort(byRank);
+    const ranked = (list: readonly SeededTrial[]): SeededTrial[] => list.filter(this.isPossible).sort(byRank);
     const assigned = assignSeeds(ranked(trials), ranked(extras), seeds.length, this.index);
     return {
       // A trial must repeat the observed run, whichever seed runs it. So its plan has a `seedOffset`: if seed 7 runs a
@@ -159,16 +158,16 @@ export class Block {
         hasStatements,
         requests,
         trials: lastNames(namesOf(all)),
-        impossible: namesOf(all.filter((one) => !isPossible(one))),
+        impossible: namesOf(all.filter((one) => !this.isPossible(one))),
       },
     };
   }
 
-  private isPossible({ faults, atUs }: Trial): boolean {
+  private readonly isPossible = ({ faults, atUs }: Trial): boolean => {
     const { scenario } = this;
     const isInFaultPhase = omitsDuration(scenario, 'faultMs') || atUs < scenario.faultMs * 1000;
     return faults !== undefined && faults.length <= this.maxFaults && isInFaultPhase;
-  }
+  };
 
   /** Runs a seed's requests one at a time, in several orders. Also finds out whether other seeds send other requests. */
   private observeWorkload(seed: number, observe: Observe): ObservedWorkload {
@@ -216,10 +215,9 @@ export class Block {
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
     // With a database, most races are between statements, so the holds at I/O calls are extras.
     const others = this.hasDatabase ? atCalls.map((one): Trial => ({ ...one, kind: 'call' })) : [];
-    const isPossible = (trial: Trial): boolean => this.isPossible(trial);
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
-    const bases = goesDeeper ? [...usual, ...others].filter(isPossible) : [];
-    const deep = secondHoldsOf(bases, runWith).filter(isPossible);
+    const bases = goesDeeper ? [...usual, ...others].filter(this.isPossible) : [];
+    const deep = secondHoldsOf(bases, runWith).filter(this.isPossible);
     const trials = [...timeouts, ...failed, ...usual];
     // An extra may get no seed, but a failure that has been seen must get one.
     if (deep[0]?.rank === FAILED_RUN_RANK) return { trials: [...trials, ...deep], extras: others };

@@ -12,11 +12,11 @@ import { withIoCalls } from './io-calls.js';
 import { Place } from './place.js';
 import { contestedBy, groupOf, splitAt, tierOf, type Split } from './splits.js';
 import { timelineOf, type RunWith, type Statement, type Timeline } from './timeline.js';
-import { byRank, FAILED_RUN_RANK, withRepeatsLater, type Interruption, type Trial } from './trials.js';
+import { byRank, FAILED_RUN_RANK, withRepeatsLater, type HeldPlace, type Trial } from './trials.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals } from './workload.js';
 
 /** A trial with one interruption, to which a second may be added. */
-interface Base extends Interruption {
+interface Base extends HeldPlace {
   readonly trial: Trial;
   readonly hold: PlannedFault;
   readonly group: string;
@@ -39,7 +39,10 @@ interface Choice {
   readonly first?: HoldParams;
   /** The second hold ends when this many requests have ended or blocked. */
   readonly requests: number;
-  /** The conflicts without which a single interruption has the same effect, given where the second hold splits its request. */
+  /**
+   * The conflicts that make the second hold matter. If one is missing, a single interruption probably has the same effect.
+   * @param split The held request's statements before and after the second hold.
+   */
   readonly needs: (split: Split) => readonly Needed[];
   readonly isVariant?: boolean;
 }
@@ -140,12 +143,13 @@ class InterruptedRun {
     });
   }
 
-  /** B is stopped while A is still held. The orders of what follows are A B, C A B, A C B and C B A. */
+  /** B is stopped while A is still held. In the four choices, the requests then finish in the order AB, CAB, ACB and CBA. */
   private duringFirstHold(statement: Statement, ofHeld: Split): readonly Choice[] {
     const rest = this.restOf([...ofHeld.after, ...roundOf(this.base.statement)]);
     const turns = this.admitted.indexOf(statement.request?.id ?? '') + 1;
     const until = { until: statement.message.at };
-    // B's first part must conflict with both parts of A. Otherwise it could swap with one, and one interruption would be left.
+    // B's statements so far must conflict with A's before its hold, and with A's after it. Otherwise B could run them earlier
+    // or later with the same result, and one interruption would be enough.
     const handOver = { first: until, needs: ({ before }: Split) => pairsOf(before, ofHeld.before, rest.statements) };
     const next = this.nextRequest(statement);
     const alone = { ...handOver, rivals: rest, requests: 1 };

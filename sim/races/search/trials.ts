@@ -28,10 +28,11 @@ export interface Trial extends Pick<Candidate, 'description' | 'faults'> {
   /** Set if it repeats another trial, so that the coverage must not count it. */
   readonly isUncounted?: boolean;
   /** Set if it holds one statement while other work runs. */
-  readonly interruption?: Interruption | undefined;
+  readonly interruption?: HeldPlace | undefined;
 }
 
-export interface Interruption {
+/** The statement that a trial holds, and what runs meanwhile. */
+export interface HeldPlace {
   readonly workload: Workload;
   readonly timeline: Timeline;
   readonly statement: Statement;
@@ -41,7 +42,7 @@ export interface Interruption {
 /** A candidate, with the observed run that it changes. */
 interface Proposal extends Candidate {
   readonly timeline: Timeline;
-  readonly interruption?: Interruption;
+  readonly interruption?: HeldPlace;
 }
 
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
