@@ -22,11 +22,11 @@ import type { RunHooks } from '../../world/run-hooks.js';
 import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
 import { TIER } from './candidate.js';
 import { isScripted, searchOptionsOf } from './options.js';
-import { assignSeeds } from './seats.js';
+import { assignSeeds } from './assign-seeds.js';
 import { secondHoldsOf } from './second-holds.js';
 import { requestsOf, type ObservedRun, type Routing, type RunWith } from './timeline.js';
 import { timeoutTrialsOf } from './timeouts.js';
-import { byRank, failedRunsOf, ioTrialsOf, trialsOf, type Trial } from './trials.js';
+import { byRank, FAILED_RUN_RANK, failedRunsOf, ioTrialsOf, trialsOf, type Trial } from './trials.js';
 import { Workload } from './workload.js';
 
 /** Seeds 1 to 40 are block 0. The best trials have the same places in every block, so any 40 consecutive seeds run them. */
@@ -59,7 +59,7 @@ interface SeededTrial extends Trial {
 interface ObservedWorkload {
   readonly workload: Workload;
   readonly trials: readonly Trial[];
-  /** The trials that get only the seeds that the others leave, and a reserve (`seats.ts`). */
+  /** The trials that get only a reserve of seeds, and half of the leftover ones (`assign-seeds.ts`). */
   readonly extras: readonly Trial[];
   /** Whether other seeds may send other requests. */
   readonly isRandom: boolean;
@@ -140,10 +140,9 @@ export class Block {
     }
 
     // Give the trials that the scenario allows to the seeds. The coverage report lists the others as impossible.
-    const isPossible = (trial: Trial): boolean => this.isPossible(trial);
     const namesOf = (list: readonly SeededTrial[]): string[] => list.flatMap(({ name }) => name ?? []);
     const all = [...trials, ...extras];
-    const ranked = (list: readonly SeededTrial[]): SeededTrial[] => list.filter(isPossible).sort(byRank);
+    const ranked = (list: readonly SeededTrial[]): SeededTrial[] => list.filter(this.isPossible).sort(byRank);
     const assigned = assignSeeds(ranked(trials), ranked(extras), seeds.length, this.index);
     return {
       // A trial must repeat the observed run, whichever seed runs it. So its plan has a `seedOffset`: if seed 7 runs a
@@ -159,21 +158,22 @@ export class Block {
         hasStatements,
         requests,
         trials: lastNames(namesOf(all)),
-        impossible: namesOf(all.filter((one) => !isPossible(one))),
+        impossible: namesOf(all.filter((one) => !this.isPossible(one))),
       },
     };
   }
 
-  private isPossible({ faults, atUs }: Trial): boolean {
+  private readonly isPossible = ({ faults, atUs }: Trial): boolean => {
     const { scenario } = this;
     const isInFaultPhase = omitsDuration(scenario, 'faultMs') || atUs < scenario.faultMs * 1000;
     return faults !== undefined && faults.length <= this.maxFaults && isInFaultPhase;
-  }
+  };
 
   /** Runs a seed's requests one at a time, in several orders. Also finds out whether other seeds send other requests. */
   private observeWorkload(seed: number, observe: Observe): ObservedWorkload {
     const setup = this.setupOf(seed);
     const options = searchOptionsOf(this.scenario, setup);
+    const { holdsFiles } = options;
     const textOf = ({ nodes, workload }: Setup): string => JSON.stringify([nodes, workload]);
     const text = textOf(setup);
     let isRandom = this.seeds.some((other) => textOf(this.setupOf(other)) !== text);
@@ -187,7 +187,7 @@ export class Block {
       return { routing, log, activities: logActivities(activities, setup), hasFailed: verdict === 'failed' };
     };
     const run = (order: number, replicas: 'first' | 'rotate' = 'rotate'): ObservedRun =>
-      runWith({ order, holdsFiles: true, ...(hasReplicas && { replicas }) });
+      runWith({ order, ...(holdsFiles && { holdsFiles }), ...(hasReplicas && { replicas }) });
     const runs = [run(0)];
     const { activities } = firstOf(runs);
     // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.
@@ -207,17 +207,21 @@ export class Block {
     runWith: RunWith,
     isFirst: boolean,
   ): Pick<ObservedWorkload, 'trials' | 'extras'> {
-    const timeouts = timeoutTrialsOf(workload, (routing, fault) => runWith(routing, fault).activities);
+    const failed = failedRunsOf(workload);
+    // A correct test may need its requests to overlap, as that of a single-flight proxy does. Its seeds then stay random.
+    if (!this.hasDatabase && failed.length > 0) return { trials: [], extras: [] };
+    const timeouts = timeoutTrialsOf(workload, runWith);
     const atCalls = ioTrialsOf(workload.timelines, workload.options);
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
     // With a database, most races are between statements, so the holds at I/O calls are extras.
-    const others = this.hasDatabase ? atCalls : [];
-    const failed = this.hasDatabase || atCalls.length > 0 ? failedRunsOf(workload) : [];
-    const isPossible = (trial: Trial): boolean => this.isPossible(trial);
+    const others = this.hasDatabase ? atCalls.map((one): Trial => ({ ...one, kind: 'call' })) : [];
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
-    const bases = goesDeeper ? [...usual, ...others].filter(isPossible) : [];
-    const deep = secondHoldsOf(bases, runWith).filter(isPossible);
-    return { trials: [...timeouts, ...failed, ...usual], extras: [...others, ...deep] };
+    const bases = goesDeeper ? [...usual, ...others].filter(this.isPossible) : [];
+    const deep = secondHoldsOf(bases, runWith).filter(this.isPossible);
+    const trials = [...timeouts, ...failed, ...usual];
+    // An extra may get no seed, but a failure that has been seen must get one.
+    if (deep[0]?.rank === FAILED_RUN_RANK) return { trials: [...trials, ...deep], extras: others };
+    return { trials, extras: [...others, ...deep] };
   }
 
   /**

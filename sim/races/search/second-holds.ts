@@ -12,11 +12,11 @@ import { withIoCalls } from './io-calls.js';
 import { Place } from './place.js';
 import { contestedBy, groupOf, splitAt, tierOf, type Split } from './splits.js';
 import { timelineOf, type RunWith, type Statement, type Timeline } from './timeline.js';
-import { byRank, withRepeatsLater, type Interruption, type Trial } from './trials.js';
+import { byRank, FAILED_RUN_RANK, withRepeatsLater, type HeldPlace, type Trial } from './trials.js';
 import { nameOf, NEARBY_STATEMENTS, roundOf, type Rivals } from './workload.js';
 
 /** A trial with one interruption, to which a second may be added. */
-interface Base extends Interruption {
+interface Base extends HeldPlace {
   readonly trial: Trial;
   readonly hold: PlannedFault;
   readonly group: string;
@@ -39,7 +39,10 @@ interface Choice {
   readonly first?: HoldParams;
   /** The second hold ends when this many requests have ended or blocked. */
   readonly requests: number;
-  /** The conflicts without which a single interruption has the same effect, given where the second hold splits its request. */
+  /**
+   * The conflicts that make the second hold matter. If one is missing, a single interruption probably has the same effect.
+   * @param split The held request's statements before and after the second hold.
+   */
   readonly needs: (split: Split) => readonly Needed[];
   readonly isVariant?: boolean;
 }
@@ -59,14 +62,16 @@ const BASE_WEIGHT = 0.5;
 /** How far a hold drops for each better one between the same two conflicts, and for each with the same requests and order. */
 const REPEAT_PENALTIES = Object.freeze({ place: 1.5, pattern: 0.5 });
 
-/** Returns the trials with two interruptions, most promising first. */
+/**
+ * Returns the trials with two interruptions, most promising first. If a trial with one interruption fails while it is observed,
+ * returns only that trial, with `FAILED_RUN_RANK`.
+ */
 export function secondHoldsOf(trials: readonly Trial[], runWith: RunWith): readonly Trial[] {
   const proposals: (Trial & { readonly group: string })[] = [];
   for (const base of basesOf(trials)) {
     const { trial, workload } = base;
     const observed = runWith(trial.routing, base.hold);
-    // If one interruption is enough for a failure, make sure that it gets a seed.
-    if (observed.hasFailed) return [{ ...trial, isUncounted: true }];
+    if (observed.hasFailed) return [{ ...trial, rank: FAILED_RUN_RANK, isUncounted: true }];
     const { clients } = workload.options;
     const run = timelineOf(workload.isIo ? firstOf(withIoCalls([observed], clients)) : observed, clients);
     const different = withRepeatsLater(new InterruptedRun(base, run).candidates(), REPEAT_PENALTIES.place);
@@ -138,12 +143,13 @@ class InterruptedRun {
     });
   }
 
-  /** B is stopped while A is still held. The orders of what follows are A B, C A B, A C B and C B A. */
+  /** B is stopped while A is still held. In the four choices, the requests then finish in the order AB, CAB, ACB and CBA. */
   private duringFirstHold(statement: Statement, ofHeld: Split): readonly Choice[] {
     const rest = this.restOf([...ofHeld.after, ...roundOf(this.base.statement)]);
     const turns = this.admitted.indexOf(statement.request?.id ?? '') + 1;
     const until = { until: statement.message.at };
-    // B's first part must conflict with both parts of A. Otherwise it could swap with one, and one interruption would be left.
+    // B's statements so far must conflict with A's before its hold, and with A's after it. Otherwise B could run them earlier
+    // or later with the same result, and one interruption would be enough.
     const handOver = { first: until, needs: ({ before }: Split) => pairsOf(before, ofHeld.before, rest.statements) };
     const next = this.nextRequest(statement);
     const alone = { ...handOver, rivals: rest, requests: 1 };
@@ -181,13 +187,17 @@ class InterruptedRun {
     return interruptionsAt(new Place(workload, this.run, statement, rivals)).flatMap((candidate) => {
       const [second] = candidate.faults ?? [];
       if (second === undefined || candidate.tier >= TIER.spare) return [];
-      const forMs = Math.min(workload.options.holdMaxMs, (hold.forMs ?? 0) + (first ? (second.forMs ?? 0) : 0));
+      const secondMs = second.forMs ?? 0;
+      const firstMs = (hold.forMs ?? 0) + (first ? secondMs : 0);
+      // One request may wait through both holds, so they share one limit.
+      const scale = Math.min(1, workload.options.holdMaxMs / (firstMs + secondMs));
+      const limited = (ms: number): number => Math.max(1, Math.floor(scale * ms));
       // If the second hold is on a reply, A waits for that instead.
       const replies = first?.until ? statement.chain.flatMap(({ reply }) => reply?.at ?? []) : [];
       const until = replies.find((at) => isSameTrigger(at, second.at));
       const faults = [
-        { ...hold, forMs, params: { ...hold.params, ...first, ...(until && { until }) } },
-        { ...second, name: 'hold-2', params: { ...second.params, requests } },
+        { ...hold, forMs: limited(firstMs), params: { ...hold.params, ...first, ...(until && { until }) } },
+        { ...second, name: 'hold-2', forMs: limited(secondMs), params: { ...second.params, requests } },
       ];
       const split = splitAt(statement, second);
       const tier = tierOf(workload, split, rivals.statements);

@@ -14,8 +14,11 @@ import { Workload, type Rivals } from './workload.js';
 
 /** One run of the search. It repeats an observed run up to its first fault. */
 export interface Trial extends Pick<Candidate, 'description' | 'faults'> {
-  /** `late` is a late reply of a sink, and `deep` an order with two interruptions. */
-  readonly kind: Candidate['kind'] | 'late' | 'deep';
+  /**
+   * `late` is a late reply of a sink, and `deep` an order with two interruptions. `call` is a hold at an I/O call of a service
+   * with a database.
+   */
+  readonly kind: Candidate['kind'] | 'late' | 'deep' | 'call';
   readonly routing: Routing;
   /** Lower ranks are tried first. See `TIER`. */
   readonly rank: number;
@@ -25,10 +28,11 @@ export interface Trial extends Pick<Candidate, 'description' | 'faults'> {
   /** Set if it repeats another trial, so that the coverage must not count it. */
   readonly isUncounted?: boolean;
   /** Set if it holds one statement while other work runs. */
-  readonly interruption?: Interruption | undefined;
+  readonly interruption?: HeldPlace | undefined;
 }
 
-export interface Interruption {
+/** The statement that a trial holds, and what runs meanwhile. */
+export interface HeldPlace {
   readonly workload: Workload;
   readonly timeline: Timeline;
   readonly statement: Statement;
@@ -38,7 +42,7 @@ export interface Interruption {
 /** A candidate, with the observed run that it changes. */
 interface Proposal extends Candidate {
   readonly timeline: Timeline;
-  readonly interruption?: Interruption;
+  readonly interruption?: HeldPlace;
 }
 
 /** A poller repeats itself for as long as the run lasts. Only this many rounds with the same results count. */
@@ -51,7 +55,7 @@ const POLLS_MAX = 2;
 const FAMILY_SHARE = 12;
 
 /** An observed run that failed by itself comes before all others. */
-const FAILED_RUN_RANK = TIER.first - 1;
+export const FAILED_RUN_RANK = TIER.first - 1;
 /** How far a candidate drops for each earlier one of its group. */
 export const REPEAT_PENALTY = 0.75;
 
