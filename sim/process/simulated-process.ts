@@ -1,5 +1,4 @@
 import { AsyncResource } from 'node:async_hooks';
-import { createRequire } from 'node:module';
 import hostProcess from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { inspect, types } from 'node:util';
@@ -11,7 +10,7 @@ import { createBuiltin, globalReplacements, prepareThread } from './builtin-tabl
 import { SIGNALS } from './builtins/os.js';
 import { ProcessObject } from './builtins/process-object.js';
 import type { EventLoop } from './event-loop.js';
-import { Globals, onHost, runningProcess } from './globals.js';
+import { Globals, runningProcess } from './globals.js';
 import { Locale } from './isolation/locale.js';
 import { SharedObjects } from './isolation/shared-objects.js';
 import { StackTraces } from './stacks/stack-traces.js';
@@ -27,7 +26,7 @@ import { groupOf, type ThreadGroup } from './threads/thread-group.js';
 import { CallbackTracer } from './tracer.js';
 import { ConnectionPools } from './tracing/connection-pools.js';
 import { LeftoverWork } from './tracing/leftover-work.js';
-import type * as OriginsModule from './tracing/origins.js';
+import { originsFor } from './tracing/load-origins.js';
 import { narrateUnheardError, packageLinesIn } from './stacks/package-lines.js';
 import { endIfOverdue, trackProcess } from './host/thread-control.js';
 import { Network } from './net/network.js';
@@ -115,10 +114,7 @@ export class SimulatedProcess implements Process {
     }
     resourceWatch.acquire();
     this.onDispose(() => resourceWatch.release());
-    this.origins =
-      system.host.narratesAccesses() && !system.host.omitsOwners
-        ? new (loadOrigins().Origins)(this, () => this.tracer.takeSite())
-        : undefined;
+    this.origins = originsFor(this, () => this.tracer.takeSite());
     this.pools = system.host.omitsOwners ? new ConnectionPools() : undefined;
     keepWarm(this);
     trackProcess(this, {
@@ -455,10 +451,6 @@ export class SimulatedProcess implements Process {
   private currentPlace(): string {
     return userPlaceIn(this.local(StackTraces).current()) ?? this.tracer.lastPlace();
   }
-}
-
-function loadOrigins(): typeof OriginsModule {
-  return onHost(() => createRequire(import.meta.url)('./tracing/origins.js')) as typeof OriginsModule;
 }
 
 function summaryOf(error: unknown): string {

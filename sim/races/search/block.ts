@@ -208,8 +208,6 @@ export class Block {
     isFirst: boolean,
   ): Pick<ObservedWorkload, 'trials' | 'extras'> {
     const failed = failedRunsOf(workload);
-    // A correct test may need its requests to overlap, as that of a single-flight proxy does. Its seeds then stay random.
-    if (!this.hasDatabase && failed.length > 0) return { trials: [], extras: [] };
     const timeouts = timeoutTrialsOf(workload, runWith);
     const atCalls = ioTrialsOf(workload.timelines, workload.options);
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;

@@ -1,5 +1,5 @@
 import { POSITION, withoutColumns, type Row } from '../../changes/change-log.js';
-import { pairsWithin, spellingsOf } from './check-names.js';
+import { operationsIn, pairsWithin, spellingsOf } from './check-names.js';
 
 /**
  * The entries of the `accept` option, which name findings and data to ignore: `pay + refund: orders`, `users.seen_at` or `rate:*`. It
@@ -41,8 +41,11 @@ export class AcceptList {
   applyToPart(given: string): boolean {
     const [name = '', part] = given.split(/: (.*)/s);
     const names = namesCovering(name).map((each) => `${each}: ${part}`);
-    // A third request may read the wrong data of a race that is accepted for a pair.
-    const isOfPair = (entry: string): boolean => pairsWithin(name).some((pair) => entry.startsWith(`${pair}: `));
+    // A third request may read the wrong data of a race that is accepted for a pair, or fail an accepted assertion.
+    const isOfPair = (entry: string): boolean =>
+      pairsWithin(name).some(
+        (pair) => entry.startsWith(`${pair}: `) || entry === `${operationsIn(pair)[0]}: assertions`,
+      );
     return (
       this.useEntries(names, (entry) => entry.includes(': ')) || (part === 'responses' && this.entries.some(isOfPair))
     );
