@@ -207,12 +207,12 @@ export class Block {
     runWith: RunWith,
     isFirst: boolean,
   ): Pick<ObservedWorkload, 'trials' | 'extras'> {
-    const failed = failedRunsOf(workload);
     const timeouts = timeoutTrialsOf(workload, runWith);
     const atCalls = ioTrialsOf(workload.timelines, workload.options);
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
     // With a database, most races are between statements, so the holds at I/O calls are extras.
     const others = this.hasDatabase ? atCalls.map((one): Trial => ({ ...one, kind: 'call' })) : [];
+    const failed = this.hasDatabase || atCalls.length > 0 ? failedRunsOf(workload) : [];
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
     const bases = goesDeeper ? [...usual, ...others].filter(this.isPossible) : [];
     const deep = secondHoldsOf(bases, runWith).filter(this.isPossible);

@@ -108,10 +108,10 @@ describe('a service without a database', () => {
       "look: () => sleep(200).then(() => call('rate'))",
       "const start = Date.now(); await Promise.all(Array.from({ length: 10 }, () => call('look'))); assert(Date.now() - start < 1000);",
     ],
-  ])('does not make requests take turns if the test %s', async (_, routes, client) => {
+  ])('reports the run with one request at a time if the test %s', async (_, routes, client) => {
     const scenario = scenarioOf({ ...balance, routes, client }, true);
     expect((await runPlan(scenario, 1, { faults: [] })).verdict).toBe('passed');
-    expect(await searchedPlans(scenario)).toEqual([]);
+    expect(await firstFailure(scenario)).toMatchObject({ trial: expect.stringContaining('one request at a time') });
   });
 
   it('limits two holds together to faultMs', async () => {
