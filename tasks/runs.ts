@@ -82,7 +82,7 @@ export interface Run<Result, Signals = AnySignals> {
    * `SchedulerUnavailable`.
    *
    * A durable run that has started first runs its compensations, so it ends later, and may still succeed. With `force`,
-   * it ends immediately, without compensating or cancelling its children.
+   * it ends immediately, without compensating or cancelling its children, and its parent does not compensate either.
    */
   cancel(options?: { readonly force?: boolean }): Promise<boolean>;
   /**

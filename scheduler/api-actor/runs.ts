@@ -1,6 +1,7 @@
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
-import { CANCELLED_BY_REQUEST, cancelled } from '../model/run/run.js';
+import { OLDEST_VERSION } from '../model/cluster-versions.js';
+import { CANCELLED_BY_REQUEST, cancelled, KEPT_EFFECTS } from '../model/run/run.js';
 import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-run.js';
 import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
@@ -109,7 +110,12 @@ export function cancellation(
   const { open, done, placed } = found;
   if (open === undefined || done !== undefined) return undefined;
   const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
-  const after = (before: RunRecord): RunRecord => cancelled(before, clusterMs(context, state), reason);
+  const after = (before: RunRecord): RunRecord => {
+    const run = cancelled(before, clusterMs(context, state), reason);
+    // Only its function could say whether the run is past a point of no return.
+    const isKept = force && cancelsItself(before) && state.clusterVersion !== OLDEST_VERSION;
+    return isKept ? { ...run, leftEffects: { ...KEPT_EFFECTS, wasForced: true } } : run;
+  };
   const inPlace = placed === undefined ? undefined : decodePlaced(placed);
   const { undo, resumes } = inPlace?.value.execution ?? {};
   if (undo !== undefined || (resumes !== undefined && !force)) return undefined;

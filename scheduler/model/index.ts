@@ -9,6 +9,7 @@ export {
   looseEndsOf,
   uncoveredEffectsNote,
   remainingEffectsNote,
+  unreachedEffectsNote,
   unreadSignalsNote,
   isTerminal,
   reasonOf,

@@ -87,7 +87,9 @@ export class RetryJournals {
     const { old, unread } = await this.#read(run);
     const isNamed = (id: string): boolean => repeat.includes(nameOf({ path: [...parents, id] }));
     const { doubts, onlyReplays, mayLackSteps, ...read } = failedRunOf(run, old, namedSteps(this.request).length > 0);
-    const named = read.calls.map((call): Call => (isNamed(call.id) ? { isUndone: 'named', ...call } : call));
+    const named = read.calls.map((call): Call =>
+      isNamed(call.id) ? { isUndone: 'named', ...call, isNamed: true } : call,
+    );
     const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
     const childOf = (call: Call): Promise<Child> =>
       this.#child(call, before.get(call.id), nextId, [...parents, call.id]);
@@ -374,7 +376,8 @@ function mayBeHalfUndone(
   hasThrown: boolean,
 ): boolean {
   if (stop?.cause === 'failed' && !hasThrown) return true;
-  if (run.undo !== undefined || stop?.keepsEffects === true || hasKeptEffects(run)) return false;
+  const hasDecidedToKeep = stop?.keepsEffects === true || (hasKeptEffects(run) && run.leftEffects?.wasForced !== true);
+  if (run.undo !== undefined || hasDecidedToKeep) return false;
   const owing = calls.filter(
     ({ outcome, startedMs, isUndone }) => outcome?.owesUndo && startedMs !== undefined && !isUndone,
   );

@@ -16,6 +16,8 @@ export type Call = Omit<Earlier, 'type' | 'hadNoEffect'> & {
   readonly hadNoEffect: boolean;
   /** `named` if the operator says so, and not the journal. */
   readonly isUndone?: true | 'named';
+  /** The operator has named it in `repeat`. */
+  readonly isNamed?: true;
   /** It neither moves the cut nor refuses the retry. It keeps its outcome if it can, and otherwise gets a new key. */
   readonly isHarmless?: true;
   /** The time of its first record. Absent if only an earlier run has made the call. */

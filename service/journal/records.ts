@@ -143,13 +143,13 @@ export type Earlier = {
   readonly outcome?: Ended;
   /** How often the step has been given a new idempotency key. */
   readonly undone?: number;
-  /** Nothing has happened under its current key. */
+  /** Nothing has happened under its current key. So a failure in `outcome` is owed no compensation. */
   readonly hadNoEffect?: true;
   /** The call runs again, and may have had its effect. So the function must make it again, under the same name. */
   readonly isOwed?: true;
   /** The call runs again. It has passed a point of no return, or its earlier child has failed without compensating. */
   readonly keepsEffects?: true;
-  /** The call has kept its key after the cut, and did not follow the failure. No unknown step may take its place. */
+  /** The call has kept its key after the cut, and precedes the failure or has an `undo`. It must be made again. */
   readonly isExpected?: true;
   /** As `Ended.after`, for a call from before the cut. */
   readonly after?: string;

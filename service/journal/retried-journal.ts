@@ -9,6 +9,9 @@ import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './record
  * was undone. Calls from before the cut keep their keys. The others get new keys, and so must have left no effect.
  * Only the operator can say that one of them is the same work as before. It then keeps its key.
  *
+ * A compensated failure is no cut if the function has caught it, and later work stands. That work may have replaced the
+ * step, as a backup card does. So the retry keeps the failure.
+ *
  * After the function has caught a failure or given up on the loser of a race, any call may be a refund. Concurrent work
  * does not know of it, and must not go on in a retry. So the cut then also precedes the effects that began while other
  * calls were open.
@@ -41,7 +44,13 @@ export function cutOf(
   const { calls, failed, failureTurn, caughtTurn } = run;
   const { repeat = [], keepOthers = false } = request;
   const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
-  const changedTurn = Math.min(failureTurn, firstOf(calls.map((call) => call.isUndone && call.turn)));
+  const standsUntil = lastOf(
+    calls.filter((call) => isWork(call) && stands(call) && children.get(call.id)?.effects.length !== 0),
+  );
+  const isReplaced = ({ id, outcome, isNamed, turn = Infinity }: Call): boolean =>
+    outcome?.error !== undefined && !failed.has(id) && !isNamed && turn <= standsUntil;
+  const isRepeated = (call: Call): boolean => call.isUndone !== undefined && !isReplaced(call);
+  const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
   const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
   const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
   const concurrent = calls.filter((call) => precedesChange(call) && !precedesJoin(call));
@@ -57,7 +66,7 @@ export function cutOf(
   const isBefore = (call: Call): boolean => precedesOutcome(call) && !followsDraw(call);
   const isKept = (call: Call): boolean => {
     const { outcome, turn: ownTurn = Infinity } = call;
-    if (outcome === undefined || failed.has(call.id) || call.isUndone || !isBefore(call)) return false;
+    if (outcome === undefined || failed.has(call.id) || isRepeated(call) || !isBefore(call)) return false;
     return ownTurn < turn || (isWork(call) && outcome.error === undefined);
   };
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
@@ -82,7 +91,7 @@ export function cutOf(
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call.turn, index + 1]));
   const lastKeptId = kept.findLast((call) => (call.turn ?? 0) < turn)?.id ?? '';
-  const isExpected = precedesLastError(run);
+  const isExpected = mustRecur(run);
   const steps = calls.map((call): Earlier => {
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, kind, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
@@ -93,11 +102,11 @@ export function cutOf(
     if (!isBefore(call)) return keepOthers && effects.has(id) && isWork(call) ? late : unused;
     const after = call.after ?? ((call.turn ?? Infinity) < turn || !wasMade(call) ? undefined : lastKeptId);
     const origin = after !== undefined && { after };
-    if (call.isUndone || (call.isHarmless && !isKept(call))) return { ...unused, ...origin };
-    const step = { ...same, ...origin, ...(hadNoEffect && { hadNoEffect }) };
+    const isUnused = call.isUndone !== undefined || (call.isHarmless && !isKept(call));
+    const step = { ...(isUnused ? unused : same), ...origin, ...(hadNoEffect && { hadNoEffect }) };
     const keptTurn = isKept(call) ? keptTurns.get(call.turn) : undefined;
     if (outcome && keptTurn) return { ...step, turn: keptTurn, outcome, ...(isLong && { isLong }) };
-    return kind !== 'signal' && mayHaveEffect(call) ? { ...step, ...final, isOwed: true } : step;
+    return !isUnused && kind !== 'signal' && mayHaveEffect(call) ? { ...step, ...final, isOwed: true } : step;
   });
   const drawn = [...run.renumbered].filter(([, own]) => own < Math.min(turn, drawTurn));
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
@@ -105,11 +114,15 @@ export function cutOf(
   return { replayed, startsOver, steps, effects };
 }
 
-/** Returns a test for the calls that a retry must make again. The calls of a `catch` block are not among them. */
-function precedesLastError({ calls, failureTurn }: FailedRun): (call: Call) => boolean {
+/**
+ * Returns a test for the calls that a retry must make again. The calls of a `catch` block are among them only if they
+ * have an `undo`, because the others may be alerts.
+ */
+function mustRecur({ calls, failureTurn }: FailedRun): (call: Call) => boolean {
   const lastTurn = calls.reduce((last, { outcome, turn = 0 }) => (outcome?.error ? Math.max(last, turn) : last), 0);
   const isEarlier = precedes(calls, Math.min(failureTurn, lastTurn || Infinity));
-  return (call) => (call.late === undefined ? isEarlier(call) : call.isExpected === true);
+  const hasUndo = ({ outcome }: Call): boolean => outcome?.owesUndo === true && !outcome.isHarmless;
+  return (call) => (call.late === undefined ? isEarlier(call) || hasUndo(call) : call.isExpected === true);
 }
 
 /** The last turn in which the function may have made the call. */

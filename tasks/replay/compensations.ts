@@ -141,6 +141,8 @@ export class Compensations {
     this.hasChildReversed ||= ended.hasReversed === true;
     if (ended.isUndoFailed && !operation.isKept) this.#uncompensatedChild = operation;
     if (!operation.hasUndo || (error !== undefined && !ended.mayHaveHappened)) return;
+    // An earlier run has compensated this failure.
+    if (error !== undefined && operation.isKept && operation.earlier?.hadNoEffect) return;
     this.#owed.push(operation);
     // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
     // the function may already have gone on.

@@ -32,6 +32,10 @@ export class Deliveries {
   readonly #unmade = new Set<Earlier>();
   /** The same for the calls that forbid a rollback. */
   readonly #final = new Set<Earlier>();
+  /** The same for the calls from after the cut whose effects the operator has kept. */
+  readonly #late = new Set<Earlier>();
+  /** The labels of those that it has made again, without an `undo`. */
+  readonly irreversible: string[] = [];
   /** The undelivered operations that have a position from an earlier run. */
   readonly #ordered = new Map<number, Operation>();
   /** A heap of the positions in `#ordered`, which gives the lowest one. */
@@ -52,6 +56,7 @@ export class Deliveries {
       if (record.type !== 'earlier') continue;
       this.#earlier.set(record.id, record);
       if (record.isOwed) this.#owed.add(record);
+      if (record.late !== undefined && !record.hadNoEffect) this.#late.add(record);
       if (record.isExpected) this.#unmade.add(record);
       if (record.keepsEffects ?? record.outcome?.isFinal) this.#final.add(record);
       if (record.turn !== undefined) this.#earlierByPosition.set(record.turn, record);
@@ -80,10 +85,9 @@ export class Deliveries {
     return this.#final.size > 0;
   }
 
-  /** The labels of the calls from after the cut whose effects the operator has kept. */
-  get standing(): string[] {
-    const late = [...this.#earlier.values()].filter(({ late, hadNoEffect }) => late !== undefined && !hadNoEffect);
-    return late.map(({ kind, id }) => labelOf({ kind, step: id }));
+  /** The labels of the calls whose effects the retry has kept, but that the function has not made again. */
+  get unreached(): string[] {
+    return [...this.#late.union(this.#final)].map(({ kind, id }) => labelOf({ kind, step: id }));
   }
 
   /** The operations that are waiting to be delivered. */
@@ -101,6 +105,7 @@ export class Deliveries {
     this.#owed.delete(earlier);
     this.#unmade.delete(earlier);
     this.#final.delete(earlier);
+    if (this.#late.delete(earlier) && !operation.hasUndo) this.irreversible.push(labelOf(operation));
     operation.earlier = earlier;
     operation.hadNoEffect = earlier.hadNoEffect === true;
     // Once the function has had a new outcome, its calls may have other arguments. So an old success is not reused.

@@ -6,6 +6,7 @@ import {
   remainingEffectsNote,
   rootRunIdOf,
   uncoveredEffectsNote,
+  unreachedEffectsNote,
   unreadSignalsNote,
   whyNotKept,
 } from '../../scheduler/model/index.js';
@@ -41,6 +42,8 @@ export const STOP_MESSAGES = {
 };
 
 const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effect';
+const UNREACHED =
+  'the function ended without a call whose effect the retry has kept, and may have done that work twice. Reverse the effect if it is unwanted, and retry with keepOthers and its name in repeat';
 const UNSETTLED_CHILD = 'the function ended, but a child that it had stopped has left something to settle by hand';
 /** A child names this many of its effects to its parent. */
 const LABELS_MAX = 5;
@@ -97,11 +100,13 @@ export function stopOf(durable: ReplayedFunction, status: RunStatus, runId: stri
 }
 
 /** How to stop a function that has returned or continued as new. Wanted steps that are in flight may end first. */
-function finish(durable: ReplayedFunction, { open }: RunStatus): Stop | undefined {
+function finish(durable: ReplayedFunction, { open, deliveries }: RunStatus): Stop | undefined {
   const wanted = [...open.values()].filter(({ isStillWanted }) => isStillWanted);
   if (wanted.some(({ isInFlight }) => isInFlight)) return undefined;
   if (wanted.length > 0)
     return { cause: 'failed', reason: droppedWorkReason(wanted), keepsEffects: true, isMistake: true };
+  if (deliveries.unmade !== undefined || deliveries.lacksFinalCall)
+    return { cause: 'failed', reason: UNREACHED, keepsEffects: true };
   return open.size + durable.effects.succeeded.length > 0 ? { cause: 'finished', reason: '' } : undefined;
 }
 
@@ -203,17 +208,25 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
   const { effects, lostSignals } = durable;
   const { standing, hasReversed } = status.compensations;
+  const unstarted = [...status.open.values()].filter(({ ended, earlier }) => !ended && earlier?.keepsEffects);
+  const { retried, irreversible, unreached } = status.deliveries;
   const remaining =
-    standing.length > 0 && keepsEffects(durable, stopped, status)
-      ? keptEffectsNote([...standing.map(labelOf), ...effects.remaining(true)])
-      : remainingEffectsNote([...new Set([...effects.remaining(hasReversed), ...status.deliveries.standing])]);
+    (standing.length > 0 || retried !== undefined) && keepsEffects(durable, stopped, status)
+      ? keptEffectsNote([
+          ...new Set([...[...standing, ...unstarted].map(labelOf), ...effects.remaining(true), ...irreversible]),
+        ])
+      : remainingEffectsNote([...new Set([...effects.remaining(hasReversed), ...irreversible])]);
   const unread = new Set([
     ...status.waits.dropped,
     ...lostSignals.map(({ name }) => name),
     ...durable.interruptedSignals(status.open),
   ]);
   const unsettled = [...unread].filter((name) => !status.accepted.areReversed(name));
-  const own = remaining + uncoveredEffectsNote(effects.uncovered) + unreadSignalsNote(unsettled);
+  const own =
+    remaining +
+    unreachedEffectsNote(unreached) +
+    uncoveredEffectsNote(effects.uncovered) +
+    unreadSignalsNote(unsettled);
   // After a failed compensation, only the start of the reason is kept.
   const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');
   const note = own + unsettledChildrenNote(effects.unsettled, shown);

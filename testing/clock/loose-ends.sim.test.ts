@@ -59,7 +59,7 @@ test('a retry that fails early names the shipment of the first run', async () =>
   const first = await order.submit(null);
   await reasonOf(first);
   isDeclined = true;
-  expect(await reasonOf(await first.retry({ keepOthers: true }))).toContain('step "ship" has no undo');
+  expect(await reasonOf(await first.retry({ keepOthers: true }))).toContain('did not reach step "ship"');
 });
 
 describe('a webhook from before a refund ships nothing', () => {

@@ -17,6 +17,8 @@ export const leftEffectsType = t.object({
   hasReversed: t.optional(t.bool),
   /** It has never started. */
   wasQueued: t.optional(t.bool),
+  /** A forced cancellation has ended it, so its effects are unknown, and may be partly compensated. */
+  wasForced: t.optional(t.bool),
 });
 export type LeftEffects = Infer<typeof leftEffectsType>;
 

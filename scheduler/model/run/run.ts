@@ -211,7 +211,7 @@ export function notUndone({ undo, ...run }: RunRecord, atMs: number, note: strin
 /** The `leftEffects` of a run that `hasKeptEffects`, and has no parent that needs their labels. */
 export const KEPT_EFFECTS: LeftEffects = Object.freeze({ labels: Object.freeze([]), areKept: true });
 
-/** Whether the run has failed on a suspicion, or has ended past a point of no return. Nobody may refund it. */
+/** Whether the run has failed on a suspicion, or has ended past a point of no return or by force. Nobody may refund it. */
 export function hasKeptEffects({ leftEffects }: RunRecord): boolean {
   return leftEffects?.areKept === true;
 }
@@ -317,7 +317,13 @@ export function remainingEffectsNote(labels: readonly string[]): string {
 
 /** @param labels The steps of a run that has failed without compensating. */
 export function keptEffectsNote(labels: readonly string[]): string {
-  return `; the run was not compensated${REMAINS}${listOf(labels)} remains`;
+  return labels.length === 0 ? '' : `; the run was not compensated${REMAINS}${listOf(labels)} remains`;
+}
+
+/** @param labels The steps of an earlier run whose effects a retry has kept. */
+export function unreachedEffectsNote(labels: readonly string[]): string {
+  if (labels.length === 0) return '';
+  return `; the retry did not reach ${listOf(labels)}${REMAINS}${labels.length === 1 ? 'it' : 'them'} remains`;
 }
 
 /** @param labels The steps without an `undo` inside children whose calls were compensated. */
