@@ -87,9 +87,7 @@ export class RetryJournals {
     const { old, unread } = await this.#read(run);
     const isNamed = (id: string): boolean => repeat.includes(nameOf({ path: [...parents, id] }));
     const { doubts, onlyReplays, mayLackSteps, ...read } = failedRunOf(run, old, namedSteps(this.request).length > 0);
-    const named = read.calls.map((call): Call =>
-      isNamed(call.id) ? { isUndone: 'named', ...call, isNamed: true } : call,
-    );
+    const named = read.calls.map((call) => (isNamed(call.id) ? asNamed(call) : call));
     const before = new Map(old.flatMap((record) => (record.type === 'earlier' ? [[record.id, record.child]] : [])));
     const childOf = (call: Call): Promise<Child> =>
       this.#child(call, before.get(call.id), nextId, [...parents, call.id]);
@@ -343,6 +341,10 @@ function failedRunOf(
     return { ...call, outcome };
   });
   return { ...failed, calls, caughtTurn: Infinity, doubts, onlyReplays, mayLackSteps };
+}
+
+function asNamed(call: Call): Call {
+  return { isUndone: 'named', ...call, isNamed: true };
 }
 
 /** Whether a child has left something that the `undo` of its call may not have reversed. */

@@ -44,12 +44,8 @@ export function cutOf(
   const { calls, failed, failureTurn, caughtTurn } = run;
   const { repeat = [], keepOthers = false } = request;
   const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
-  const standsUntil = lastOf(
-    calls.filter((call) => isWork(call) && stands(call) && children.get(call.id)?.effects.length !== 0),
-  );
-  const isReplaced = ({ id, outcome, isNamed, turn = Infinity }: Call): boolean =>
-    outcome?.error !== undefined && !failed.has(id) && !isNamed && turn <= standsUntil;
-  const isRepeated = (call: Call): boolean => call.isUndone !== undefined && !isReplaced(call);
+  const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
+  const isRepeated = repeatsUndone(run, lastOf(left.filter(isWork)));
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
   const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
   const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
@@ -86,7 +82,6 @@ export function cutOf(
     const mayBeRefund = mayLackRefund && !precedesFailure(call);
     return mayBeRefund || run.drawTurns.some((own) => own >= turn && own <= calledBy(call)) ? 'newKey' : undefined;
   };
-  const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
   const effects = new Map(left.map((call) => [call.id, obstacleOf(call)]));
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call.turn, index + 1]));
@@ -112,6 +107,12 @@ export function cutOf(
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
   const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed && !step.late);
   return { replayed, startsOver, steps, effects };
+}
+
+/** Returns a test for the undone calls that run again. Standing work, called until `standsUntil`, may have replaced the others. */
+function repeatsUndone({ failed }: FailedRun, standsUntil: number): (call: Call) => boolean {
+  return ({ id, outcome, isUndone, isNamed, turn = Infinity }) =>
+    isUndone !== undefined && (isNamed ?? (outcome?.error === undefined || failed.has(id) || turn > standsUntil));
 }
 
 /**
