@@ -24,6 +24,8 @@ export type Failure = {
   readonly mayHaveHappened?: true;
   /** The step never started, or every attempt threw `PermanentFailure`. A stored failure may have neither mark. */
   readonly hadNoEffect?: true;
+  /** An attempt of the step or child was cut off, so its request may still arrive. */
+  readonly isCutOff?: true;
   /** An aborted attempt did not return within the grace period. */
   readonly isStillRunning?: true;
   /** The work is done, and only its result could not be stored. */
@@ -85,8 +87,6 @@ export type Ended = OfStep &
     readonly isFinal?: true;
     /** The child has succeeded after it compensated a step. */
     readonly hasCompensated?: true;
-    /** An attempt of the child was cut off, so its request may still arrive. */
-    readonly isCutOff?: true;
     /** The child's own compensation has failed. */
     readonly isUndoFailed?: true;
     /** The step has succeeded, but the store had no room for its result. */

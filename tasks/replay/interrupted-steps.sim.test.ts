@@ -2,6 +2,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { checkCrashes } from '../../testing/durable/check-crashes.js';
 import { checkDeploy } from '../../testing/durable/check-deploy.js';
 import { defining, delay, fail, failureOf, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
+import { PermanentFailure } from '../errors.js';
 import type { DurableContext, StepContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
 
@@ -48,6 +49,25 @@ test.each([1, 2])(
     ]);
   },
 );
+
+test.each([
+  [1, new Error('in use')],
+  [2, new Error('in use')],
+  [1, new PermanentFailure('in use')],
+  [2, new PermanentFailure('in use')],
+])('the compensation waits for the interrupted attempt %i, although its repeat throws %s', async (last, error) => {
+  const [journal, stop, undo] = [new TestJournal(), new AbortController(), vi.fn()];
+  const charge = ({ attempt }: StepContext) =>
+    stop.signal.aborted ? Promise.reject(error) : attempt < last ? fail('busy') : stop.abort();
+  const body = (run: DurableContext) =>
+    run.step('charge', charge, { undo, retry: { maxAttempts: 3, immediately: ['Error'] } });
+  const executeAt = (nowMs: number) => journal.execute(body, { nowMs: () => nowMs }, { abortGraceMs: 30_000 });
+  await journal.execute(body, { signal: stop.signal });
+  expect(await executeAt(2_000)).toMatchObject({ type: 'suspended', untilMs: 32_000 });
+  expect(await executeAt(10_000)).toMatchObject({ type: 'suspended', untilMs: 32_000 });
+  expect(undo).not.toHaveBeenCalled();
+  expect(await executeAt(32_000)).toMatchObject({ type: 'failed', undo: { state: 'UNDONE' } });
+});
 
 test('a step that is renamed while a crash interrupts it pauses the run', async () => {
   const named = (name: string) =>

@@ -220,10 +220,13 @@ export class Launcher {
     const { retry, timeoutMs } = work.policy;
     // With `never: ['handed-over']`, an interrupted attempt is not repeated. So each attempt needs a `started` record.
     const isNeverHandedOver = retry.never?.includes('handed-over') === true;
-    if ((isBetweenAttempts ? isNeverHandedOver : started === undefined) && timeoutMs !== 0) {
+    // So does each attempt in a saga, whose compensation must wait for an interrupted one.
+    const recordsRetries = isNeverHandedOver || (this.#isInSaga && !operation.isHarmless);
+    if ((isBetweenAttempts ? recordsRetries : started === undefined) && timeoutMs !== 0) {
       this.#starting.set(operation, work);
       return this.#recordStart(operation);
     }
+    operation.isRepeat = operation.isInFlight;
     if (started === undefined || (retry.maxAttempts !== 1 && !isNeverHandedOver)) return this.#attempt(operation, work);
     // An earlier execution has started this attempt.
     const unknown = { error: OUTCOME_UNKNOWN, mayHaveHappened: true } as const;
@@ -263,7 +266,8 @@ export class Launcher {
     const attempts = operation.attempts + 1;
     this.#countAttempt(operation, end, retry, key);
     if ('result' in end) return this.writer.add(this.#ended(operation, { startedMs, attempts, ...end.result }));
-    const { failure } = end;
+    // The response to a repeat, such as 409, does not show that the interrupted request has ended.
+    const failure = operation.isRepeat ? { ...end.failure, isCutOff: true as const } : end.failure;
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });
     const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
     if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);

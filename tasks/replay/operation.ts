@@ -74,6 +74,8 @@ export class Operation {
   compensation: Operation | undefined;
   /** Whether it is a step whose latest attempt has started, here or in an earlier execution, and has no recorded end. */
   isInFlight = false;
+  /** Whether the running attempt repeats one that was in flight when its worker stopped. */
+  isRepeat = false;
   /** When an attempt last timed out, or was given up after its worker had stopped. Its request may still arrive. */
   cutOffMs: number | undefined;
   /** Whether it is a child that was cancelled because it had lost a race, while the function went on. */
@@ -257,9 +259,10 @@ export class Operation {
         this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
       const { name, message } = record.error ?? {};
       // A child says so itself, because a durable one has already waited.
-      const isCutOff = this.kind === 'call' ? 'isCutOff' in record : reportsNoResponse(`${name}: ${message}`);
+      const isCutOff = record.isCutOff ?? (this.kind !== 'call' && reportsNoResponse(`${name}: ${message}`));
       if (wasInterrupted || isCutOff) this.cutOffMs = record.atMs;
     }
+    this.isRepeat = false;
     this.isInFlight = record.type === 'started' && this.kind === 'step';
     if (record.type === 'started') {
       this.started = record;
