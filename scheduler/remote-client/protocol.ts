@@ -41,6 +41,8 @@ const resultType = t.object({
   strippedInput: t.optional(inputType),
   /** Send it only if the `start` command had `options`. */
   hasCompensated: t.optional(t.bool),
+  /** A request may still be in progress. Send it only if the `start` command had `options`. */
+  isCutOff: t.optional(t.bool),
   error: t.optional(t.string),
   /** Default true. */
   mayHaveHappened: t.optional(t.bool),

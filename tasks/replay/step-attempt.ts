@@ -2,7 +2,7 @@ import { clearTimeout, performance, setTimeout } from '../../runtime/node/real-t
 import { finishingMs, PERMANENT_FAILURE, type RetryAdvice } from '../../scheduler/model/index.js';
 import { withSignal } from '../../service/executors/function/lazy-signal.js';
 import { resultOfSnooze } from '../../service/executors/function/snooze.js';
-import { adviceOfError, deniesEffect } from '../../service/executors/retry-advice.js';
+import { adviceOfError, deniesEffect, mayLeaveRequest } from '../../service/executors/retry-advice.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../service/process/user-code.js';
 import type { RunningStepContext } from './context.js';
 import type { DurablePort, ExecutionOptions } from './port.js';
@@ -140,7 +140,11 @@ export class StepAttempt implements CodeOwner {
     if (reason !== undefined) this.#end({ failure: { error: reason, mayHaveHappened: true }, advice: {} });
     else if (resultOfSnooze(thrown) !== undefined) this.#end(SNOOZED);
     else {
-      const failure = { error: recordError(thrown), ...(!deniesEffect(thrown) && { mayHaveHappened: true as const }) };
+      const failure = {
+        error: recordError(thrown),
+        ...(!deniesEffect(thrown) && { mayHaveHappened: true as const }),
+        ...(mayLeaveRequest(thrown) && { isCutOff: true as const }),
+      };
       this.#end({ failure, advice: adviceOfError(thrown) });
     }
   }

@@ -107,25 +107,47 @@ describe('a rollback names a shipment', () => {
   });
 });
 
-describe.each(['step', 'workflow step', 'child'])('the compensation of a %s waits for its late request', (kind) => {
-  test.each([
-    new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
-    Object.assign(new Error('timeout of 1000ms exceeded'), { code: 'ECONNABORTED' }),
-    new TypeError('fetch failed', { cause: new Error('other side closed') }),
-    new Error('the gateway answered 504'),
-  ])('after %s', async (error) => {
+describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (kind) => {
+  /** The charge throws immediately, and takes effect 20 s later. */
+  async function endAfter(error: unknown) {
     const { scheduler, act, endOf } = await startedShop();
     const charge = (...given: unknown[]) => (void act('charge', 20_000)(...given), Promise.reject(error));
     const undo = act('refund');
     const pay = scheduler.handle('pay', charge, ONCE);
     const order =
       kind === 'workflow step'
-        ? scheduler.workflow('order').step('charge', [], charge, { ...ONCE, undo })
+        ? scheduler.workflow('order').step('charge', [], charge, { ...ONCE, undo, leaseMs: 5_000 })
         : scheduler.durable('order', (_input: null, run) =>
             kind === 'step' ? run.step('charge', charge, { ...ONCE, undo }) : run.call('pay', pay, null, { undo }),
           );
-    expect(await endOf(await order.submit(null))).toBe('FAILED charge refund');
+    return endOf(await order.submit(null));
+  }
+  const errorWith = (fields: object) => Object.assign(new Error('no luck'), fields);
+
+  test.each([
+    new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
+    Object.assign(new Error('timeout of 1000ms exceeded'), { code: 'ECONNABORTED' }),
+    new TypeError('fetch failed', { cause: new Error('other side closed') }),
+    new Error('the gateway answered 504'),
+    new Error('Bad Gateway'),
+    new Error('charge: HTTP 409'),
+    new TypeError('terminated'),
+    new (class ProviderError extends Error {})('no luck'),
+    new Error('no luck', { cause: { errno: -104 } }),
+    errorWith({ type: 'StripeConnectionError' }),
+    errorWith({ statusCode: 502 }),
+    errorWith({ status: 409 }),
+    errorWith({ response: { status: 503 } }),
+    errorWith({ response: { status: 200 } }),
+    { code: 14 },
+  ])('waits for its late request after error %#, %s', async (error) => {
+    expect(await endAfter(error)).toBe('FAILED charge refund');
   });
+
+  test.each([errorWith({}), errorWith({ statusCode: 402 }), errorWith({ response: { status: 500 } })])(
+    'does not wait after the response or bare error %#',
+    async (error) => expect(await endAfter(error)).toBe('FAILED refund charge'),
+  );
 });
 
 test('keepOthers keeps the keys of the parcels that a workflow has shipped', async () => {

@@ -33,6 +33,8 @@ export type AttemptResult = WorkResult &
      * Then `retryAfterMs` is the rest of that period.
      */
     readonly isStillRunning?: true;
+    /** The function's error does not show that its request has ended. */
+    readonly isCutOff?: boolean;
     /** The handler has not failed, but wants to be run again after this delay. */
     readonly snoozeMs?: number;
     /** Goes with a snooze: the handler was not called, and the run must first get these options or this input. */

@@ -21,7 +21,7 @@ export function mayHaveHappened(attempt: Attempt): boolean {
 
 /** How clients and gateways say that they have stopped waiting, while the server may still be working. */
 const NO_RESPONSE =
-  /time(d |d-|d_|d)?out|deadline.exceeded|aborted|ECONNRESET|EPIPE|hang up|other side closed|connection (was )?(reset|closed|lost|terminated)|no answer: |\b50[24]\b/i;
+  /time(d |d-|d_|d)?out|deadline.exceeded|aborted|ECONNRESET|EPIPE|hang up|other side closed|connection|socket|network|terminated|fetch failed|gateway|unavailable|conflict|in progress|no answer: |\b(40[89]|499|50[234]|52\d)\b/i;
 
 /** Whether the text of an error says that a request got no response. The frames of a stack trace do not count. */
 export function reportsNoResponse(text: string): boolean {
@@ -32,8 +32,8 @@ export function reportsNoResponse(text: string): boolean {
 export function wasCutOff({ task, history }: RunRecord): boolean {
   // A durable run waits for the requests of its own steps.
   if (task.durable === true) return false;
-  const lacksResponse = ({ outcome, detail }: Attempt): boolean =>
-    CUT_OFF.includes(outcome) || (outcome === 'failed' && reportsNoResponse(detail));
+  const lacksResponse = ({ outcome, detail, isCutOff }: Attempt): boolean =>
+    CUT_OFF.includes(outcome) || (outcome === 'failed' && (isCutOff ?? reportsNoResponse(detail)));
   return history.some((attempt) => lacksResponse(attempt) && mayHaveHappened(attempt));
 }
 

@@ -23,6 +23,8 @@ export const attemptType = t.object({
   detail: t.string,
   /** Whether a failed attempt may have had its side effect. Read it with `mayHaveHappened()`. */
   mayHaveHappened: t.optional(t.bool),
+  /** The error of a saga's step or child does not show that its request has ended. */
+  isCutOff: t.optional(t.bool),
   /** The attempt timed out and did not stop within the grace period. */
   isStillRunning: t.optional(t.bool),
 });

@@ -194,7 +194,9 @@ export class AttemptMachine<M extends Message, S extends BaseWorkerState<A>, A e
       outcome === 'handed-over' && !mayHaveHappened
         ? givenBack(attempt.execution, atMs, random)
         : attemptFailed(attempt.execution, outcome, atMs, error, random, advice);
-    const marked = isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
+    let marked = isStillRunning ? withLastAttempt(after, { isStillRunning }) : after;
+    // No run has `isInSaga` at version 14, which could not decode `isCutOff`.
+    if (failure.isCutOff === true && after.isInSaga === true) marked = withLastAttempt(marked, { isCutOff: true });
     this.finish(context, state, attempt, withEffect(marked, mayHaveHappened));
   }
 

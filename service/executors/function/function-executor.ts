@@ -152,7 +152,10 @@ export class FunctionExecutor implements Executor {
       return rejectWork(error, done);
     }
     let context: FunctionContext | undefined;
-    const ended = (result: AttemptResult): void => {
+    const ended = (whole: AttemptResult): void => {
+      // Only a member that sends `options` knows the field `isCutOff`.
+      const { isCutOff: _isCutOff, ...readable } = whole;
+      const result = input.options === undefined ? readable : whole;
       const strippedInput = result.snoozeMs === undefined ? context?.[STRIPPED] : undefined;
       const stripped = strippedInput === undefined ? result : { ...result, strippedInput };
       const hasCompensated = context?.[DURABLE]?.hasCompensated === true && input.options !== undefined;

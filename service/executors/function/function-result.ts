@@ -2,7 +2,7 @@ import { jsonLength, LIMITS, type Amendment, type AttemptResult } from '../../..
 import { thrownDetail, thrownText } from '../../process/user-code.js';
 import { encodeValue } from '../../values/encode.js';
 import { formatFailure } from '../executor.js';
-import { adviceOfError, deniesEffect } from '../retry-advice.js';
+import { adviceOfError, deniesEffect, mayLeaveRequest } from '../retry-advice.js';
 import { resultOfSnooze } from './snooze.js';
 
 type Failure = Extract<AttemptResult, { ok: false }>;
@@ -37,6 +37,7 @@ export function resultOfError(thrown: unknown): AttemptResult {
     resultOfSnooze(thrown) ?? {
       ...failure(thrownText(thrown), thrownDetail(thrown)),
       mayHaveHappened: !deniesEffect(thrown),
+      ...(mayLeaveRequest(thrown) && { isCutOff: true }),
       ...adviceOfError(thrown),
     }
   );
