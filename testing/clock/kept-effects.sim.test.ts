@@ -150,6 +150,26 @@ describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (k
   );
 });
 
+test.each([
+  ['workflow step', new TypeError('terminated')],
+  ['workflow step', new Error('socket hang up')],
+  ['child', new (class ProviderError extends Error {})()],
+])('the compensation of a %s waits after %s that follows a cancellation', async (kind, error) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const charge = (...given: unknown[]) => (
+    void act('charge', 20_000)(...given),
+    delay(2_000).then(() => Promise.reject(error))
+  );
+  const [undo, pay] = [act('refund'), scheduler.handle('pay', charge)];
+  const run = await (
+    kind === 'child'
+      ? scheduler.durable('order', (_input: null, run) => run.call('pay', pay, null, { undo }))
+      : scheduler.workflow('order').step('charge', [], charge, { undo, leaseMs: 5_000 })
+  ).submit(null);
+  await scheduler.advance(1_000).then(() => run.cancel());
+  expect(await endOf(run)).toBe('CANCELLED charge refund');
+});
+
 test('keepOthers keeps the keys of the parcels that a workflow has shipped', async () => {
   const { scheduler, act, endOf } = await startedShop();
   const down = new Set<unknown>([3]);

@@ -2,6 +2,7 @@ import type { OperationResult } from '../../../protocols/coordinator/index.js';
 import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
+import { reportsNoResponse } from '../../model/run/attempt-effect.js';
 import { isTerminal, succeeded } from '../../model/run/run.js';
 import type { RunRecord, Stored } from '../../model/run/records.js';
 import type { AttemptResult } from '../../model/executors/work.js';
@@ -101,7 +102,8 @@ function settledHold(attempt: AssignedAttempt, hold: StoredHold, result: Attempt
   if (result.ok && abortedMs === undefined)
     return withLateSuccess(hold, succeeded(execution, 0, result.value, result.types));
   const hasTimedOut = (!result.ok && result.outcome !== undefined) || nowMs - startedMs >= timeoutMs;
-  return hasTimedOut && nowMs < abortDueMs ? withCutOff(hold) : hold;
+  const lacksResponse = !result.ok && result.mayHaveHappened && (result.isCutOff ?? reportsNoResponse(result.error));
+  return (hasTimedOut || lacksResponse) && nowMs < abortDueMs ? withCutOff(hold) : hold;
 }
 
 function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undefined {
