@@ -97,6 +97,15 @@ describe.skipIf(!hasCommit(RELEASE))('at version 14, release 0.5.0 can decode th
     await scheduler.advance('1m');
   });
 
+  test("a saga whose step has lost its connection, and none with undo: 'impossible'", async () => {
+    const { scheduler, act, endOf } = await startedShop();
+    const charge = () => Promise.reject(new TypeError('terminated'));
+    const order = scheduler.workflow('order').step('charge', [], charge, { ...ONCE, undo: act('refund') });
+    expect(await endOf(await order.submit(null))).toBe('FAILED refund');
+    const parcel = scheduler.workflow('parcel').step('ship', [], act('ship'), { undo: 'impossible' });
+    await expect(parcel.submit(null)).rejects.toThrow('once all members are upgraded');
+  });
+
   test('a key with dedupeForMs', async () => {
     const { scheduler } = await startedShop();
     await scheduler.handle('mail', () => null, { dedupeForMs: 1_000 }).submit(null, { key: 'm1' });

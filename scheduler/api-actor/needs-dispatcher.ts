@@ -2,12 +2,15 @@ import { addressOf } from '../../runtime/actor/address.js';
 import { findFieldNeedingDispatcher } from '../definitions/dispatcher-fields.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import type { TaskDefinition } from '../model/task.js';
+import { hasFinalStep, stepsIn } from '../model/workflow/sub-workflows.js';
 import type { SchedulerRequest } from '../requests/messages.js';
 import { callerOf, reject } from '../requests/responses.js';
 import type { ApiContext, ApiState } from './state.js';
 
 const ONE_LIMIT =
   'limit: the task has another limit, and a run can have both only once all members are upgraded; give only one';
+const NO_FINAL_STEP =
+  "undo: a workflow's step can be 'impossible' only once all members are upgraded; upgrade them first";
 
 /** The reason for rejecting a request in a cluster without a dispatcher. */
 export function needsDispatcher(subject: string): string {
@@ -18,6 +21,7 @@ export function needsDispatcher(subject: string): string {
 export function validateDispatcherFields(state: ApiState, task: TaskDefinition): string | undefined {
   const { options, clusterVersion } = state;
   if (task.outerLimit !== undefined && clusterVersion === OLDEST_VERSION) return ONE_LIMIT;
+  if (clusterVersion === OLDEST_VERSION && stepsIn(task).some(hasFinalStep)) return NO_FINAL_STEP;
   const field = options.assigns ? undefined : findFieldNeedingDispatcher(task);
   return field && `${field}: ${needsDispatcher('this field')}, or leave the field out`;
 }

@@ -50,8 +50,12 @@ function writtenSchedule(schedule: Schedule): Fields {
   return { [kind]: expression, ...withoutUnits({ ...policies, ...times }), only, except };
 }
 
-function writtenStep({ undo, if: condition, ...work }: Step): Fields {
-  return { ...writtenWork(work), if: JSON.stringify(condition), undo: undo && writtenWork(undo) };
+function writtenStep({ undo, isFinal, if: condition, ...work }: Step): Fields {
+  return {
+    ...writtenWork(work),
+    if: JSON.stringify(condition),
+    undo: isFinal === true ? 'impossible' : undo && writtenWork(undo),
+  };
 }
 
 function writtenWork({ executor, simulate, ...rest }: { executor: Executor; simulate: Work['simulate'] }): Fields {

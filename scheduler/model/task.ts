@@ -116,6 +116,8 @@ const stepFields = {
   ),
   /** The compensation, which runs if the workflow does not succeed. */
   undo: t.optional(t.object(workOfStep)),
+  /** The step has `undo: 'impossible'`, and so is a point of no return. */
+  isFinal: t.optional(t.bool),
   if: t.optional(conditionType),
   /** The id of an earlier step. Its result says which nested steps to run, how often, and in which order. */
   plannedBy: t.optional(t.string),

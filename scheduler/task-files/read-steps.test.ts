@@ -95,6 +95,14 @@ test('rejects overlap: cancel-running for a workflow', () => {
   ]);
 });
 
+test('a step can be a point of no return, but a sub-workflow cannot', () => {
+  const { tasks, faults } = read(`      - { id: a, ${RUN}, undo: impossible }\n`);
+  expect([faults, tasks[0]?.executor]).toMatchObject([[], { steps: [{ isFinal: true }] }]);
+  expect(errorsOf(`      - { id: a, steps: [{ id: b, ${RUN} }], undo: impossible }\n`)).toEqual([
+    expect.stringContaining('set it on the individual steps'),
+  ]);
+});
+
 test('a step can have a compensation with its own retries', () => {
   const { tasks, faults } = read(`      - { id: a, ${RUN}, undo: { ${RUN}, retry: { maxAttempts: 9 } } }\n`);
   expect(faults).toEqual([]);

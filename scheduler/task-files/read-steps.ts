@@ -2,7 +2,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { fieldValues, fileNames } from '../model/field-spec.js';
 import { DEFAULT_WORKFLOW_TIMEOUT_MS, FIELDS } from '../model/fields.js';
 import { LIMITS, TOO_DEEP } from '../model/limits.js';
-import type { AnyWork, Step, Work } from '../model/task.js';
+import type { AnyWork, Step } from '../model/task.js';
 import { ONE_OPERATOR, OPERATORS, type Comparison, type Condition } from '../model/workflow/condition.js';
 import { fannedOut, workflowOf, type FanOut } from '../model/workflow/fan-out.js';
 import { enclosingOf, stepsIn, type Enclosing } from '../model/workflow/sub-workflows.js';
@@ -119,16 +119,17 @@ function readStep({ reader, depth, outer }: Level, item: Field, fields: Fields):
     ...step,
     // A sub-workflow without a timeout is bounded by the deadline of its parent.
     ...(readWorkflow(below, fields, LIMITS.workflowTimeoutMs) ?? readWork(reader, item, fields)),
-    ...(undo && { undo: readUndo(reader, undo) }),
+    ...(undo && readUndo(reader, undo)),
     ...(condition && { if: readCondition(reader, condition) }),
     ...(route && { route: readRoute(reader, route) }),
     ...readFanOut(reader, fields),
   };
 }
 
-function readUndo(reader: FieldReader, undo: Field): Work {
+function readUndo(reader: FieldReader, undo: Field): Pick<Step, 'undo' | 'isFinal'> {
+  if (undo.node.kind === 'scalar' && undo.node.value === 'impossible') return { isFinal: true };
   const fields = reader.map(undo, UNDO_FIELDS);
-  return withCommandOptions(reader, fields, readWork(reader, undo, fields));
+  return { undo: withCommandOptions(reader, fields, readWork(reader, undo, fields)) };
 }
 
 /** Reads a map. Any other value is shorthand for a map with the single field `main`. */

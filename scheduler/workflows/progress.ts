@@ -17,7 +17,7 @@ import {
   type StepEnd,
   type StepRun,
 } from '../model/workflow/steps.js';
-import { branchesOf, mapBranches } from '../model/workflow/tree.js';
+import { branchesOf, mapBranches, withFinalSteps } from '../model/workflow/tree.js';
 import { advanceCompensation } from './compensation.js';
 import { typedResult } from '../model/values/value-types.js';
 
@@ -37,7 +37,8 @@ const NO_ROOM = 'it has more steps and elements than one run can hold; use short
 /** Starts a workflow run that is due, along with all its steps that have no dependencies. */
 export function startWorkflowRun(waiting: RunRecord, nowMs: number, random: Random, isNarrow = false): Progress {
   const run = claimed(waiting, { worker: '', session: '', leaseId: '', claimedMs: nowMs });
-  const steps = run.steps ?? stepsIn(run.task).map(({ id }) => notStarted(id));
+  const definitions = stepsIn(run.task);
+  const steps = withFinalSteps(definitions, run.steps ?? definitions.map(({ id }) => notStarted(id)));
   const startedRun = { ...run, steps };
   if (startedRun.undo === undefined && new Room(startedRun).isExceeded) {
     return { run: notSucceeded(startedRun, 'failed', nowMs, NO_ROOM, random), started: [] };
@@ -154,12 +155,12 @@ export function withinCapacity(
 
 /** Applies the results of finished steps and compensations, and returns the updated steps. */
 function withEnds(
-  { executionId, steps = [], undo: ofRun }: RunRecord,
+  { executionId, task, steps = [], undo: ofRun }: RunRecord,
   ends: ReadonlyMap<string, EndedStep>,
   room: Room,
 ): readonly StepRun[] {
   if (ends.size === 0) return steps;
-  return mapBranches(executionId, steps, (branch, id) => {
+  const after = mapBranches(executionId, steps, (branch, id) => {
     const { state, undo } = branch;
     const ended = state === 'RUNNING' ? ends.get(id) : undefined;
     if (ended !== undefined) {
@@ -171,6 +172,7 @@ function withEnds(
     const undone = undo?.state === 'RUNNING' ? ends.get(undo.executionId)?.end : undefined;
     return undone === undefined ? branch : { ...branch, undo: { ...undo, state: undone.state, reason: undone.reason } };
   });
+  return withFinalSteps(stepsIn(task), after);
 }
 
 function endedIfOver(run: RunRecord, nowMs: number, random: Random): RunRecord {

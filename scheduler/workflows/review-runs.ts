@@ -35,7 +35,7 @@ import {
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
+import { isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
 import { finishingMs } from '../model/executors/work.js';
 import type { RunRecord } from '../model/run/records.js';
 import { isTerminal } from '../model/run/run.js';
@@ -164,7 +164,7 @@ function moveTransaction(
 ): Transaction {
   assert(run.executionId === before.value.execution.executionId, 'an update must not change the id of its run');
   assert(started.length === 0 || !isTerminal(run.state), 'a run that has ended must not start steps');
-  const isInSaga = started.length > 0 && stepsIn(run.task).some(hasUndo);
+  const isInSaga = started.length > 0 && isSaga(stepsIn(run.task));
   const toStore = (step: RunRecord): RunRecord => {
     if (clusterVersion > OLDEST_VERSION) return isInSaga ? { ...step, isInSaga } : step;
     // An older member can read neither field.

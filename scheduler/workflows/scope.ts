@@ -4,7 +4,7 @@ import type { Step } from '../model/task.js';
 import { stepRunId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hasFailed, type Branch, type Shard, type StepRun, type StepOutcomes } from '../model/workflow/steps.js';
-import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
+import { isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
 import { anyKeepsEffects } from '../model/workflow/tree.js';
 import { typedResult, type ValueTypes } from '../model/values/value-types.js';
 
@@ -42,7 +42,7 @@ export function scopeOfRun(run: RunRecord): Scope {
     route: task.route,
     deadlineMs: deadlineMsOf(run),
     isStopping: undo !== undefined,
-    isDoomed: willFail && stepsIn(task).some(hasUndo),
+    isDoomed: willFail && isSaga(stepsIn(task)),
     isKept: willFail && anyKeepsEffects(steps),
   };
 }

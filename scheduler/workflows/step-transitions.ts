@@ -69,7 +69,7 @@ function decide(turn: Turn, outer: Scope, definition: Step, step: StepRun, steps
     return {
       ...step,
       state: 'UNREACHED',
-      reason: 'a durable step has kept its effects, which this step could reverse',
+      reason: 'another step has kept its effects, which this step could reverse',
     };
   if (outer.isDoomed) return { ...step, state: 'UNREACHED', reason: 'another step of the saga has failed' };
   const started = startStep(turn, scope, definition, step);

@@ -65,10 +65,11 @@ function checkedStepOptions(given: StepOptions<never, never>): StepOptions<never
   if (misplaced !== undefined) throw new TaskRejected(misplaced.join(': '));
   const options = checkedOptions(given, { ...WORK_OPTIONS, route: true, undo: true, undoOptions: true });
   const { undo, undoOptions } = options;
-  if (undo !== undefined && typeof undo !== 'function') throw new TaskRejected('undo: must be a function');
+  if (undo !== undefined && undo !== 'impossible' && typeof undo !== 'function')
+    throw new TaskRejected("undo: must be a function or 'impossible'");
   if (undoOptions === undefined) return options;
-  if (undo === undefined)
-    throw new TaskRejected('undoOptions: has no effect without undo; add undo, or remove undoOptions');
+  if (typeof undo !== 'function')
+    throw new TaskRejected('undoOptions: has no effect without undo; add an undo function, or remove undoOptions');
   requireKnown(undoOptions, WORK_OPTIONS, 'undoOptions');
   return { ...options, undoOptions: checkedOptions(undoOptions) };
 }
@@ -116,7 +117,8 @@ function afterDependencies({ id, after, when = 'succeeded', forEach }: Position,
 /** A step that calls `work`, and the compensation in `options.undo` if there is one. */
 export function functionPart(position: Position, work: TaskFunction, options: StepOptions<never, never>): Part {
   const { id } = position;
-  const { undo, undoOptions = {}, ...taskOptions } = checkedStepOptions(options);
+  const { undo: given, undoOptions = {}, ...taskOptions } = checkedStepOptions(options);
+  const undo = given === 'impossible' ? undefined : given;
   // Calls `undo` with the step's result. If the result was not kept, only an `undo` that ignores it can run.
   const undoWork: TaskFunction = (input, context) => {
     const stepEnd = context.steps[id];
@@ -142,6 +144,7 @@ export function functionPart(position: Position, work: TaskFunction, options: St
         ...own,
         ...(route === undefined ? {} : { route }),
         ...(undo === undefined ? {} : { undo: undoing }),
+        ...(given === 'impossible' && { isFinal: true }),
       };
     },
   };

@@ -68,8 +68,11 @@ export interface StepOptions<Input, Returned> extends Omit<TaskOptions, RunLevel
    * been compensated. `returned` is the step's result, or undefined if the step's outcome is unknown. If the result
    * was not kept, a function with that parameter is not called, and the compensation fails.
    * A compensation is retried, so it must be idempotent, and it must succeed when the step had no effect.
+   *
+   * `'impossible'` declares a point of no return, such as a shipment. Once the step may have had its effect, neither a
+   * failure nor a cancellation compensates any step of the run.
    */
-  readonly undo?: (input: Input, returned: Returned | undefined, context: HandlerContext) => unknown;
+  readonly undo?: ((input: Input, returned: Returned | undefined, context: HandlerContext) => unknown) | 'impossible';
   /**
    * Options for `undo`. Omitted options, and omitted fields of `retry`, are inherited from the step. `heartbeatMs` is
    * never inherited.

@@ -93,7 +93,7 @@ type StepsReturning<StepResults, Returned> = {
  * const order = scheduler
  *   .workflow<Order>('order')
  *   .step('charge', [], (input) => charge(input), { undo: (input) => refund(input) })
- *   .step('ship', ['charge'], (input, { charge }) => ship(input, charge.id));
+ *   .step('ship', ['charge'], (input, { charge }) => ship(input, charge.id), { undo: 'impossible' });
  * const { ship: tracking } = await (await order.submit(input)).result();
  * ```
  */

@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import { PermanentFailure, type DurableContext } from '../../tasks/index.js';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { PermanentFailure, type DurableContext, type StepContext } from '../../tasks/index.js';
 import { delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
@@ -168,6 +168,23 @@ test.each([
   ).submit(null);
   await scheduler.advance(1_000).then(() => run.cancel());
   expect(await endOf(run)).toBe('CANCELLED charge refund');
+});
+
+test('the compensation of a step waits for the request that a shutdown has interrupted', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const register = (on: typeof scheduler, charge: (step: StepContext) => unknown) =>
+    on.durable('order', (_input: null, run) => run.step('charge', charge, { undo: act('refund') }));
+  await register(scheduler, ({ signal }) => delay(50_000, signal)).submit(null);
+  await scheduler.advance(1_000);
+  await scheduler.close({ graceMs: 0 });
+  const next = scheduler.reopen();
+  onTestFinished(() => next.close());
+  register(next, decline);
+  await next.start();
+  await next.advance('29s');
+  expect(ledger).toEqual([]);
+  await next.advance('1m');
+  expect(ledger).toEqual(['refund']);
 });
 
 test('keepOthers keeps the keys of the parcels that a workflow has shipped', async () => {

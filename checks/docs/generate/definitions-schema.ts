@@ -240,7 +240,9 @@ const step: z.ZodType = object(
     steps: z.lazy(() => z.array(step).max(LIMITS.stepsPerWorkflow)).describe('A sub-workflow, instead of "run".'),
     plannedBy: id.describe('The step whose result selects which of "steps" run.'),
     route: z.lazy(() => route),
-    undo: object(UNDO_FIELDS, work, 'run').describe('Compensates the step if the workflow does not succeed.'),
+    undo: z
+      .union([object(UNDO_FIELDS, work, 'run'), z.literal('impossible')])
+      .describe('Compensates the step if the workflow does not succeed. "impossible" marks a point of no return.'),
     ...workOrSteps,
   },
   'id',

@@ -181,10 +181,10 @@ function validatePlannedBy(step: Step, visible: readonly string[]): string | und
   return ordered === undefined ? undefined : `the plan sets the order of the steps; remove "after" from ${ordered.id}`;
 }
 
-function validateUndo({ undo, executor, forEach, shards }: Step): string | undefined {
-  if (undo === undefined) return undefined;
+function validateUndo({ undo, isFinal, executor, forEach, shards }: Step): string | undefined {
+  if (undo === undefined && isFinal !== true) return undefined;
   if (executor.kind === 'workflow') return 'cannot be combined with "steps"; set it on the individual steps';
-  if ((forEach ?? shards) === undefined) return undefined;
+  if (undo === undefined || (forEach ?? shards) === undefined) return undefined;
   return `cannot be combined with "${shards === undefined ? 'forEach' : 'shards'}"; move "run" and "undo" into a nested step`;
 }
 

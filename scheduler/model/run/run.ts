@@ -8,7 +8,7 @@ import { isRemoteWorker } from '../worker-messages.js';
 import { isSnoozing } from './snooze.js';
 import { retryDelayMs, untilRetryMs, type RetryAdvice } from '../retry/backoff.js';
 import { isDone, openRunsOf, shortened, type StepRun } from '../workflow/steps.js';
-import { hasUndo, stepsIn, withoutFields } from '../workflow/sub-workflows.js';
+import { hasFinalStep, hasUndo, stepsIn, withoutFields } from '../workflow/sub-workflows.js';
 import { forbidsOverlap } from '../task.js';
 import type { LeftEffects } from '../durable/protocol.js';
 import { anyKeepsEffects, isAnyToUndo } from '../workflow/tree.js';
@@ -169,7 +169,7 @@ export function cancelled(run: RunRecord, atMs: number, detail: string): RunReco
 
 /**
  * Starts compensating an unsuccessful workflow run, which first waits until its steps have stopped. A run with an order
- * key, or of a schedule that forbids overlap, needs that wait even without compensations.
+ * key or a point of no return, or of a schedule that forbids overlap, needs that wait even without compensations.
  * Returns undefined if the run can end now.
  */
 export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detail: string): RunRecord | undefined {
@@ -179,7 +179,8 @@ export function startCompensation(run: RunRecord, outcome: AttemptOutcome, detai
   // A step that is still running may yet have its side effect.
   const isLeft = isAnyToUndo(executor.steps, run.steps ?? [], mayHaveHadEffect);
   const mustWait =
-    (run.holdsOrderKey === true || forbidsOverlap(run.task)) && openRunsOf(run.executionId, run.steps ?? []).length > 0;
+    (run.holdsOrderKey === true || forbidsOverlap(run.task) || executor.steps.some(hasFinalStep)) &&
+    openRunsOf(run.executionId, run.steps ?? []).length > 0;
   return isLeft || mustWait ? { ...run, undo: { state: 'UNDOING', outcome, detail } } : undefined;
 }
 

@@ -18,6 +18,16 @@ export function hasUndo(step: Step): boolean {
   return step.undo !== undefined || stepsIn(step).some(hasUndo);
 }
 
+/** Whether the step is a point of no return, or contains one. */
+export function hasFinalStep(step: Step): boolean {
+  return step.isFinal === true || stepsIn(step).some(hasFinalStep);
+}
+
+/** Whether any of these steps has a compensation, or is a point of no return. */
+export function isSaga(steps: readonly Step[]): boolean {
+  return steps.some((step) => hasUndo(step) || hasFinalStep(step));
+}
+
 /**
  * Identifies which steps a workflow has, when each runs, and which have a compensation. Inputs, limits and the order of
  * declaration do not count. Applications name these ids in `acceptedGraphs`, so they must never change.

@@ -1,4 +1,4 @@
-import { stepsIn } from './sub-workflows.js';
+import { hasFinalStep, stepsIn } from './sub-workflows.js';
 import type { Step } from '../task.js';
 import { stepRunId } from '../run/ids.js';
 import { elementRunId, type Branch, type ElementRun, type StepRun } from './steps.js';
@@ -13,6 +13,22 @@ export function branchesOf(steps: readonly StepRun[]): readonly (StepRun | Eleme
 /** Whether a step at any depth forbids the compensation of its workflow. */
 export function anyKeepsEffects(parts: readonly (Branch & Pick<StepRun, 'elements'>)[]): boolean {
   return parts.some(({ keepsEffects, elements, steps = [] }) => keepsEffects ?? anyKeepsEffects(elements ?? steps));
+}
+
+/** Sets `keepsEffects` in each point of no return that may have had its effect, also in a run that this one retries. */
+export function withFinalSteps(definitions: readonly Step[], steps: readonly StepRun[]): readonly StepRun[] {
+  if (!definitions.some(hasFinalStep)) return steps;
+  return steps.map((step) => {
+    const definition = definitions.find(({ id }) => id === step.id);
+    if (definition === undefined || !hasFinalStep(definition)) return step;
+    const mark = <B extends Branch>(branch: B): B => {
+      const { steps: below, state, isUncertain } = branch;
+      if (below !== undefined) return { ...branch, steps: withFinalSteps(definitionsBelow(definition, below), below) };
+      const isPassed = isUncertain === true || (state === 'SUCCEEDED' && definition.isFinal === true);
+      return isPassed ? { ...branch, keepsEffects: true } : branch;
+    };
+    return step.elements === undefined ? mark(step) : { ...step, elements: step.elements.map(mark) };
+  });
 }
 
 /**

@@ -1,0 +1,106 @@
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { PermanentFailure } from '../../tasks/index.js';
+import { delay, fail } from '../durable/trial.fixture.js';
+import { reasonOf, startedShop } from './shop.fixture.js';
+
+const decline = () => Promise.reject(new PermanentFailure('declined'));
+const FINAL = { undo: 'impossible', retry: { maxAttempts: 3, initialMs: 10_000 } } as const;
+
+describe.each(['step', 'sub-workflow', 'fan-out'])("a workflow's point of no return in a %s", (shape) => {
+  /** `faults` names what goes wrong. A test can change it before a retry. */
+  async function submitOrder(...given: string[]) {
+    const shop = await startedShop({ history: {} });
+    const { scheduler, act } = shop;
+    const faults = new Set(given);
+    const ship = async (...args: unknown[]) => {
+      if (faults.has('declined')) await decline();
+      await act('ship', faults.has('slow') ? 5_000 : 0)(...args);
+      if (faults.has('lost')) fail('socket hang up');
+    };
+    const charge = (...args: unknown[]) => act('charge')(...args).then(() => [1]);
+    const mail = () => (faults.has('no mail') ? decline() : delay(1));
+    const parcel = scheduler.workflow<unknown>('parcel').step('send', [], ship, FINAL);
+    const order = scheduler.workflow('order').step('charge', [], charge, { undo: act('refund') });
+    if (shape === 'step') order.step('ship', ['charge'], ship, FINAL);
+    else if (shape === 'fan-out') order.eachWorkflow('ship', 'charge', parcel);
+    else order.workflow('ship', ['charge'], parcel);
+    return { ...shop, faults, run: await order.step('mail', ['ship' as never], mail).submit(null) };
+  }
+
+  test.each([
+    ['lost', 'FAILED charge ship'],
+    ['no mail', 'FAILED charge ship'],
+    ['declined', 'FAILED charge refund'],
+  ])('ends after "%s" as %s', async (fault, end) => {
+    const { run, endOf } = await submitOrder(fault);
+    expect(await endOf(run)).toBe(end);
+    expect((await reasonOf(run)).includes('the run was not compensated')).toBe(fault !== 'declined');
+  });
+
+  test.each(['lost', 'slow'])('is not refunded if it is cancelled during a %s shipment', async (fault) => {
+    const { scheduler, run, endOf } = await submitOrder(fault);
+    await scheduler.advance(1_000).then(() => run.cancel());
+    expect(await endOf(run)).toBe('CANCELLED charge ship');
+  });
+
+  test('is finished by a retry, with the same key', async () => {
+    const { run, endOf, faults } = await submitOrder('lost');
+    await endOf(run).then(() => faults.clear());
+    expect(await endOf(await run.retry())).toBe('SUCCEEDED charge ship');
+  });
+
+  test('is not refunded by a retry whose shipment is declined', async () => {
+    const { run, endOf, faults } = await submitOrder('lost');
+    await endOf(run).then(() => faults.add('declined'));
+    expect(await endOf(await run.retry())).toBe('FAILED charge ship');
+  });
+});
+
+test.each([
+  ['charge', 'CANCELLED charge refund'],
+  ['ship', 'SUCCEEDED charge ship'],
+])('a workflow that is cancelled during %s ends as %s', async (step, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const run = await scheduler
+    .workflow('order')
+    .step('charge', [], act('charge', 5_000), { undo: act('refund') })
+    .step('ship', ['charge'], act('ship', 5_000), FINAL)
+    .submit(null);
+  await scheduler.advance(step === 'charge' ? 1_000 : 7_000).then(() => run.cancel());
+  expect(await endOf(run)).toBe(end);
+});
+
+test('a cancellation after a shutdown during the shipment does not refund it', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const register = (on: typeof scheduler) =>
+    on
+      .workflow('order')
+      .step('charge', [], act('charge'), { undo: act('refund') })
+      .step('ship', ['charge'], (...given) => act('ship')(...given).then(() => delay(50_000, given[2].signal)), FINAL);
+  const { id } = await register(scheduler).submit(null);
+  await scheduler.advance(1_000);
+  await scheduler.close({ graceMs: 0 });
+  const next = scheduler.reopen();
+  onTestFinished(() => next.close());
+  register(next);
+  await next.start();
+  await next.run(id).cancel();
+  await next.advance('5m');
+  expect([await next.run(id).state(), ...ledger]).toEqual(['CANCELLED', 'charge', 'ship']);
+});
+
+test('a deadline during the shipment does not refund it', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler
+    .workflow('order', { timeoutMs: 2_000 })
+    .step('charge', [], act('charge'), { undo: act('refund') })
+    .step('ship', ['charge'], act('ship', 5_000), FINAL);
+  expect(await endOf(await order.submit(null))).toBe('FAILED charge ship');
+});
+
+test('a point of no return takes no undoOptions', async () => {
+  const { scheduler } = await startedShop();
+  expect(() => scheduler.workflow('order').step('ship', [], decline, { ...FINAL, undoOptions: {} })).toThrow(
+    'undoOptions: has no effect',
+  );
+});
