@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import { PermanentFailure, type DurableContext } from '../../tasks/index.js';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { PermanentFailure, type DurableContext, type StepContext } from '../../tasks/index.js';
 import { delay, fail, ONCE } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
@@ -107,25 +107,84 @@ describe('a rollback names a shipment', () => {
   });
 });
 
-describe.each(['step', 'workflow step', 'child'])('the compensation of a %s waits for its late request', (kind) => {
-  test.each([
-    new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
-    Object.assign(new Error('timeout of 1000ms exceeded'), { code: 'ECONNABORTED' }),
-    new TypeError('fetch failed', { cause: new Error('other side closed') }),
-    new Error('the gateway answered 504'),
-  ])('after %s', async (error) => {
+describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (kind) => {
+  /** The charge throws immediately, and takes effect 20 s later. */
+  async function endAfter(error: unknown) {
     const { scheduler, act, endOf } = await startedShop();
     const charge = (...given: unknown[]) => (void act('charge', 20_000)(...given), Promise.reject(error));
     const undo = act('refund');
     const pay = scheduler.handle('pay', charge, ONCE);
     const order =
       kind === 'workflow step'
-        ? scheduler.workflow('order').step('charge', [], charge, { ...ONCE, undo })
+        ? scheduler.workflow('order').step('charge', [], charge, { ...ONCE, undo, leaseMs: 5_000 })
         : scheduler.durable('order', (_input: null, run) =>
             kind === 'step' ? run.step('charge', charge, { ...ONCE, undo }) : run.call('pay', pay, null, { undo }),
           );
-    expect(await endOf(await order.submit(null))).toBe('FAILED charge refund');
+    return endOf(await order.submit(null));
+  }
+  const errorWith = (fields: object) => Object.assign(new Error('no luck'), fields);
+
+  test.each([
+    new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
+    Object.assign(new Error('timeout of 1000ms exceeded'), { code: 'ECONNABORTED' }),
+    new TypeError('fetch failed', { cause: new Error('other side closed') }),
+    new Error('the gateway answered 504'),
+    new Error('Bad Gateway'),
+    new Error('charge: HTTP 409'),
+    new TypeError('terminated'),
+    new (class ProviderError extends Error {})('no luck'),
+    new Error('no luck', { cause: { errno: -104 } }),
+    errorWith({ type: 'StripeConnectionError' }),
+    errorWith({ statusCode: 502 }),
+    errorWith({ status: 409 }),
+    errorWith({ response: { status: 503 } }),
+    errorWith({ response: { status: 200 } }),
+    { code: 14 },
+  ])('waits for its late request after error %#, %s', async (error) => {
+    expect(await endAfter(error)).toBe('FAILED charge refund');
   });
+
+  test.each([errorWith({}), errorWith({ statusCode: 402 }), errorWith({ response: { status: 500 } })])(
+    'does not wait after the response or bare error %#',
+    async (error) => expect(await endAfter(error)).toBe('FAILED refund charge'),
+  );
+});
+
+test.each([
+  ['workflow step', new TypeError('terminated')],
+  ['workflow step', new Error('socket hang up')],
+  ['child', new (class ProviderError extends Error {})()],
+])('the compensation of a %s waits after %s that follows a cancellation', async (kind, error) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const charge = (...given: unknown[]) => (
+    void act('charge', 20_000)(...given),
+    delay(2_000).then(() => Promise.reject(error))
+  );
+  const [undo, pay] = [act('refund'), scheduler.handle('pay', charge)];
+  const run = await (
+    kind === 'child'
+      ? scheduler.durable('order', (_input: null, run) => run.call('pay', pay, null, { undo }))
+      : scheduler.workflow('order').step('charge', [], charge, { undo, leaseMs: 5_000 })
+  ).submit(null);
+  await scheduler.advance(1_000).then(() => run.cancel());
+  expect(await endOf(run)).toBe('CANCELLED charge refund');
+});
+
+test('the compensation of a step waits for the request that a shutdown has interrupted', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const register = (on: typeof scheduler, charge: (step: StepContext) => unknown) =>
+    on.durable('order', (_input: null, run) => run.step('charge', charge, { undo: act('refund') }));
+  await register(scheduler, ({ signal }) => delay(50_000, signal)).submit(null);
+  await scheduler.advance(1_000);
+  await scheduler.close({ graceMs: 0 });
+  const next = scheduler.reopen();
+  onTestFinished(() => next.close());
+  register(next, decline);
+  await next.start();
+  await next.advance('29s');
+  expect(ledger).toEqual([]);
+  await next.advance('1m');
+  expect(ledger).toEqual(['refund']);
 });
 
 test('keepOthers keeps the keys of the parcels that a workflow has shipped', async () => {
