@@ -28,6 +28,7 @@ const FOOTPRINTS = [
   ['delete from log', 'read log, write log'],
   ['unlock tables', 'read log, write log, write log., insert log'],
   ['select 1', ''],
+  ['set global max_connections = 77', 'write '],
   ['create view w as select 1', 'write '],
 ] as const;
 

@@ -30,7 +30,7 @@ const STRINGS = new RegExp(MYSQL_STRING, 'g');
 /** These use only the tables that the server reports. Any other statement, such as `ALTER TABLE`, may write anything. */
 const KNOWN =
   /^[( ]*(select|with|values|insert|replace|update|delete|load|call|do|set(?! global| @@global)|show|use|begin|start|commit|rollback|savepoint|release|lock|unlock|explain|desc)/;
-const USES_NO_TABLE = /^(begin$|start|commit|rollback|savepoint|release|unlock|use|set(?!.*\())/;
+const USES_NO_TABLE = /^(begin$|start|commit|rollback|savepoint|release|unlock|use|set(?! global| @@global|.*\())/;
 const ASSIGNED = /(?:\bset|\bupdate|,) ?(?:[\p{L}\w$]+\.)*([\p{L}\w$]+) ?:?=/giu;
 const LOCK_CALL = new RegExp(
   String.raw`${MYSQL_STRING.source}|\b(get_lock|release_lock|release_all_locks|is_free_lock|is_used_lock) ?\( ?(?:('[^'\\]*'|\?) ?[,)])?|\?`,
@@ -51,11 +51,12 @@ export class MysqlFootprints {
     const words = wordsOf(sql).toLowerCase();
     const tables = this.tablesOf(words, command, call);
     const common = { ...controlOf(words, call), ...(call.wait === undefined && { commitsAtStart: true as const }) };
-    const isKnown = words.split(/; ?/).every((one) => one === '' || KNOWN.test(one));
+    const parts = words.split(/; ?/).filter((one) => one !== '');
+    const isKnown = parts.every((one) => KNOWN.test(one));
     if (tables === undefined || catalog === undefined || !isKnown || sql.length === SQL_LENGTH_MAX)
       return {
         ...common,
-        touches: USES_NO_TABLE.test(words) ? [] : [anything('write')],
+        touches: parts.length > 0 && parts.every((one) => USES_NO_TABLE.test(one)) ? [] : [anything('write')],
         sessionChanges: [{ kind: 'unknown' }],
       };
     const entries = this.catalogs.get(catalog) ?? groupBy(catalog, ({ kind, name }) => `${kind} ${name}`);

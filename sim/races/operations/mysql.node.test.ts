@@ -76,6 +76,15 @@ describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => 
     expect(text).not.toContain('a boot for each trial');
   });
 
+  test('a value that is too large to read is not taken for NULL', async () => {
+    const code = `const sessions = mysqlPool();
+      async function handle() { await sessions.query("update files set data = repeat('x', 9000000)"); }`;
+    const text = await report(code, {
+      db: mysql({ init: 'create table files (data longblob); insert into files values (null)' }),
+    });
+    expect(entriesIn(text), text).toEqual(['files']);
+  });
+
   test('a race shows in every kind of write', async () => {
     const text = await reportOf(WAS_OVERTAKEN, writes);
     for (const name of Object.keys(COMPARED)) expect(entriesIn(text).join(), text).toContain(name);

@@ -75,8 +75,13 @@ export class TableCopy {
 
   private *rows(): Calls<Map<string, number>> {
     const counts = new Map<string, number>();
-    for (const { row } of yield* query<{ row: string }>(`select ${this.rowSql()} as \`row\` from ${this.sqlName}`))
+    for (const { row } of yield* query<{ row: string | null }>(
+      `select ${this.rowSql()} as \`row\` from ${this.sqlName}`,
+    )) {
+      // A string function gives NULL for a result above `max_allowed_packet`.
+      if (row === null || row.includes('large')) throw new ServerError(`a row of ${this.sqlName} has more than 8 MiB`);
       counts.set(row, (counts.get(row) ?? 0) + 1);
+    }
     return counts;
   }
 
@@ -84,7 +89,7 @@ export class TableCopy {
     const values = this.columns.map(({ name, type }) => {
       // A FLOAT is printed with too few digits.
       const value = type === 'float' ? `${quotedName(name)} + 0e0` : quotedName(name);
-      return `ifnull(concat('0x', hex(${BINARY.test(type) ? `binary ${value}` : `convert(${value} using utf8mb4)`})), 'null')`;
+      return `if(${value} is null, 'null', ifnull(concat('0x', hex(${BINARY.test(type) ? `binary ${value}` : `convert(${value} using utf8mb4)`})), 'large'))`;
     });
     return `concat_ws(',', ${values.join()})`;
   }
