@@ -9,16 +9,18 @@ import { SeedThreads } from '../../../dist/sim/hunt/spare-cores/seed-threads.js'
 import { writeProject } from '../../../dist/sim/process/simulate.fixture.js';
 
 const range = { first: 1, last: 12 };
+/** A list turns off the search. Otherwise the other thread would wait for the observed runs of the test's thread. */
+const faults = { faults: ['pause'] };
 
 /** `fields` are in the file, and `given` is what the test's thread has in their place. */
 function declare(fields: string, given = {}) {
   const folder = writeProject({
     'api.cjs': 'setTimeout(() => {}, 1e9)',
     'a.test.mjs': `import { simulateServers } from 'orrery/vitest'; import { expect } from 'vitest';
-      simulateServers('test', { servers: { api: './api.cjs' }, client() {}, ${fields} });`,
+      simulateServers('test', { servers: { api: './api.cjs' }, faults: ${JSON.stringify(faults)}, client() {}, ${fields} });`,
   });
   const place = { file: join(folder, 'a.test.mjs'), test: 'test', index: 0 };
-  return { place, test: new ServersTest(place, { servers: { api: './api.cjs' }, client() {}, ...given }) };
+  return { place, test: new ServersTest(place, { servers: { api: './api.cjs' }, faults, client() {}, ...given }) };
 }
 
 /** Lets another thread run all the seeds that it can, and compares the result with that of one thread. */
