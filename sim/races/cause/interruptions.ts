@@ -5,10 +5,10 @@
 // waits just as long, but nobody gets in. The requests must also pass one at a time, or else their order would be the cause.
 import { holdMessage } from '../../faults/kinds/database.js';
 import type { PlannedFault } from '../../faults/plan.js';
-import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
+import { firstOf, itemAt } from '../../../runtime/collections/lists.js';
 import type { Access, AccessLog, Work } from '../access/access.js';
 import { isSameTrigger, type Message } from '../ordering/messages.js';
-import { requestsOf } from '../search/timeline.js';
+import { largestBatchOf } from '../search/timeline.js';
 import { ioTrialsOf } from '../search/trials.js';
 import { periodOf, type Trial, type Trials } from './trials.js';
 
@@ -145,8 +145,7 @@ function outlasting(earlier: PlannedFault, later: PlannedFault): PlannedFault {
 
 /** An `order` permutes a whole batch, so the requests that took no part in the interruption count too. */
 function passesSerially(trials: Trials, { plan: { processes }, observed }: Trial): boolean {
-  const batches = groupBy(requestsOf(observed.activities, trials.searchOptions.clients), ({ batch }) => batch);
-  const size = batches.values().reduce((most, { length }) => Math.max(most, length), 0);
+  const size = largestBatchOf(observed.activities, trials.searchOptions.clients);
   const orders = Array.from({ length: size > 2 ? Math.min(2 * size, ORDERS_MAX) : 2 }, (_, order) => order);
   return orders.every((order) => trials.run({ faults: [], processes: { ...processes, order } })?.outcome === 'passes');
 }

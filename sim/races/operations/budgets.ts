@@ -4,7 +4,7 @@ import type { Baseline } from './baseline.js';
 
 /** A pair gets this share of its ordinary holds. The pairs of a small test also share a minimum. */
 const PAIR = Object.freeze({ share: 1 / 3, minPerTest: 24 });
-/** The trials of all triples, and the fewest with which one triple is worth its serial orders. */
+/** All triples share `base` trials, plus `perPair` for each pair. A triple gets at least `minPerTriple`, or is left out. */
 const TRIPLES = Object.freeze({ base: 36, perPair: 2, minPerTriple: 12 });
 /** If each trial needs a boot, a check gets at most this many from the budgets of the whole test. */
 const WITH_BOOTS_MAX = 6;

@@ -98,13 +98,14 @@ export function rivalOf(asFirst: TrialRun, asLater: TrialRun, slot: number, base
 /** @param serial The orders of all operations of the run, and those of two if it has three. */
 export function problemOfRace(run: TrialRun, serial: readonly TrialRun[], baseline: Baseline): Problem | undefined {
   const { operations } = run.trial;
+  const names = [...new Set(operations)];
   const isWhole = ({ trial }: TrialRun): boolean => trial.operations.length === operations.length;
   return raceProblem(baseline, {
     outcome: run,
     serial: serial.filter(isWhole).map(referenceOf),
     shorter: serial.filter((order) => !isWhole(order)).map(referenceOf),
     alone: operations.map((name) => referenceOf(baseline.aloneOf(name).runs[0])),
-    observers: operations.filter((reader) => operations.some((writer) => observes(reader, writer, baseline))),
+    observers: names.filter((reader) => names.some((writer) => observes(reader, writer, baseline))),
     // The third operation may have overtaken background work.
     wasThirdLast: run.wasThirdLast === true && !operations.some((name) => baseline.hasBackgroundWork(name)),
     wasAborted: run.accesses.some(({ reply }) => ERROR_CODES.serialization.includes(reply?.errorCode)),

@@ -19,12 +19,12 @@ import { lastNames, trialName, type SearchFacts } from '../../usage/coverage.js'
 import { databaseOf } from '../../process-nodes.js';
 import type { Observe, SearchedSeed } from '../../world/inputs/searched-run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
-import { firstOf, groupBy, itemAt } from '../../../runtime/collections/lists.js';
+import { firstOf, itemAt } from '../../../runtime/collections/lists.js';
 import { TIER } from './candidate.js';
 import { isScripted, searchOptionsOf } from './options.js';
 import { assignSeeds } from './assign-seeds.js';
 import { secondHoldsOf } from './second-holds.js';
-import { requestsOf, type ObservedRun, type Routing, type RunWith } from './timeline.js';
+import { largestBatchOf, type ObservedRun, type Routing, type RunWith } from './timeline.js';
 import { timeoutTrialsOf } from './timeouts.js';
 import { byRank, FAILED_RUN_RANK, failedRunsOf, ioTrialsOf, trialsOf, type Trial } from './trials.js';
 import { Workload } from './workload.js';
@@ -190,10 +190,8 @@ export class Block {
       runWith({ order, ...(holdsFiles && { holdsFiles }), ...(hasReplicas && { replicas }) });
     const runs = [run(0)];
     const { activities } = firstOf(runs);
-    // A batch is the requests that waited for their turn together. The `order` of a run picks a permutation of each.
-    const batches = groupBy(requestsOf(activities, options.clients), ({ batch }) => batch);
     const canBeHeld = this.hasDatabase || activities.some(({ sender }) => sender !== undefined);
-    const concurrency = canBeHeld ? [...batches.values()].reduce((most, { length }) => Math.max(most, length), 1) : 1;
+    const concurrency = canBeHeld ? largestBatchOf(activities, options.clients) : 1;
     for (const order of this.furtherOrders(concurrency)) runs.push(run(order));
     // Requests on one replica share its memory, pool and Redis connection, which hides some races and causes others.
     if (hasReplicas && concurrency > 1) runs.push(run(0, 'first'), run(1, 'first'));

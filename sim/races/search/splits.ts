@@ -1,4 +1,4 @@
-// Rates a hold for the trials with two interruptions. These are so many that the rating must be stricter than for one. A hold
+// Ranks the holds of trials with two interruptions. There are many such trials, so the rule is stricter than for one hold. A hold
 // *splits* a request into two parts, and is promising only if both parts conflict with the work that runs in between.
 import { changesData, conflicts, locksOf, type DataUse } from '../access/conflicts.js';
 import { isSameTrigger } from '../ordering/messages.js';

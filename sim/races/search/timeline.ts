@@ -138,6 +138,12 @@ export function requestsOf(activities: readonly LoggedActivity[], clients: Reado
   return requests.map((one) => ({ ...one, batch: countUpTo(requests, ({ startUs }) => startUs, one.message.atUs) }));
 }
 
+/** The most requests that waited for their turn together, and at least 1. The `order` of a run permutes each such batch. */
+export function largestBatchOf(activities: readonly LoggedActivity[], clients: ReadonlySet<NodeId>): number {
+  const batches = groupBy(requestsOf(activities, clients), ({ batch }) => batch);
+  return batches.values().reduce((most, { length }) => Math.max(most, length), 1);
+}
+
 /**
  * Finds the client's request that caused a work, given the work's first access. Usually it is the request during whose turn the
  * work started.

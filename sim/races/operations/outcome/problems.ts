@@ -85,10 +85,8 @@ export function raceProblem(knowledge: Knowledge, race: Race): Problem | undefin
     nearest,
     ...mismatchOf(comparison.differences(outcome.rows, nearest.rows)),
   }));
-  const areAlikeFrom = (slot: number, { results }: Reference): boolean =>
-    areAlike(comparison, race, outcome.results.slice(slot), results.slice(slot));
-  const withSameResponses = orders.filter(
-    ({ nearest }) => areAlikeFrom(0, nearest) && (race.wasThirdLast !== true || areAlikeFrom(2, nearest)),
+  const withSameResponses = orders.filter(({ nearest }) =>
+    respondsLike(comparison, race, outcome.results, nearest, race.wasThirdLast === true),
   );
   if (withSameResponses.some(hasSameData)) return undefined;
   const partial = withoutRefused(knowledge, race);
@@ -142,11 +140,9 @@ function withoutRefused({ comparison, effects }: Knowledge, race: Race): readonl
     if (rest.length === 0) return [[NOTHING, true]];
     if (rest.length === 1) return [[itemAt(alone, firstOf(rest).slot), firstOf(rest).respondsAsFirst]];
     const results = rest.map(({ result }) => result);
-    const areAlikeFrom = (index: number, order: Reference): boolean =>
-      areAlike(comparison, race, results.slice(index), order.results.slice(index));
     return shorter
       .filter((order) => namesOf(order.results) === namesOf(results))
-      .map((order) => [order, areAlikeFrom(0, order) && (!isLast(lastOf(rest).slot) || areAlikeFrom(1, order))]);
+      .map((order) => [order, respondsLike(comparison, race, results, order, isLast(lastOf(rest).slot))]);
   };
   return subsetsOf(operations.filter(({ isRefused }) => isRefused)).flatMap((leftOut) =>
     ordersOf(operations.filter((one) => !leftOut.includes(one))).map(([nearest, respondsAlike]) => ({
@@ -175,6 +171,18 @@ function mayLoseConflict(result: Result, onlyReads: boolean, { wasAborted, outco
   const { errorStatus = 0, status = errorStatus, isAssertion } = result;
   if (isAssertion === true) return outcome.results.length === 2;
   return wasAborted || RETRY_STATUSES.has(status) || (status < 500 && !onlyReads);
+}
+
+/** Whether an order has these responses. With `keepsLast`, it must also end with the last of them. */
+function respondsLike(
+  comparison: Comparison,
+  race: Race,
+  results: readonly Result[],
+  order: Reference,
+  keepsLast: boolean,
+): boolean {
+  if (!areAlike(comparison, race, results, order.results)) return false;
+  return !keepsLast || areAlike(comparison, race, results.slice(-1), order.results.slice(-1));
 }
 
 /** Whether two lists have the same responses. All refusals of an operation are alike, and so are all responses of an observer. */

@@ -33,8 +33,8 @@ function conflictOf(
       .filter((second) => second.work.id !== first.work.id && isBefore(startOf(first), startOf(second)))
       .flatMap((second) => sharedNames(first, second).map((name) => ({ first, second, name }))),
   );
-  // The usual cause is a read that ran before another request's write. Prefer such a pair, and then one on the wrong data. Earlier holds
-  // did not show the race, so among equals the last statement before the hold is to blame, or else the earliest.
+  // The usual cause is a read that ran before another request's write. Prefer such a pair, and then one on the wrong data.
+  // If several remain, blame the last statement before the hold, because earlier holds did not show the race. Otherwise take the earliest.
   const scoreOf = ({ first, second, name }: (typeof pairs)[number]): number =>
     2 * Number(readsWriteOf(first, second)) + Number(tables.has(name));
   const distanceOf = ({ first }: (typeof pairs)[number]): number => {

@@ -1,4 +1,4 @@
-// Derives the *deep* orders of two or three operations: those that one hold between two conflicts cannot give. There are far
+// Derives the *deep* orders, which need a second hold, a third operation, or a hold outside two conflicts. There are far
 // more of them than a test can run, so the most promising ones come first, and the rest are sampled. See decision 0157.
 //
 // The first operation is always held at a conflict, and the second one then starts. It may be held at a conflict of its own. A
@@ -37,7 +37,7 @@ interface Order {
   readonly rank: number;
 }
 
-/** A hold between a read and a write that conflict is promising. Others matter mostly for state in memory, which cached reads fill. */
+/** Lower ranks are tried first. Most races need a hold between two conflicts. A cached read comes earlier, because it can go stale. */
 const RANK = Object.freeze({ cachedRead: -1, betweenConflicts: 0, elsewhere: 1, secondHold: 0.5 });
 /** Bounds the work of ranking. The orders of further stops count as untried. */
 const STOPS_MAX = 30;

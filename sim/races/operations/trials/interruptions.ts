@@ -91,7 +91,8 @@ export interface Rival {
 }
 
 /**
- * Returns a hold before each step that conflicts with the rival, except the first. A hold there would only give a serial order.
+ * Returns a hold before each step that conflicts with the rival, except the first. A hold there would only give a serial order,
+ * unless the operation has already read a file.
  *
  * A *meeting* also holds a statement of the rival, and releases both statements together. It is added where both steps commit
  * by themselves and one reads what the other writes, also at the first step.

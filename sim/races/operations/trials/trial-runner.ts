@@ -113,7 +113,7 @@ export class TrialRunner {
     // A replay of a recorded boot must read the changes only once.
     let servers = this.boot.isRecorded ? [] : unreleased();
     if (servers.length === 0) return [];
-    // A release is no activity, so `runUntil` would not notice it.
+    // `runUntil` checks only after socket or file events, and a release causes none. So this polls.
     for (let leftMs = this.waits.healMs; leftMs > 0 && servers.length > 0; leftMs -= RELEASE_POLL_MS) {
       this.boot.run.runFor(RELEASE_POLL_MS);
       servers = unreleased().filter((server) => servers.includes(server));
