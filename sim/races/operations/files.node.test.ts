@@ -103,11 +103,30 @@ test('a lost update between two calls on a file fails', async () => {
   expect(text).toMatch(/In raise, the call on n \(.*\) was delayed/);
 });
 
-test('an atomic update of a file passes, and is not fully checked with faults', async () => {
+test('an atomic update of a file passes once its calls are accepted as not checked', async () => {
   const code = "await isRacing(); fs.writeFileSync('/tmp/n', String(count() + 1))";
+  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
+  expect(await reportOf(code, '', BANK, { accept: ['send: files'] })).toMatch(/^0 failures and 0 warnings/);
+});
+
+test('a line that takes two calls does not pass, even if no trial tears it', async () => {
+  const code = "await fetch('http://bank'); for (const part of ['paid', ' 500\\n']) fs.appendFileSync('/tmp/n', part)";
+  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
+});
+
+test('a lost update with synchronous calls around a timer does not pass', async () => {
+  const code = `await fetch('http://bank');
+    await fs.promises.readFile('/tmp/n').catch(() => {});
+    const n = count();
+    await sleep(0);
+    fs.writeFileSync('/tmp/n', String(Math.max(7, n)))`;
+  expect(entriesIn(await reportOf(code))).toEqual(['send: files']);
+});
+
+test('an asynchronous write to a file passes, and is not fully checked with faults', async () => {
+  const code = "await fetch('http://bank').catch(() => {}); await fs.promises.writeFile('/tmp/n', '1')";
   expect(await reportOf(code)).toMatch(/^0 failures and 0 warnings/);
-  const update = "await fetch('http://bank').catch(() => {}); fs.writeFileSync('/tmp/n', String(count() + 1))";
-  expect(entriesIn(await reportOf(update, '', BANK, { faults: {} }))).toEqual(['send: files']);
+  expect(entriesIn(await reportOf(code, '', BANK, { faults: {} }))).toEqual(['send: files']);
 });
 
 test('a lost update fails if it has synchronous calls around a call that does not conflict', async () => {

@@ -1,7 +1,9 @@
 // Lists what a search could not check. Each gap fails the test until it is accepted, because a pass must mean that the code
 // was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
+import { basename } from 'node:path';
 import { firstOf, groupBy } from '../../../runtime/collections/lists.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
+import { touchesOf } from '../search/io-calls.js';
 import type { Baseline } from './baseline.js';
 import type { Operation } from './definition.js';
 import { resultsOf } from './report/finding.js';
@@ -75,8 +77,8 @@ export function earlyReturnGap(name: string, baseline: Baseline): Gap | undefine
 }
 
 /**
- * The gap of an operation that writes data files, if the test interrupts it. No trial crashes between two calls on files.
- * A file with a new name for each request counts only for a marked operation.
+ * The gap of an operation that writes data files. No trial holds a synchronous call, or crashes between two calls on files.
+ * Requests that each write a file of their own cannot race, so that file counts only for a marked operation.
  */
 export function uninterruptedFilesGap(
   { name, atomic, idempotent }: Operation,
@@ -85,15 +87,29 @@ export function uninterruptedFilesGap(
 ): Gap | undefined {
   const { runs } = baseline.aloneOf(name);
   const isMarked = atomic === true || idempotent === true;
-  const changes = runs.flatMap(({ fileChanges = [] }) => fileChanges).filter(({ isOutput }) => !isOutput);
+  const isInterrupted = isMarked || hasFaults;
+  const changes = runs
+    .flatMap((run) => (isInterrupted ? (run.fileChanges ?? []) : unheldChangesOf(run)))
+    .filter(({ isOutput }) => !isOutput);
   const names = [...groupBy(changes, (file) => file.name)]
-    .filter(([, files]) => isMarked || (hasFaults && !hasNewPaths(files)))
+    .filter(([, files]) => isMarked || !hasNewPaths(files))
     .map(([entry]) => entry)
     .filter((entry) => !baseline.accepted.applyToName(entry) && !baseline.files.wrong.has(entry));
   if (names.length === 0) return undefined;
-  const reason = `it writes ${names.join(', ')}, and Orrery cannot crash a server between two calls on files`;
+  const limit = isInterrupted
+    ? 'cannot crash a server between two calls on files'
+    : 'checks only asynchronous writes that name the file';
+  const reason = `it writes ${names.join(', ')}, and Orrery ${limit}`;
   const text = `${name} was not fully checked, because ${reason}. Check that in a test with assertions and faults.`;
   return { name, text, entries: [`${name}: files`] };
+}
+
+/** The changes to files that no asynchronous write of the run names. A call may give a relative path, so only names are compared. */
+function unheldChangesOf({ spans, fileChanges = [] }: TrialRun): readonly FileChange[] {
+  const calls = spans.flatMap(({ messages }) => messages).filter(({ place }) => place.isFileCall);
+  const writes = calls.flatMap(touchesOf).filter(({ mode }) => mode !== 'read');
+  const written = new Set(writes.map(({ name }) => basename(name)));
+  return fileChanges.filter(({ path }) => !written.has(basename(path)));
 }
 
 function hasNewPaths(files: readonly FileChange[]): boolean {

@@ -231,7 +231,7 @@ describe.skipIf(!hasDatabases)('more operations', { tags: 'long' }, () => {
     ['an audit log', 'auditedOrder/1 auditedOrder/2'],
     ['a background queue', 'enqueue/lockedOrder/1 enqueue/lockedOrder/2', queue],
     ['an idempotency key', 'payWithKey', { marks: { idempotent: true } }],
-    ['a periodic job', 'lockedOrder/1', { env: { STATISTICS: 1 } }, / [12] boots?\)[^]*change them: audit/],
+    ['a periodic job', 'lockedOrder/1', { env: { STATISTICS: 1 } }, / 2 boots\)[^]*change them: audit/],
     ['an accepted column', 'order/1', { accept: ['items.stock'] }],
     ['an interrupted transaction between middleware', 'tracked/lockedOrder/2', { faults: {}, ...one }],
     ['a retry with the same key', 'charge/key', { faults: {}, ...one }],

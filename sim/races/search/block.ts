@@ -210,7 +210,7 @@ export class Block {
     const usual = this.hasDatabase ? trialsOf(workload) : atCalls;
     // With a database, most races are between statements, so the holds at I/O calls are extras.
     const others = this.hasDatabase ? atCalls.map((one): Trial => ({ ...one, kind: 'call' })) : [];
-    const failed = this.hasDatabase || atCalls.length > 0 ? failedRunsOf(workload) : [];
+    const failed = failedRunsOf(workload);
     const goesDeeper = isFirst && failed.length === 0 && this.maxFaults > 1;
     const bases = goesDeeper ? [...usual, ...others].filter(this.isPossible) : [];
     const deep = secondHoldsOf(bases, runWith).filter(this.isPossible);

@@ -90,11 +90,13 @@ describe('a service without a database', () => {
   });
 
   it('keeps its random seeds if no two requests overlap', async () => {
-    const scenario = scenarioOf(
-      { ...balance, client: "await call('raise'); await call('raise'); assert(false);" },
-      false,
-    );
-    expect(await firstFailure(scenario, { hasSpares: true })).toBeUndefined();
+    const scenario = scenarioOf({ ...balance, client: "await call('raise'); await call('raise');" }, false);
+    expect(await searchedPlans(scenario)).toEqual([]);
+  });
+
+  it('reports a run that failed while it was observed, even if no two requests overlap', async () => {
+    const scenario = scenarioOf({ ...balance, client: "await call('raise'); assert(false);" }, false);
+    expect(await firstFailure(scenario)).toMatchObject({ trial: expect.stringContaining('one request at a time') });
   });
 
   it.each([

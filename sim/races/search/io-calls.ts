@@ -107,8 +107,8 @@ export function withIoCalls(runs: readonly ObservedRun[], clients: ReadonlySet<N
   return ioRuns.map((run) => ({ ...run, log: { ...run.log, accesses: run.log.accesses.map(marked) } }));
 }
 
-/** A guess from the method and the path. It only decides which calls are held first. */
-function touchesOf({ type, text = '', paths = [] }: Message): readonly Touch[] {
+/** A guess from the method and the path. For a call on a file, it follows from the name of the function. */
+export function touchesOf({ type, text = '', paths = [] }: Message): readonly Touch[] {
   if (type === 'file:call') {
     const change = text.startsWith('fs.append') ? 'insert' : 'write';
     return paths.map((name) => ({ kind: 'key', name, mode: FILE_READ.test(text) ? 'read' : change }));

@@ -70,8 +70,7 @@ it('reruns one check by its name, and does not pass one that the test lacks', ()
 
 it("runs all checks of an operation by the operation's name", () => {
   expect(hunt('./races.js', '--only', 'pay', '--json', 'pay.json').code).toBe(1);
-  expect(failuresIn('pay.json').checks).toEqual(expect.arrayContaining(['pay + pay', 'pay + refund', 'pay + tip']));
-  expect(failuresIn('pay.json').checks.filter((name) => !name.includes('pay'))).toEqual([]);
+  expect(failuresIn('pay.json').checks).toEqual(['pay + pay', 'pay + refund', 'pay + tip', 'pay + tip + tip']);
 });
 
 it('does not pass shards that leave out a check', async () => {
