@@ -104,6 +104,9 @@ describe('a call', () => {
     await expect(group.add(1, { requestID: 'r' })).rejects.toMatchObject(
       failure('invalid', false, 'no option requestID'),
     );
+    await expect(group.leak({ requestId: 'r' })).rejects.toMatchObject(
+      failure('invalid', false, 'leak(undefined, { requestId })'),
+    );
     const raw = await node.ask('raft', { type: 'propose', requestId: 'raw', command: { upgrade: {} } });
     expect(raw).toMatchObject({ type: 'propose-failed', error: 'invalid' });
     await node.stop();

@@ -106,8 +106,14 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
     );
   const byName = getOrInsert(membersByNode, node, () => new Map());
   const member = getOrInsert(byName, name, () => new Member(node, name));
-  const methodsOf = (functions: unknown, kind: 'command' | 'query'): object =>
-    Object.fromEntries(Object.keys(functions as object).map((call) => [call, member[kind].bind(member, call)]));
+  const commands = Object.entries(machine.commands as Record<string, () => unknown>).map(([call, { length }]) => [
+    call,
+    async (input: unknown, options?: CommandOptions) => {
+      if (length < 2 && options === undefined) refuseOptionsAsInput(call, input);
+      return member.command(call, input, options);
+    },
+  ]);
+  const queries = Object.keys(machine.queries as object).map((call) => [call, member.query.bind(member, call)]);
   const group: GroupMethods<unknown> = {
     status: () => member.status(),
     notices: (options) => streamNotices(node, name, options?.signal),
@@ -117,11 +123,15 @@ export function raftClient<M extends TypedMachine>(node: RunningNode, machine: M
         : member.add(added, undefined, second ?? {}),
     removeMember: (removed, options = {}) => member.remove(removed, options),
   };
-  return {
-    ...methodsOf(machine.commands, 'command'),
-    ...methodsOf(machine.queries, 'query'),
-    ...group,
-  } as RaftClient<M>;
+  return { ...Object.fromEntries([...commands, ...queries]), ...group } as RaftClient<M>;
+}
+
+/** A command without an input would ignore a `requestId` in that place, and would run again on each retry. */
+function refuseOptionsAsInput(name: string, input: unknown): void {
+  if (typeof input !== 'object' || input === null || !('requestId' in input)) return;
+  throw invalid(
+    `the options are the second argument: call ${name}(undefined, { requestId }), or ${name}(input, {}) if this is its input`,
+  );
 }
 
 const REQUEST_ID_LENGTH_MAX = 200;
