@@ -22,6 +22,7 @@ import { subjectsOf } from '../properties/subjects.js';
 import { findSuspects, type Suspect } from './state/suspects.js';
 import { actorAddressOf } from './capture/turn.js';
 import { findTwin } from './story/twins.js';
+import { StateCapture } from './capture/state-capture.js';
 import { TurnCapture } from './capture/turn-capture.js';
 import { hasProcessSteps } from './process/process-steps.js';
 
@@ -33,10 +34,10 @@ export interface ExplainedRun {
 }
 
 /**
- * Repeats the run while a `TurnCapture` records the actors' turns. Returns the capture only if the run finished with the
+ * Repeats the run while a capture follows the actors' turns. Returns the capture only if the run finished with the
  * same fingerprint as the original.
  */
-type Watch = <W extends TurnCapture>(capture: W) => W | undefined;
+type Watch = <W extends StateCapture>(capture: W) => W | undefined;
 
 const ORIGINS_MAX = 3;
 const QUERIES_PER_TURN = 30;
@@ -87,7 +88,7 @@ export function explainRun(
   // the final states for the ids and words in the violation's message.
   const guessed = failure.isAtEnd && suspects.length === 0 ? findHeldAtEnd(failure, capture.lastStates) : [];
   const held = [...suspects, ...guessed];
-  const statesAt = (steps: ReadonlySet<StepAddress>) => watch(new TurnCapture(steps))?.states;
+  const statesAt = (steps: ReadonlySet<StepAddress>) => watch(new StateCapture(steps))?.states;
   const ofOperations = operationEventsOf(failure, evidence.operations, statesAt);
   const chosen = withEvents(eventsOf(failure, disks, findDivergence(failure, statesAt)), ofOperations);
   const turns = addDetails(failure, chosen.filter(isOfActor), guessed.map(queryAtEnd), watch).map((event) => ({

@@ -1,29 +1,35 @@
 import { nodeOf } from '../../../runtime/actor/address.js';
+import type { Envelope } from '../../../runtime/actor/envelope.js';
 import type { TraceRecord } from '../../run.js';
 import type { RunHooks } from '../../world/run-hooks.js';
-import { append } from '../../../runtime/collections/lists.js';
 import type { Sent, Turn } from './turn.js';
 
 const UP_OR_DOWN = Object.freeze(['node-started', 'node-crashed', 'node-halted']);
 
+interface Arrival extends Pick<Envelope, 'from' | 'to' | 'causeStep'> {
+  readonly type: string;
+  readonly atUs: number;
+}
+
 /** Records when messages arrive. The trace does not say that a message was lost because its receiver was down. */
 export class ArrivalLog {
-  /** Arrival times by sending step, receiver and type. */
-  private readonly timesUs = new Map<string, number[]>();
+  private readonly arrivals: Arrival[] = [];
 
   readonly onArrival: NonNullable<RunHooks['onArrival']> = ({ from, to, message, causeStep }, _sentAtUs, atUs) => {
-    const key = `${nodeOf(from)}:${causeStep} ${to} ${message.type}`;
-    append(this.timesUs, key, atUs);
+    this.arrivals.push({ from, to, type: message.type, causeStep, atUs });
   };
 
   /**
    * Returns this handler call's messages that were lost because the receiver was down or still recovering. A duplicated
    * message counts only if every copy was lost this way.
    */
-  sentToDownNodes({ step, sent }: Turn, trace: readonly TraceRecord[]): readonly Sent[] {
-    return sent.filter(({ to, message }) =>
-      this.timesUs.get(`${step} ${to} ${message.type}`)?.every((atUs) => isDown(trace, nodeOf(to), atUs)),
-    );
+  sentToDownNodes({ node, step, sent }: Turn, trace: readonly TraceRecord[]): readonly Sent[] {
+    const count = Number(step.slice(node.length + 1));
+    const own = this.arrivals.filter(({ from, causeStep }) => causeStep === count && nodeOf(from) === node);
+    return sent.filter(({ to, message }) => {
+      const copies = own.filter((arrival) => arrival.to === to && arrival.type === message.type);
+      return copies.length > 0 && copies.every(({ atUs }) => isDown(trace, nodeOf(to), atUs));
+    });
   }
 }
 

@@ -5,7 +5,7 @@ import { changesBetween } from '../state/state-changes.js';
 import { ReadTracer, type KeyedRead } from '../state/state-reads.js';
 import type { ContextCall, ContextInput, TurnEvent } from '../story/story-event.js';
 import type { AnyContext, Handled } from './watched-programs.js';
-import { TurnCapture } from './turn-capture.js';
+import { StateCapture, watchedStorage } from './state-capture.js';
 
 interface Details {
   readonly calls: ContextCall[];
@@ -38,7 +38,7 @@ const SENDS = Object.freeze(['send', 'reply', 'answer']);
  * storage writes, timers and `startWork` calls. For events marked `isKey`, it also records which state fields the
  * handler read.
  */
-export class DetailCapture extends TurnCapture {
+export class DetailCapture extends StateCapture {
   private readonly details = new Map<StepAddress, Details>();
   private present: Details | undefined;
 
@@ -67,7 +67,7 @@ export class DetailCapture extends TurnCapture {
     this.leave();
     const previousState = handled.kind === 'start' ? this.lastStates.get(context.self) : undefined;
     super.startTurn(context, state, handled);
-    const event = this.events.find(({ turn }) => turn.step === this.turn?.step);
+    const event = this.events.find(({ turn }) => turn.step === this.place?.step);
     if (event === undefined) return;
     const signalled = 'args' in handled ? this.copyOf(handled.args) : [];
     const tracer = event.isKey === true ? new ReadTracer(state) : undefined;
@@ -81,17 +81,15 @@ export class DetailCapture extends TurnCapture {
   }
 
   override methods(context: AnyContext): Partial<AnyContext> {
-    const watched = super.methods(context);
-    const ownerOf = (name: string): object => (name in watched ? watched : context);
-    const noted = [...CALLS, ...SENDS].map((name) => [name, this.noting(ownerOf(name), name)]);
+    const noted = [...CALLS, ...SENDS].map((name) => [name, this.noting(context, name)]);
     return {
-      ...watched,
+      storage: watchedStorage(context, (method, args) => this.wrote(method, args)),
       ...watchedInputs(context, (input) => this.noteInput(input)),
       ...(Object.fromEntries(noted) as Partial<AnyContext>),
     };
   }
 
-  protected override wrote(method: string, args: readonly unknown[]): void {
+  private wrote(method: string, args: readonly unknown[]): void {
     if (this.present !== undefined) this.note(this.present, `storage.${method}`, args);
   }
 
@@ -120,7 +118,7 @@ export class DetailCapture extends TurnCapture {
   }
 
   private copyOf(values: readonly unknown[]): readonly unknown[] {
-    const { node = '', actor = '' } = this.turn ?? {};
+    const { node = '', actor = '' } = this.place ?? {};
     return values.filter((value) => value !== undefined).map((value) => copyState(value, node, actor));
   }
 

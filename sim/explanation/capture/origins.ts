@@ -2,9 +2,8 @@ import type { AnyAddress } from '../../../runtime/actor/address.js';
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { isCompound } from '../state/state-changes.js';
 import { valueAt } from '../state/state-reads.js';
-import type { Turn } from './turn.js';
 import type { AnyContext, Handled } from './watched-programs.js';
-import { TurnCapture } from './turn-capture.js';
+import { StateCapture, type Place } from './state-capture.js';
 
 /** Asks which handler call last changed a given path in an actor's state. */
 export interface OriginQuery {
@@ -20,7 +19,9 @@ const LEAST_WORTH = 0.5;
 interface Followed extends OriginQuery {
   value: unknown;
   changes: number;
-  lastChange: Turn | undefined;
+  lastChange: Place | undefined;
+  /** When `step` ran. */
+  readAtUs: number | undefined;
 }
 
 /**
@@ -28,13 +29,20 @@ interface Followed extends OriginQuery {
  * every handler call. Following messages back from a violation would miss such writes, because an actor can store a
  * value and only use it much later, when a timer fires.
  */
-export class Origins extends TurnCapture {
+export class Origins extends StateCapture {
   private readonly all: readonly Followed[];
   private readonly open = new Map<AnyAddress, readonly Followed[]>();
+  private isFirstStart = false;
 
   constructor(queries: readonly OriginQuery[]) {
     super();
-    this.all = queries.map((request) => ({ ...request, value: undefined, changes: 0, lastChange: undefined }));
+    this.all = queries.map((request) => ({
+      ...request,
+      value: undefined,
+      changes: 0,
+      lastChange: undefined,
+      readAtUs: undefined,
+    }));
     for (const one of this.all) this.open.set(one.actor, [...(this.open.get(one.actor) ?? []), one]);
   }
 
@@ -44,9 +52,9 @@ export class Origins extends TurnCapture {
    */
   get steps(): readonly StepAddress[] {
     const worths = new Map<StepAddress, number>();
-    for (const { lastChange, changes, weight, step } of this.all) {
+    for (const { lastChange, changes, weight, readAtUs } of this.all) {
       if (lastChange === undefined) continue;
-      const lateness = lastChange.atUs / (this.turns.get(step) ?? lastChange).atUs;
+      const lateness = lastChange.atUs / (readAtUs ?? lastChange.atUs);
       const worth = weight * Math.sqrt(lateness / Math.sqrt(changes));
       if (worth > (worths.get(lastChange.step) ?? LEAST_WORTH)) worths.set(lastChange.step, worth);
     }
@@ -56,23 +64,28 @@ export class Origins extends TurnCapture {
   override startTurn(context: AnyContext, state: unknown, handled: Handled): void {
     const isFirst = !this.lastStates.has(context.self);
     super.startTurn(context, state, handled);
-    const open = this.open.get(context.self) ?? [];
-    if (isFirst) for (const one of open) one.value = signatureAt(state, one);
+    const open = this.open.get(context.self);
+    if (open === undefined) return;
+    const type = handled.kind === 'message' ? handled.message.type : handled.kind;
+    this.isFirstStart = type === 'start' && context.incarnation === 1;
+    for (const one of open) {
+      if (isFirst) one.value = signatureAt(state, one);
+      if (one.step === this.place?.step) one.readAtUs = this.place.atUs;
+    }
     this.open.set(
       context.self,
-      open.filter(({ step }) => step !== this.turn?.step),
+      open.filter(({ readAtUs }) => readAtUs === undefined),
     );
   }
 
   override end(context: AnyContext, state: unknown): void {
-    const isFirstStart = this.turn?.type === 'start' && context.incarnation === 1;
     for (const one of this.open.get(context.self) ?? []) {
       const value = signatureAt(state, one);
       if (Object.is(value, one.value)) continue;
       one.value = value;
-      if (isFirstStart) continue;
+      if (this.isFirstStart) continue;
       one.changes++;
-      one.lastChange = this.turn;
+      one.lastChange = this.place;
     }
     super.end(context, state);
   }

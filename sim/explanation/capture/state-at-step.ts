@@ -4,7 +4,7 @@ import type { RunResult, RunSettings, TraceRecord } from '../../run.js';
 import type { Scenario } from '../../scenario.js';
 import { timeOfUs } from '../../trace/first-difference.js';
 import type { RunHooks } from '../../world/run-hooks.js';
-import { TurnCapture } from './turn-capture.js';
+import { StateCapture } from './state-capture.js';
 
 export interface ActorStateAtStep {
   /** The actor's most recent step at the requested point in the run. `handled` is the input of that step. */
@@ -47,7 +47,7 @@ export function stateAtStep(
     record.node === moment.node ? record.step <= moment.step : record.atUs <= moment.atUs;
   const ofNode = steps.filter((record) => record.node === node && isUntil(record));
   const own = ofNode.filter(({ what }) => what.startsWith(`${path}: `)).slice(-TURNS_SEARCHED_MAX);
-  const capture = new TurnCapture(new Set(own.map(({ step }) => `${node}:${step}`)));
+  const capture = new StateCapture(new Set(own.map(({ step }) => `${node}:${step}`)));
   if (own.length > 0) execute({ ...capture.hooks(scenario), untilStep: at });
   const last = own.findLast(({ step }) => capture.states.get(`${node}:${step}`)?.after !== undefined);
   if (last === undefined) return [...new Set(ofNode.map(({ what }) => what.slice(0, what.indexOf(': '))))];

@@ -4,38 +4,17 @@ import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { COMMAND_APPLIED, type CommandWatcher } from '../../../runtime/actor/observation.js';
 import type { RunResult, TraceRecord } from '../../run.js';
 import { shownAddress } from '../../process-nodes.js';
-import { copyState } from '../../properties/copy-state.js';
-import type { Scenario } from '../../scenario.js';
-import type { Effect } from '../../world/host/effects.js';
-import type { RunHooks } from '../../world/run-hooks.js';
 import { changesBetween } from '../state/state-changes.js';
 import { getOrInsert } from '../../../runtime/collections/lists.js';
-import type { StateAt, Turn } from './turn.js';
-import { watchedPrograms, type AnyContext, type Handled, type TurnWatcher } from './watched-programs.js';
-
-type Place = Pick<Turn, 'node' | 'step' | 'atUs' | 'actor'>;
-
-const WRITES = Object.freeze(['put', 'delete', 'append', 'truncate', 'compact', 'snapshot']);
+import { StateCapture, watchedStorage } from './state-capture.js';
+import type { Turn } from './turn.js';
+import type { AnyContext, Handled } from './watched-programs.js';
 
 /** Records every actor turn (handler call) of a run: its input, the messages it sent, and the step that caused it. */
-export class TurnCapture implements TurnWatcher {
+export class TurnCapture extends StateCapture {
   readonly turns = new Map<StepAddress, Turn>();
-  /** The actor's state before and after each step in `stepsOfInterest`. */
-  readonly states = new Map<StepAddress, StateAt>();
-  /** Each actor's most recent state. The states are not copies, so read them only after the run has ended. */
-  readonly lastStates = new Map<AnyAddress, unknown>();
-  private place: Place | undefined;
-  protected turn: Turn | undefined;
+  private turn: Turn | undefined;
   private readonly causes = new LocalCauses();
-
-  /** @param stepsOfInterest The steps for which states are recorded. */
-  constructor(private readonly stepsOfInterest: ReadonlySet<StepAddress> = new Set()) {}
-
-  /** The hooks to pass to the run. */
-  hooks({ programs }: Scenario): Pick<RunHooks, 'effects' | 'programsOf'> {
-    const watched = watchedPrograms(programs, this);
-    return { effects: (effect) => this.hear(effect), programsOf: () => watched };
-  }
 
   /**
    * Returns all recorded actor turns. For a turn that handled a message from another node, the sending step is first
@@ -46,19 +25,18 @@ export class TurnCapture implements TurnWatcher {
     return this.turns;
   }
 
-  startTurn(context: AnyContext, state: unknown, handled: Handled): void {
+  override startTurn(context: AnyContext, state: unknown, handled: Handled): void {
+    super.startTurn(context, state, handled);
     const { place } = this;
     if (place === undefined) return;
-    this.lastStates.set(context.self, state);
-    if (this.stepsOfInterest.has(place.step)) {
-      const before = copyState(state, place.node, place.actor);
-      this.states.set(place.step, { actor: place.actor, before, after: undefined });
-    }
     const message = handled.kind === 'message' ? copyPlain(handled.message) : undefined;
     const { kind, cause } = this.causes.of(context, handled);
     const type = message?.type ?? handled.kind;
     this.turn = {
-      ...place,
+      node: place.node,
+      step: place.step,
+      atUs: place.atUs,
+      actor: place.actor,
       kind,
       type,
       from: shownAddress(place.node, context.sender),
@@ -70,15 +48,13 @@ export class TurnCapture implements TurnWatcher {
     this.turns.set(place.step, this.turn);
   }
 
-  end(_context: AnyContext, state: unknown): void {
-    const { turn } = this;
-    const kept = this.states.get(turn?.step ?? '');
-    if (turn !== undefined) turn.isDone = true;
-    if (turn !== undefined && kept !== undefined) kept.after = copyState(state, turn.node, turn.actor);
+  override end(context: AnyContext, state: unknown): void {
+    super.end(context, state);
+    if (this.turn !== undefined) this.turn.isDone = true;
     this.turn = undefined;
   }
 
-  methods(context: AnyContext): Partial<AnyContext> & CommandWatcher {
+  override methods(context: AnyContext): Partial<AnyContext> & CommandWatcher {
     const sends = (to: AnyAddress, message: Message): void => {
       const copy = copyPlain(message);
       this.turn?.sent.push({ to: shownAddress(context.node, to), message: copy });
@@ -86,15 +62,7 @@ export class TurnCapture implements TurnWatcher {
     };
     return {
       [COMMAND_APPLIED]: (command) => void (this.turn && (this.turn.commands ??= []).push(command)),
-      storage: new Proxy(context.storage, {
-        get:
-          (_, method: string) =>
-          (...args: unknown[]): unknown => {
-            const response: unknown = Reflect.apply(Reflect.get(context.storage, method), context.storage, args);
-            if (WRITES.includes(method)) this.wrote(method, args);
-            return response;
-          },
-      }),
+      storage: watchedStorage(context, (method) => void (this.turn && (this.turn.writes ??= []).push(method))),
       send: (to: AnyAddress, message: Message, options?: object) => {
         context.send(to, message, options);
         sends(to, message);
@@ -123,17 +91,6 @@ export class TurnCapture implements TurnWatcher {
         return id;
       },
     };
-  }
-
-  protected wrote(method: string, _args: readonly unknown[]): void {
-    if (this.turn !== undefined) (this.turn.writes ??= []).push(method);
-  }
-
-  private hear({ kind, node, step, atUs, subject }: Effect): void {
-    if (kind !== 'turn') return;
-    const actor = subject.slice(0, subject.indexOf(': '));
-    this.turn = undefined;
-    this.place = { node, step: `${node}:${step}`, atUs, actor };
   }
 
   private connect({ node, step, from, type, causeStep }: TraceRecord & { readonly kind: 'delivery' }): void {

@@ -171,9 +171,9 @@ function isBystander(failure: Failure, turn: Turn): boolean {
 
 /** A key for grouping similar actor turns. */
 function sortOf(failure: Failure, turn: Turn): string {
-  return [
-    turn.actor,
-    turn.type,
-    ...new Set([...failure.observed(turn).map(({ type }) => type), ...(turn.writes ?? [])]),
-  ].join(' ');
+  let sort = `${turn.actor} ${turn.type}`;
+  const observed = failure.observed(turn);
+  if (observed.length === 0 && turn.writes === undefined) return sort;
+  for (const word of new Set([...observed.map(({ type }) => type), ...(turn.writes ?? [])])) sort += ` ${word}`;
+  return sort;
 }

@@ -39,9 +39,14 @@ export function scoreMentions(
   subjects: readonly Subject[],
   violating: number,
 ): readonly number[] {
-  const mentions = turns.map((turn) => mentionsOf(turn, observedIn(turn), subjects));
+  // Most turns of a long run mention no subject, and score 0.
+  const mentions = turns.map((turn) => {
+    const own = subjects.length === 0 ? [] : mentionsOf(turn, observedIn(turn), subjects);
+    return own.some(({ about }) => about.size > 0) ? own : [];
+  });
   const counts = new Map<string, number>();
-  for (const own of mentions) for (const words of wordsOf(own)) counts.set(words, (counts.get(words) ?? 0) + 1);
+  for (const own of mentions.filter(({ length }) => length > 0))
+    for (const words of wordsOf(own)) counts.set(words, (counts.get(words) ?? 0) + 1);
   const saidLast = wordsOf((mentions[violating] ?? []).filter(({ isObserved }) => isObserved));
   const isAboutAnId = ({ about }: Mention): boolean => [...about].some((at) => typeof subjects[at]!.value === 'string');
   const hasIds = mentions.some((own) => own.some(isAboutAnId));
@@ -55,6 +60,7 @@ export function scoreMentions(
     return isAboutAnId(mention) || !hasIds ? worth : worth / WITHOUT_ID;
   };
   return mentions.map((own) => {
+    if (own.length === 0) return 0;
     const [observed, heard] = [own.filter(({ isObserved }) => isObserved), own.filter(({ isObserved }) => !isObserved)];
     const others = observed.filter(({ about }) => about.size === 0).length;
     const most = (some: readonly Mention[]): number => Math.max(0, ...some.map(worthOf));

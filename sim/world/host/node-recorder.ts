@@ -15,7 +15,10 @@ export type LifecycleObservation = {
   readonly type: 'node-crashed' | 'node-paused' | 'node-resumed' | 'node-halted';
 };
 
-/** Records a node's activity in the fingerprint, the trace and the effect listener. */
+/**
+ * Records a node's activity in the fingerprint, the trace and the effect listener. Records are written out field by
+ * field, because spreading into the middle of an object is many times slower.
+ */
 export class NodeRecorder {
   constructor(
     private readonly world: NodeWorld,
@@ -38,13 +41,20 @@ export class NodeRecorder {
     const { chains, names, hooks } = this.world;
     chains.word(this.index, names.typeOf(file).hash ^ (kind === 'append' ? 0x61707064 : 0x72656164));
     chains.bytes(this.index, bytes);
-    hooks.effects?.({ kind: 'disk', ...this.at(step), subject: `${kind} ${file}`, value: bytes });
+    hooks.effects?.({
+      kind: 'disk',
+      node: this.id,
+      step,
+      atUs: this.clock.nowUs,
+      subject: `${kind} ${file}`,
+      value: bytes,
+    });
   }
 
   /** Records bytes that a process wrote to a socket or a file. */
   output(subject: string, bytes: Uint8Array, step: number): void {
     this.world.chains.bytes(this.index, bytes);
-    this.world.hooks.effects?.({ kind: 'output', ...this.at(step), subject, value: bytes });
+    this.world.hooks.effects?.({ kind: 'output', node: this.id, step, atUs: this.clock.nowUs, subject, value: bytes });
   }
 
   /** @param step The step that will handle the message. */
@@ -54,14 +64,24 @@ export class NodeRecorder {
     if (world.settings.deepFingerprint === true) world.chains.plain(index, envelope.message as Message & Plain);
     if (world.trace === undefined) return;
     const { from, to, message, causeStep, sequence } = envelope;
-    const at = this.at(step);
-    const sent = { from: shownAddress(this.id, from), to, type: message.type, causeStep, sentAtUs, sequence };
-    world.trace.add(at.atUs, index, { kind: 'delivery', ...at, ...sent });
+    const atUs = this.clock.nowUs;
+    world.trace.add(atUs, index, {
+      kind: 'delivery',
+      node: this.id,
+      step,
+      atUs,
+      from: shownAddress(this.id, from),
+      to,
+      type: message.type,
+      causeStep,
+      sentAtUs,
+      sequence,
+    });
   }
 
   /** Records a message in flight that the fault `by` has dropped. */
   loss(envelope: Envelope, step: number, sentAtUs: number, by: string): void {
-    const at = this.at(step);
+    const at = { node: this.id, step, atUs: this.clock.nowUs };
     this.world.chains.word(this.index, envelope.sequence ^ LOST_IN_FLIGHT);
     this.world.trace?.add(at.atUs, this.index, lostRecord(at, envelope, sentAtUs, by));
   }
@@ -79,13 +99,13 @@ export class NodeRecorder {
   }
 
   turn(step: number, actorPath: string, what: string): void {
-    const { world } = this;
-    const at = this.at(step);
+    const { world, id: node } = this;
+    const atUs = this.clock.nowUs;
     const subject = `${actorPath}: ${what}`;
-    if (this.busyInstant.isTraced(step, at.atUs))
-      world.trace?.add(at.atUs, this.index, { kind: 'step', ...at, what: subject });
-    world.beforeTurn?.(this.id, step);
-    world.hooks.effects?.({ kind: 'turn', ...at, subject, value: null });
+    if (this.busyInstant.isTraced(step, atUs))
+      world.trace?.add(atUs, this.index, { kind: 'step', node, step, atUs, what: subject });
+    world.beforeTurn?.(node, step);
+    world.hooks.effects?.({ kind: 'turn', node, step, atUs, subject, value: null });
   }
 
   /** Records an observation. Its timestamp is changed from the node's own monotonic time to virtual time. */
@@ -98,9 +118,5 @@ export class NodeRecorder {
     world.chains.word(index, record.step);
     world.chains.plain(index, record.observation);
     return record;
-  }
-
-  private at(step: number): { readonly node: NodeId; readonly step: number; readonly atUs: number } {
-    return { node: this.id, step, atUs: this.clock.nowUs };
   }
 }

@@ -1,6 +1,7 @@
 import type { StepAddress } from '../../../runtime/actor/envelope.js';
 import { PROCESS_ACTOR } from '../../../sim/process-nodes.js';
 import { TurnCapture } from '../../../sim/explanation/index.js';
+import { StateCapture } from '../../../sim/explanation/capture/state-capture.js';
 import { actorAddressOf, type Turn } from '../../../sim/explanation/capture/turn.js';
 import {
   actorLinesOf,
@@ -74,7 +75,7 @@ function machineStatesOf(
 ): TurnCapture['states'] {
   const told = new Set(story.filter(({ event }) => event !== NO_EVENT).map(({ event }) => addressOf(timeline, event)));
   const applying = [...turns.values()].filter(({ commands }) => commands !== undefined).map(({ step }) => step);
-  const capture = new TurnCapture(
+  const capture = new StateCapture(
     new Set([...applying.filter((step) => told.has(step)), ...applying.slice(-STATES_MAX)]),
   );
   if (applying.length > 0) rerun(runCase, capture.hooks(scenario));
