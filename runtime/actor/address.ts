@@ -50,7 +50,9 @@ export function actorPathOf(address: AnyAddress): string {
   return address.slice(address.indexOf('/') + 1);
 }
 
-const NODE_ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
+const NODE_ID_PATTERN = '[A-Za-z0-9][A-Za-z0-9._-]{0,63}';
+const NODE_ID = new RegExp(`^${NODE_ID_PATTERN}$`);
+const ADDRESS = new RegExp(`^${NODE_ID_PATTERN}/.`, 's');
 
 /** Whether the string is a valid node id: a letter or digit, followed by up to 63 letters, digits, `.`, `_` or `-`. */
 export function isNodeId(text: string): boolean {
@@ -65,6 +67,5 @@ export const LONGEST_ADDRESS = 512;
  * total.
  */
 export function isAddress(text: string): boolean {
-  const node = nodeOf(text);
-  return text.length <= LONGEST_ADDRESS && text.length > node.length + 1 && isNodeId(node);
+  return text.length <= LONGEST_ADDRESS && ADDRESS.test(text);
 }

@@ -1,6 +1,7 @@
-import { actorPathOf, isAddress, localEdgeOf, nodeOf, type AnyAddress, type NodeId } from '../actor/address.js';
+import { addressOf, isAddress, localEdgeOf, nodeOf, type AnyAddress, type NodeId } from '../actor/address.js';
 import type { DeadLetter } from '../actor/dead-letter.js';
 import { SCHEMA_VERSION, type Envelope } from '../actor/envelope.js';
+import { ShortLivedMap } from '../collections/short-lived-map.js';
 import { copyPlain, toPlain, type Message } from '../schema/data.js';
 import type { ClientMessage } from './local-clients.js';
 import { clearTimeout, setTimeout } from './real-time.js';
@@ -29,16 +30,29 @@ interface PendingAsk {
   settle(outcome: ClientMessage | RequestError): void;
 }
 
+/**
+ * The addresses from which requests are sent. They have the incarnation, because an actor may store a request and reply
+ * after a restart, when the request's id is in use again.
+ */
+interface Senders {
+  readonly incarnation: number;
+  /** For an actor on this node, which must send its reply through output commit. */
+  readonly local: AnyAddress;
+  /** For a peer, which accepts only senders on this node. */
+  readonly remote: AnyAddress;
+}
+
 /** Node's timers fire immediately if their delay is longer than this. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 
 /** Implements `RunningNode.ask`: sends requests, and matches replies to the promises that wait for them. */
 export class PendingAsks {
-  readonly #pending = new Map<number, PendingAsk>();
+  readonly #pending = new ShortLivedMap<number, PendingAsk>();
   #lastId = 0;
   /** The highest Lamport clock of a reply, so that later requests are ordered after it. */
   #lamport = 0;
   #closedBecause: string | undefined;
+  #knownSenders: Senders | undefined;
 
   constructor(private readonly host: AskingNode) {}
 
@@ -97,25 +111,24 @@ export class PendingAsks {
   }
 
   failPending(): void {
-    for (const { description, settle } of [...this.#pending.values()]) {
+    for (const { description, settle } of this.#pending.values()) {
       settle(new RequestError('stopped', `${description} got no reply: ${this.#closedBecause}`, true));
     }
   }
 
-  /**
-   * The sender's path. It has the incarnation, because an actor may store a request and reply after a restart, when the
-   * request's id is in use again.
-   */
-  get #path(): string {
-    return `$ask-${this.host.incarnation()}`;
-  }
-
   #isOwn(address: AnyAddress): boolean {
-    return this.#lastId > 0 && actorPathOf(address) === this.#path && this.#isOwnNode(nodeOf(address));
+    if (this.#lastId === 0) return false;
+    const { local, remote } = this.#senders();
+    return address === remote || address === local;
   }
 
-  #isOwnNode(node: NodeId): boolean {
-    return node === this.host.node || node === localEdgeOf(this.host.node);
+  /** Builds the addresses once for each incarnation, because every message of the node is compared with them. */
+  #senders(): Senders {
+    const incarnation = this.host.incarnation();
+    if (this.#knownSenders?.incarnation === incarnation) return this.#knownSenders;
+    const [{ node }, path] = [this.host, `$ask-${incarnation}`];
+    this.#knownSenders = { incarnation, local: addressOf(localEdgeOf(node), path), remote: addressOf(node, path) };
+    return this.#knownSenders;
   }
 
   #envelopeOf(address: string, message: Message): Envelope {
@@ -128,11 +141,10 @@ export class PendingAsks {
       const reason = copy.ok ? 'message.type: expected a string' : copy.reason;
       throw new RequestError('invalid', `the message to ${to} was not sent: ${reason}`, false);
     }
-    // A peer accepts only senders on this node. A local actor must send its reply through output commit instead.
-    const sendingNode = nodeOf(to) === host.node ? localEdgeOf(host.node) : host.node;
+    const { local, remote } = this.#senders();
     const id = ++this.#lastId;
     return {
-      from: `${sendingNode}/${this.#path}`,
+      from: nodeOf(to) === host.node ? local : remote,
       to,
       incarnation: host.incarnation(),
       toIncarnation: 0,

@@ -1,10 +1,9 @@
-import { Unpackr } from 'msgpackr';
 import { isAddress } from '../../actor/address.js';
-import { PLAIN_DEPTH_MAX, findNotPlain, type Message, type Plain } from '../../schema/data.js';
+import { PLAIN_DEPTH_MAX, type Message, type Plain } from '../../schema/data.js';
 import type { Envelope } from '../../actor/envelope.js';
 import { PlainEncoder } from '../../codec/plain-encoder.js';
 import { t } from '../../schema/schema.js';
-import { findMalformedMsgpack } from './msgpack-scan.js';
+import { PlainDecoder } from './plain-decoder.js';
 
 const LONGEST_TRACEPARENT = 256;
 
@@ -12,20 +11,15 @@ const LONGEST_TRACEPARENT = 256;
 export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 export class PlainCodec extends PlainEncoder {
-  readonly #unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true, copyBuffers: true });
+  readonly #decoder = new PlainDecoder();
 
   /** Never throws. The result is plain data, at most `depthMax` levels deep, and shares no memory with `bytes`. */
   decode(bytes: Uint8Array, depthMax = PLAIN_DEPTH_MAX): Decoded<Plain> {
-    const malformed = findMalformedMsgpack(bytes, depthMax);
-    if (malformed !== undefined) return { ok: false, reason: malformed };
-    let value: unknown;
     try {
-      value = this.#unpackr.unpack(bytes);
+      return { ok: true, value: this.#decoder.decode(bytes, depthMax) };
     } catch (error) {
-      return { ok: false, reason: error instanceof Error ? error.message : String(error) };
+      return { ok: false, reason: (error as Error).message };
     }
-    const notPlain = findNotPlain(value, '$', depthMax);
-    return notPlain === undefined ? { ok: true, value: value as Plain } : { ok: false, reason: notPlain };
   }
 
   decodeEnvelope(bytes: Uint8Array): Decoded<Envelope> {
@@ -56,20 +50,39 @@ export class PlainCodec extends PlainEncoder {
   }
 }
 
-const envelopeType = t.object({
-  from: t.string,
-  to: t.string,
-  incarnation: t.int,
-  toIncarnation: t.int,
-  sequence: t.int,
-  causeStep: t.int,
-  lamport: t.int,
-  traceparent: t.string,
-  schemaVersion: t.int,
-  correlation: t.int,
-  stamp: t.int,
-  message: { describes: 'a message', check: validateMessage },
-});
+type Unchecked = Readonly<Record<keyof Envelope, unknown>>;
+
+/** Names each field in the code. A schema would look the fields up by name, which is slow for every message. */
+function validateEnvelope(envelope: Unchecked): string | undefined {
+  return (
+    validateAddress(envelope.from, 'envelope.from') ??
+    validateAddress(envelope.to, 'envelope.to') ??
+    validateCount(envelope.incarnation, 'envelope.incarnation') ??
+    validateCount(envelope.toIncarnation, 'envelope.toIncarnation') ??
+    validateCount(envelope.sequence, 'envelope.sequence') ??
+    validateCount(envelope.causeStep, 'envelope.causeStep') ??
+    validateCount(envelope.lamport, 'envelope.lamport') ??
+    validateTraceparent(envelope.traceparent, 'envelope.traceparent') ??
+    validateCount(envelope.schemaVersion, 'envelope.schemaVersion') ??
+    t.int.check(envelope.correlation, 'envelope.correlation') ??
+    validateCount(envelope.stamp, 'envelope.stamp') ??
+    validateMessage(envelope.message, 'envelope.message')
+  );
+}
+
+function validateAddress(value: unknown, path: string): string | undefined {
+  return t.string.check(value, path) ?? (isAddress(value as string) ? undefined : `${path}: not an address`);
+}
+
+function validateCount(value: unknown, path: string): string | undefined {
+  return t.int.check(value, path) ?? ((value as number) < 0 ? `${path}: must not be negative` : undefined);
+}
+
+function validateTraceparent(value: unknown, path: string): string | undefined {
+  return (
+    t.string.check(value, path) ?? ((value as string).length > LONGEST_TRACEPARENT ? `${path}: too long` : undefined)
+  );
+}
 
 function validateMessage(value: unknown, path: string): string | undefined {
   const isObject =
@@ -77,25 +90,4 @@ function validateMessage(value: unknown, path: string): string | undefined {
   return isObject && typeof (value as Message).type === 'string'
     ? undefined
     : `${path}: a message must be an object with a type`;
-}
-
-/** The envelope fields that must not be negative. Only `correlation` may be. */
-const NEVER_NEGATIVE = [
-  'incarnation',
-  'toIncarnation',
-  'sequence',
-  'causeStep',
-  'lamport',
-  'schemaVersion',
-  'stamp',
-] as const;
-
-function validateEnvelope(envelope: Readonly<Record<string, unknown>>): string | undefined {
-  const fault = envelopeType.check(envelope, 'envelope');
-  if (fault !== undefined) return fault;
-  const checked = envelope as unknown as Envelope;
-  for (const field of NEVER_NEGATIVE) if (checked[field] < 0) return `envelope.${field}: must not be negative`;
-  if (checked.traceparent.length > LONGEST_TRACEPARENT) return 'envelope.traceparent: too long';
-  if (!isAddress(checked.from)) return 'envelope.from: not an address';
-  return isAddress(checked.to) ? undefined : 'envelope.to: not an address';
 }

@@ -6,9 +6,9 @@ import type { Envelope } from '../../actor/envelope.js';
 import { randomStream } from '../../random.js';
 import { PlainCodec } from './codec.js';
 import { encodeFrame, FRAME, FrameReader, HEAD_BYTES, MAGIC } from './frame.js';
-import { findMalformedMsgpack } from './msgpack-scan.js';
 
 const codec = new PlainCodec();
+const reasonOf = (bytes: Uint8Array) => (codec.decode(bytes) as { reason?: string }).reason;
 const packr = new Packr({ useRecords: false });
 
 function stream(...parts: readonly Uint8Array[]): Uint8Array {
@@ -159,7 +159,7 @@ describe('the codec', () => {
       expect(codec.decode(new Uint8Array(packr.pack({ value })))).toMatchObject({ ok: false });
     }
     const negativeZero = Uint8Array.of(0xcb, 0x80, 0, 0, 0, 0, 0, 0, 0);
-    expect(codec.decode(negativeZero)).toEqual({ ok: false, reason: '$: -0 is not plain data' });
+    expect(codec.decode(negativeZero)).toEqual({ ok: false, reason: 'byte 9: -0 is not plain data' });
   });
 
   it('decodes or rejects any bytes without throwing', () => {
@@ -174,11 +174,24 @@ describe('the codec', () => {
     }
   });
 
+  it('rejects a field that would set the prototype', () => {
+    expect(reasonOf(packr.pack(JSON.parse('{ "__proto__": { "type": "a" } }')))).toContain(
+      'not allowed as a field name',
+    );
+  });
+
+  it('decodes every number width, and strings that share a slot of its cache', () => {
+    const bounds = [5, 7, 8, 15, 16, 31, 32, 52].flatMap((bits) => [2 ** bits - 1, 2 ** bits, 2 ** bits + 1]);
+    const strings = Array.from({ length: 3000 }, (_, i) => String.fromCharCode(i % 300, 97 + (i % 7)));
+    const value = [...bounds, ...bounds.map((bound) => -bound), ...strings, 'Ã©', 'é', '\ufeffa', ''];
+    for (let round = 0; round < 2; round++) expect(codec.decode(codec.encode(value))).toEqual({ ok: true, value });
+  });
+
   it('rejects an array that is longer than its input, before allocating anything', () => {
-    expect(findMalformedMsgpack(Uint8Array.of(0xdd, 0x7f, 0xff, 0xff, 0xff))).toContain('ends too early');
-    expect(findMalformedMsgpack(Uint8Array.of(0xdf, 0x7f, 0xff, 0xff, 0xff, 0xa1, 0x61))).toContain('ends too early');
-    expect(findMalformedMsgpack(new Uint8Array(500).fill(0x91))).toContain('nested too deeply');
-    expect(findMalformedMsgpack(Uint8Array.of(0x81, 0x01, 0x01))).toContain('key is not a string');
-    expect(findMalformedMsgpack(Uint8Array.of(0xc0, 0xc0))).toContain('more than one value');
+    expect(reasonOf(Uint8Array.of(0xdd, 0x7f, 0xff, 0xff, 0xff))).toContain('ends too early');
+    expect(reasonOf(Uint8Array.of(0xdf, 0x7f, 0xff, 0xff, 0xff, 0xa1, 0x61))).toContain('ends too early');
+    expect(reasonOf(new Uint8Array(500).fill(0x91))).toContain('nested too deeply');
+    expect(reasonOf(Uint8Array.of(0x81, 0x01, 0x01))).toContain('key is not a string');
+    expect(reasonOf(Uint8Array.of(0xc0, 0xc0))).toContain('more than one value');
   });
 });

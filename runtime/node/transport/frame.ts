@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib';
+import { crc32 } from './crc32.js';
 
 /**
  * The framing layer. Each direction of a connection starts with the magic bytes, followed by frames. A frame has a
@@ -27,7 +27,7 @@ export function encodeFrame(kind: FrameKind, body: Uint8Array = NOTHING): Uint8A
   frame.writeUInt32BE(KIND_BYTES + body.length, 0);
   frame[LENGTH_BYTES] = kind;
   frame.writeUInt32BE(crc32(body), BODY_CHECK_AT);
-  frame.writeUInt32BE(crc32(frame.subarray(0, HEAD_CHECK_AT)), HEAD_CHECK_AT);
+  frame.writeUInt32BE(crc32(frame, HEAD_CHECK_AT), HEAD_CHECK_AT);
   frame.set(body, HEAD_BYTES);
   return frame;
 }
@@ -47,7 +47,6 @@ export class FrameReader {
   #magicSeen = 0;
   readonly #head = new Uint8Array(HEAD_BYTES);
   readonly #headView = new DataView(this.#head.buffer);
-  readonly #checkedHead = this.#head.subarray(0, HEAD_CHECK_AT);
   #headFilled = 0;
   /** The body of a frame that spans several chunks. */
   #body: Uint8Array = NOTHING;
@@ -112,7 +111,7 @@ export class FrameReader {
   }
 
   #validateHead(): FrameError | undefined {
-    if (crc32(this.#checkedHead) !== this.#headWord(HEAD_CHECK_AT)) {
+    if (crc32(this.#head, HEAD_CHECK_AT) !== this.#headWord(HEAD_CHECK_AT)) {
       const reason =
         'frame header checksum mismatch: the frame was damaged in transit, or the peer runs another release';
       return this.#fail('damaged-frame', reason);
