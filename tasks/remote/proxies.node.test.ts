@@ -218,14 +218,10 @@ describe('a member that runs but cannot serve', () => {
   };
   beforeAll(async () => {
     await unready.start({}, { members: ['n2'], peers: { n2: { host: '127.0.0.1', port: await freePort() } } });
-    // On a busy machine, the cluster may be electing a leader. A failed command may still have used its name.
-    let attempts = 0;
-    tokens.cluster = await vi.waitFor(async () => {
-      const create = ['token', 'create', `app${++attempts}`, '--role', 'operator', '--cluster'];
-      const { code, stdout, stderr } = await orrery(cluster.urls[0]!.href, tokenOf('admin'), ...create);
-      expect(code, stderr).toBe(0);
-      return stdout.trim();
-    }, 60_000);
+    const create = ['token', 'create', 'app', '--role', 'operator', '--cluster'];
+    const { code, stdout, stderr } = await orrery(cluster.urls[0]!.href, tokenOf('admin'), ...create);
+    expect(code, stderr).toBe(0);
+    tokens.cluster = stdout.trim();
     await vi.waitUntil(async () => (await unready.fetch(token, '/health/ready')).status === 503, 60_000);
   });
   afterAll(() => unready.remove());

@@ -2,19 +2,14 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import {
-  COORDINATOR_ACTOR,
-  type Compare,
-  type CoordinatorAnswer,
-  type KeyValue,
-  type Operation,
-} from '../../../protocols/coordinator/index.js';
+import type { Compare, KeyValue, Operation } from '../../../protocols/coordinator/index.js';
+import { ask } from '../../../protocols/node/coordinator/requests.js';
 import { replaceFile } from '../../../runtime/node/durable-files.js';
-import type { RunningNode } from '../../../runtime/node/index.js';
+import type { RequestError, RunningNode } from '../../../runtime/node/index.js';
 import { clearTimeout, performance, setTimeout, sleep } from '../../../runtime/node/real-time.js';
 import { lastPartOf, put } from '../../../scheduler/store/index.js';
 import { StoreReader } from '../../backup/store-reader.js';
-import { askActor, readCoordinator } from '../../client/node-queries.js';
+import { readCoordinator } from '../../client/node-queries.js';
 import { failure } from '../../client/replies.js';
 import type { ControlReply, TokenSummary } from '../../control/control-protocol.js';
 import { setTokenAdmin, type TokenRequest } from '../../control/token-admin.js';
@@ -168,17 +163,19 @@ export class ClusterTokens implements NodePart {
     return (await this.#write(node, [], operations))!;
   }
 
-  /** Resolves with undefined if a comparison fails. */
+  /** Retries through a change of leader. Resolves with undefined if a comparison fails. */
   async #write(
     node: RunningNode,
     compare: readonly Compare[],
     then: readonly Operation[],
   ): Promise<ControlReply | undefined> {
-    const transaction = { type: 'txn', requestId: randomUUID(), compare, then, else: [] };
-    const answer = (await askActor(node, COORDINATOR_ACTOR, transaction, COMMAND_MS)) as CoordinatorAnswer | undefined;
+    const transaction = { type: 'txn', requestId: randomUUID(), compare, then, else: [] } as const;
+    const reply = await ask(node, 'change the tokens', transaction, { timeoutMs: COMMAND_MS }).then(
+      ({ succeeded }) => (succeeded ? CHANGED : undefined),
+      (error: RequestError) => failure(NO_STORE, error.mayHaveHappened),
+    );
     await this.refresh();
-    if (answer?.type === 'txn-done') return answer.succeeded ? CHANGED : undefined;
-    return failure(NO_STORE, answer?.type !== 'failed' || answer.error === 'unknown');
+    return reply;
   }
 }
 
