@@ -27,6 +27,9 @@ export function traced(executor: Executor, node: string): Executor {
         work[how]();
       };
       return {
+        get isUnstarted(): boolean {
+          return work.isUnstarted === true;
+        },
         stopped: async () => work.stopped?.(),
         settled: async () => (work.settled ?? work.stopped)?.call(work),
         cancel: ending('cancel', 'the attempt was aborted'),
