@@ -141,3 +141,22 @@ it('sends the submissions of a refused batch separately', async () => {
   answer(1, { type: 'dead-letter', reason: 'invalid-message', detail: '' } as ClientMessage);
   expect(asked.slice(1)).toMatchObject([{ submissionId: '1' }, { submissionId: '2' }]);
 });
+
+it('during an outage, a new request is not sent, and a write in flight may have happened', async () => {
+  const [outage, findOutage] = ['no majority', vi.fn()];
+  const connect = () => ({ ask: (_path, message) => asked.push(message), close: () => undefined });
+  const isolated = new SchedulerClient({ connect }, findOutage);
+  const inFlight = isolated.ask(CANCEL);
+  findOutage.mockReturnValue(outage);
+  expect(await isolated.ask(CANCEL)).toEqual({ ok: false, error: outage, mayHaveHappened: false });
+  await vi.advanceTimersByTimeAsync(REQUEST_TIMEOUT_MS / 2);
+  expect([await inFlight, asked]).toEqual([{ ok: false, error: outage, mayHaveHappened: true }, [CANCEL]]);
+});
+
+it.each([true, false])('an invalid request is a refusal only if it had no effect: %s', async (mayHaveHappened) => {
+  const reply = client.ask(CANCEL);
+  answer(1, { type: 'watch-events' });
+  answer(1, { type: 'scheduler-failed', error: 'invalid', mayHaveHappened });
+  const { refusal, ...failure } = await reply;
+  expect([failure, refusal]).toMatchObject([{ mayHaveHappened }, mayHaveHappened ? undefined : 'invalid']);
+});

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { adviceOfResponse } from './retry-advice.js';
+import { adviceOfError, adviceOfResponse, deniesEffect, mayLeaveRequest } from './retry-advice.js';
 
 it.each([
   ['120', 120_000],
@@ -66,4 +66,26 @@ it('a corrupted retry-after is either ignored or yields an integer delay of at m
     }),
     { numRuns: 500 },
   );
+});
+
+it.each([
+  [200, true],
+  [400, false],
+  [408, true],
+  [409, true],
+  [499, true],
+  [501, false],
+  [502, true],
+])('after status %i, the request may still be in progress: %s', (status, mayBe) => {
+  expect([{ status }, { statusCode: status }, { response: { status } }].map(mayLeaveRequest)).toEqual([
+    mayBe,
+    mayBe,
+    mayBe,
+  ]);
+});
+
+it('a thrown value that cannot be read gives no advice, and may have had an effect', () => {
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  expect([adviceOfError(proxy), deniesEffect(proxy), mayLeaveRequest(proxy)]).toEqual([{}, false, true]);
 });

@@ -1,7 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import { KEEP_ALIVE_MS } from '../../service/control/wire.js';
 import { WEB_CLOCK } from '../clock.js';
 import { RequestQueue } from './request-queue.js';
-import type { Cluster } from './settings.js';
+import { ScriptedTransport } from './scripted-transport.fixture.js';
+import { clusterOf, type Cluster } from './settings.js';
 import type { Receiver, Transport } from './transport.js';
 
 test('a call that is reported as not sent is in no request that is still connecting', async () => {
@@ -51,4 +53,90 @@ test('a call that only meets refused connections is reported as not sent, whenev
     expect(await outcome, `jitter ${percent} %`).toMatchObject({ ok: false, mayHaveHappened: false });
   }
   random.mockRestore();
+});
+
+const done = (id: number) => ({ id, ok: true, result: { type: 'done' } });
+
+/** A queue for two members, whose requests the test responds to. */
+function scripted(requestTimeoutMs = 60_000) {
+  vi.useFakeTimers();
+  const transport = new ScriptedTransport();
+  const cluster = clusterOf({ url: ['https://a.invalid', 'https://b.invalid'], requestTimeoutMs });
+  return { queue: new RequestQueue(cluster, transport, WEB_CLOCK), sent: transport.sent };
+}
+
+test.each([
+  ['closes the POST', { id: null, ok: false, error: 'stopping', mayHaveHappened: false }],
+  ['sends another kind of line', { id: 1, ok: true }],
+  ['stays silent', undefined],
+])('if a member %s, only the calls that are safe to repeat go to the next member', async (_, line) => {
+  const { queue, sent } = scripted();
+  const outcomes = [queue.call({ verb: 'safe' }, 'idempotent'), queue.call({ verb: 'unsafe' }, 'once')];
+  await vi.advanceTimersByTimeAsync(100);
+  if (line !== undefined) sent[0]!.start().write(line);
+  await vi.advanceTimersByTimeAsync(line === undefined ? KEEP_ALIVE_MS + 3_200 : 100);
+  expect(sent).toMatchObject([{ isAborted: true }, { body: '{"id":1,"verb":"safe"}\n' }]);
+  expect(sent[1]!.url).not.toBe(sent[0]!.url);
+  sent[1]!.start().write(done(1)).end();
+  expect(await Promise.all(outcomes)).toMatchObject([{ ok: true }, { ok: false, mayHaveHappened: true }]);
+});
+
+test('a response to a call that has timed out does not disturb the others in its POST', async () => {
+  const { queue, sent } = scripted(1_000);
+  const older = queue.call({ verb: 'older' }, 'read');
+  await vi.advanceTimersByTimeAsync(500);
+  sent[0]!.receiver.end({ message: 'reset' });
+  const newer = queue.call({ verb: 'newer' }, 'once');
+  await vi.advanceTimersByTimeAsync(800);
+  expect(await older).toMatchObject({ ok: false });
+  sent[1]!.start().write(done(1), done(2)).end();
+  expect([await newer, queue.requestCount]).toMatchObject([{ ok: true }, 0]);
+});
+
+test('watches go back to long polls if a streamed POST stays silent', async () => {
+  const { queue, sent } = scripted();
+  void queue.call({ verb: 'result' }, 'watch');
+  await vi.advanceTimersByTimeAsync(100);
+  sent[0]!.start().write('');
+  await vi.advanceTimersByTimeAsync(1_000);
+  sent[0]!.end();
+  await vi.advanceTimersByTimeAsync(KEEP_ALIVE_MS + 3_500);
+  expect(sent.map(({ headers }) => headers['prefer']!.includes('wait='))).toEqual([true, false, true]);
+  queue.close();
+});
+
+test('batches grow again a minute after a proxy has refused one for its size', async () => {
+  const { queue, sent } = scripted();
+  const callTwice = () => [1, 2].map(() => void queue.call({ text: 'x'.repeat(2_000) }, 'idempotent'));
+  void queue.call({ verb: 'keeps the timer running' }, 'watch');
+  callTwice();
+  await vi.advanceTimersByTimeAsync(100);
+  sent[1]!.start(413, {}).end();
+  await vi.advanceTimersByTimeAsync(100);
+  expect(sent.slice(2).map(({ body }) => JSON.parse(body).id)).toEqual([2, 3]);
+  for (const exchange of sent.slice(2))
+    exchange
+      .start()
+      .write(done(JSON.parse(exchange.body).id))
+      .end();
+  sent[0]!.start();
+  for (let second = 0; second < 60; second++) {
+    sent[0]!.write('');
+    await vi.advanceTimersByTimeAsync(1_000);
+  }
+  callTwice();
+  await vi.advanceTimersByTimeAsync(100);
+  expect(sent.at(-1)!.body).toMatch(/"id":4.*"id":5/s);
+  queue.close();
+});
+
+test('closing fails a call in flight as unknown, and a later call as not sent', async () => {
+  const { queue } = scripted();
+  const inFlight = queue.call({ verb: 'submit' }, 'idempotent');
+  await vi.advanceTimersByTimeAsync(100);
+  queue.close();
+  expect([await inFlight, await queue.call({ verb: 'submit' }, 'idempotent')]).toMatchObject([
+    { ok: false, mayHaveHappened: true },
+    { ok: false, mayHaveHappened: false },
+  ]);
 });
