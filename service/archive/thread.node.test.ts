@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { temporaryFolder } from '../../tasks/open-schedulers.fixture.js';
+import { ArchiveThread } from './thread.js';
 
 const built = (file) => JSON.stringify(new URL(`../../dist/service/archive/${file}`, import.meta.url));
 
@@ -23,4 +24,15 @@ test.each([
     setTimeout(() => { ${end} }, 500);`;
   const ended = spawnSync(process.execPath, ['--input-type=module', '-e', program], { timeout: 120_000 });
   expect([ended.status, ended.signal]).toEqual([status, null]);
+});
+
+test('calls beyond the limit are rejected until the others have ended, and all calls after close', async () => {
+  const thread = new ArchiveThread({ cluster: 'test', file: join(temporaryFolder(), 'runs.sqlite') });
+  onTestFinished(() => thread.close());
+  const waiting = Array.from({ length: 256 }, () => thread.call('coverage'));
+  await expect(thread.call('coverage')).rejects.toThrow('too many requests');
+  await Promise.all(waiting);
+  await thread.call('coverage');
+  await thread.close();
+  await expect(thread.call('coverage')).rejects.toThrow('stopping');
 });
