@@ -144,8 +144,9 @@ function compensateStep(turn: Turn, scope: Scope, definition: Step, step: StepRu
   const waitMs = Math.max(step.isUncertain === true ? leaseMs : 0, step.isCutOff === true ? timeouts.finishingMs : 0);
   const notBeforeMs = nowMs + waitMs;
   // Based on the step's own run id, so that the key stays the same when the workflow is retried under a new id.
-  const idempotencyKey = undoId(step.executionId);
-  const record = runOf({ ...scope, id: executionId, outcomes }, undo, nowMs, step.executionId);
+  const reversedId = step.executionId || (step.usedKey ?? '');
+  const idempotencyKey = undoId(reversedId);
+  const record = runOf({ ...scope, id: executionId, outcomes }, undo, nowMs, reversedId);
   started.add({ ...record, notBeforeMs, ...(idempotencyKey === executionId ? {} : { idempotencyKey }) });
   return { ...step, undo: { executionId, state: 'RUNNING', reason: '' } };
 }

@@ -1,6 +1,6 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { stepsIn } from '../model/workflow/sub-workflows.js';
+import { isFannedOut, stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step, TaskDefinition } from '../model/task.js';
 import {
   hasFailed,
@@ -11,7 +11,7 @@ import {
   type ElementRun,
   type StepRun,
 } from '../model/workflow/steps.js';
-import { definitionsBelow, mapBranches } from '../model/workflow/tree.js';
+import { anyKeepsEffects, definitionsBelow, mapBranches } from '../model/workflow/tree.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hasSameInput, isWithin, type PlannedStep, type RetryRequest } from '../retries/index.js';
 import { hasOwnKey } from './turn.js';
@@ -22,6 +22,16 @@ import { hasOwnKey } from './turn.js';
  */
 export function stepsToRetry(task: TaskDefinition, before: readonly StepRun[], earlier = task): readonly StepRun[] {
   return keptSteps(stepsIn(task), stepsIn(earlier), before);
+}
+
+/** A run that has kept its effects has not compensated a step that failed in doubt, so that step needs its key again. */
+function withUncompensatedKeys(before: readonly StepRun[]): readonly StepRun[] {
+  if (!anyKeepsEffects(before)) return before;
+  return mapBranches('', before, (branch) =>
+    'executionId' in branch && branch.isUncertain === true && branch.undo === undefined
+      ? { usedKey: branch.executionId, ...branch }
+      : branch,
+  );
 }
 
 /** Marks the steps that `repeat` names as undone, so that they run again even if they have succeeded. */
@@ -90,7 +100,20 @@ function shapeOf(step: Step): Plain {
 }
 
 /** Returns the nested steps and elements to reuse in a retry. Work that may have used its key stays `isUncertain`. */
-function keptBelow(definition: Step, was: Step, step: StepRun): Pick<StepRun, 'steps' | 'elements' | 'isUncertain'> {
+function keptBelow(
+  definition: Step,
+  was: Step,
+  step: StepRun,
+): Pick<StepRun, 'steps' | 'elements' | 'isUncertain' | 'usedKey'> {
+  const { usedKey, undo } = step;
+  if (
+    usedKey &&
+    undo === undefined &&
+    definition.undo !== undefined &&
+    was.undo !== undefined &&
+    hasSameInput(was, definition)
+  )
+    return { usedKey, isUncertain: true };
   const keepsKey = !hasOwnKey(definition) && hasSameInput(was, definition);
   const stepsOf = ({ steps, isUncertain }: Branch): Pick<Branch, 'steps' | 'isUncertain'> =>
     steps === undefined
@@ -124,6 +147,8 @@ interface OldStep {
   readonly isNewWork?: boolean;
   /** Not even `keepOthers` can keep its key. */
   readonly losesKey?: boolean;
+  /** It has an `undo`, and runs again with its `usedKey`. */
+  readonly hasUsedKey?: boolean;
 }
 
 export interface WorkflowPlan {
@@ -138,10 +163,12 @@ export function planWorkflow(
   task: TaskDefinition,
   { repeat = [], keepOthers }: Pick<RetryRequest, 'repeat' | 'keepOthers'> = {},
 ): WorkflowPlan {
-  const marked = withUndoneSteps(before, repeat);
+  const marked = withUndoneSteps(withUncompensatedKeys(before), repeat);
   const level = { earlier: stepsIn(earlier), definitions: stepsIn(task), next: stepsToRetry(task, marked, earlier) };
   const old = oldStepsAmong(marked, { ...level, prefix: '', isAfterCut: false }).map((step) =>
-    step.definition && isWithin(step.path, repeat) ? { ...step, isNewWork: true, mayHaveEffect: false } : step,
+    step.definition && isWithin(step.path, repeat)
+      ? { ...step, isNewWork: true, mayHaveEffect: false, hasUsedKey: false }
+      : step,
   );
   // These steps keep their keys or get new ones together. A step after the cut gets one unless another needs its own.
   const sharing = old.filter(({ definition }) => definition !== undefined && !hasOwnKey(definition));
@@ -154,21 +181,28 @@ export function planWorkflow(
     if (definition === undefined) return mayHaveEffect ? [{ ...planned, action: 'keep' }] : [];
     const isFunction = definition.executor.kind === 'function' && !isWithin(path, repeat);
     const again = { ...planned, ...(isFunction && { functionStep: step }) };
+    if (step.hasUsedKey) return [{ ...again, action: 'repeat' }];
     if (changesKeys || hasOwnKey(definition) || (losesKey && mayHaveEffect))
       return [{ ...again, action: 'repeat-with-new-key', obstacle: mayHaveEffect ? 'newKey' : undefined }];
     return [
       { ...again, action: 'repeat', obstacle: isAfterCut && mayHaveEffect && !keepOthers ? 'effect' : undefined },
     ];
   });
-  return { steps, start: { ...(!changesKeys && { retryOf }), steps: withUsedKeys(level.next, confirmed) } };
+  return { steps, start: { ...(!changesKeys && { retryOf }), steps: withUsedKeys(level.next, confirmed, repeat) } };
 }
 
 /**
  * Marks the steps whose keys the old run may have used. A sub-workflow or fan-out after the cut starts empty, so it gets
- * the mark, and later passes it to its parts.
+ * the mark, and later passes it to its parts. A step in `repeat` counts as undone, so it loses the mark.
  */
-function withUsedKeys(steps: readonly StepRun[], paths: readonly string[]): readonly StepRun[] {
+function withUsedKeys(
+  steps: readonly StepRun[],
+  paths: readonly string[],
+  repeat: readonly string[],
+): readonly StepRun[] {
   return mapBranches('', steps, (branch, id) => {
+    const { isUncertain: _isUncertain, usedKey: _usedKey, ...unused }: Branch & Pick<StepRun, 'usedKey'> = branch;
+    if (isWithin(id.slice(1), repeat)) return unused as typeof branch;
     const isEmpty = branch.steps === undefined && !('elements' in branch);
     return isEmpty && paths.some((path) => isWithin(`+${path}`, [id])) ? { ...branch, isUncertain: true } : branch;
   });
@@ -213,7 +247,8 @@ function oldStepsAmong(steps: readonly StepRun[], level: Level): readonly OldSte
       const mayHaveEffect = !isUndone && (hasRun || branch.isUncertain === true || hasLostElements(was, branch));
       if (mayBeRenamed && !mayHaveEffect) return [];
       const isNewWork = isUndone || !hasSameInput(was, definition);
-      return [{ path: own, definition, mayHaveEffect, isAfterCut, isNewWork, losesKey }];
+      const hasUsedKey = next !== undefined && 'usedKey' in next;
+      return [{ path: own, definition, mayHaveEffect, isAfterCut, isNewWork, losesKey, hasUsedKey }];
     };
     const next = level.next.find(({ id }) => id === step.id);
     return (
@@ -222,10 +257,6 @@ function oldStepsAmong(steps: readonly StepRun[], level: Level): readonly OldSte
       ) ?? oldStepsIn(step, next, path)
     );
   });
-}
-
-function isFannedOut({ forEach, shards, broadcast }: Step): boolean {
-  return (forEach ?? shards ?? broadcast) !== undefined;
 }
 
 /** A stored fan-out may lack its elements. Some of them may have succeeded. */

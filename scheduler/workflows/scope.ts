@@ -5,7 +5,7 @@ import { stepRunId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { hasFailed, type Branch, type Shard, type StepRun, type StepOutcomes } from '../model/workflow/steps.js';
 import { isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
-import { anyKeepsEffects } from '../model/workflow/tree.js';
+import { anyKeepsEffects, isFinalStepRunning } from '../model/workflow/tree.js';
 import { typedResult, type ValueTypes } from '../model/values/value-types.js';
 
 /** A position in a workflow run's step tree, with the values inherited from the enclosing workflows. */
@@ -19,10 +19,11 @@ export interface Scope {
   readonly deadlineMs: number;
   /** If true, no more steps start, and running steps are being cancelled. */
   readonly isStopping: boolean;
+  readonly willFail: boolean;
   /** The run is a saga that is certain to fail. Only the steps that handle a failure may start. */
   readonly isDoomed: boolean;
-  /** The run is certain to fail, and must keep its effects. A step that handles a failure could be a refund. */
-  readonly isKept: boolean;
+  /** Whether a failure would leave the run's effects in place. It is undecided while a point of no return is running. */
+  readonly effects: 'kept' | 'undecided' | 'reversible';
   readonly element?: Plain;
   readonly elementTypes?: ValueTypes | undefined;
   readonly shard?: Shard;
@@ -34,7 +35,7 @@ export function deadlineMsOf({ task, claim }: RunRecord): number {
 
 export function scopeOfRun(run: RunRecord): Scope {
   const { executionId: id, task, undo, steps = [] } = run;
-  const willFail = steps.some(failsRun);
+  const [definitions, willFail] = [stepsIn(task), steps.some(failsRun)];
   return {
     run,
     id,
@@ -42,8 +43,9 @@ export function scopeOfRun(run: RunRecord): Scope {
     route: task.route,
     deadlineMs: deadlineMsOf(run),
     isStopping: undo !== undefined,
-    isDoomed: willFail && isSaga(stepsIn(task)),
-    isKept: willFail && anyKeepsEffects(steps),
+    willFail,
+    isDoomed: willFail && isSaga(definitions),
+    effects: anyKeepsEffects(steps) ? 'kept' : isFinalStepRunning(definitions, steps) ? 'undecided' : 'reversible',
   };
 }
 

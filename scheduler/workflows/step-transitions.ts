@@ -1,4 +1,5 @@
 import type { Step } from '../model/task.js';
+import { isFannedOut } from '../model/workflow/sub-workflows.js';
 import { evaluateCondition } from './conditions.js';
 import { startElements, moveElements } from './fan-out/elements.js';
 import { scopeOfStep, type Scope } from './scope.js';
@@ -64,8 +65,11 @@ function decide(turn: Turn, outer: Scope, definition: Step, step: StepRun, steps
   if (holds === false) return { ...step, state: 'SKIPPED', reason: 'its condition is false' };
   if (holds !== true)
     return { ...step, state: 'FAILED', reason: shortened(`its condition cannot be evaluated: ${holds}`) };
-  const reactsToFailure = definition.when === 'failed' || definition.when === 'always';
-  if (outer.isKept && reactsToFailure)
+  // A step that follows a failure could be a refund.
+  const isHandler = definition.when === 'failed' || definition.when === 'always';
+  const mayRefund = isHandler && (outer.willFail || hasFailedDependency(definition, steps));
+  if (mayRefund && outer.effects === 'undecided') return step;
+  if (mayRefund && outer.effects === 'kept')
     return {
       ...step,
       state: 'UNREACHED',
@@ -77,21 +81,25 @@ function decide(turn: Turn, outer: Scope, definition: Step, step: StepRun, steps
 }
 
 function startStep(turn: Turn, scope: Scope, definition: Step, step: StepRun): StepRun {
-  const { forEach, shards, broadcast, executor } = definition;
-  if ((forEach ?? shards ?? broadcast) !== undefined) return startElements(turn, scope, definition, step);
+  if (isFannedOut(definition)) return startElements(turn, scope, definition, step);
   if (turn.started.isFull) return step;
-  if (executor.kind === 'workflow') return startSubRun(turn, scope, definition, step);
+  if (definition.executor.kind === 'workflow') return startSubRun(turn, scope, definition, step);
   turn.started.add(runOfStep(scope, definition, step, turn.nowMs));
   return { ...step, state: 'RUNNING', executionId: scope.id };
 }
 
 const HAS_FAILED: readonly StepState[] = Object.freeze(['FAILED', 'CANCELLED', 'UNREACHED']);
 
+function hasFailedDependency({ after }: Step, steps: StepsById): boolean {
+  return after.some((id) => HAS_FAILED.includes(steps.get(id)?.state ?? 'PENDING'));
+}
+
 /** The next state of a pending step, or undefined while one of its dependencies is still open. */
-function nextStateOf({ after, when }: Step, steps: StepsById): StepState | undefined {
+function nextStateOf(definition: Step, steps: StepsById): StepState | undefined {
+  const { after, when } = definition;
   const states = after.map((id) => steps.get(id)?.state);
   if (states.some((state) => state === 'PENDING' || state === 'RUNNING')) return undefined;
-  const isBroken = states.some((state) => state !== undefined && HAS_FAILED.includes(state));
+  const isBroken = hasFailedDependency(definition, steps);
   if (when === 'always') return 'RUNNING';
   if (when === 'failed') return isBroken ? 'RUNNING' : 'SKIPPED';
   if (isBroken) return 'UNREACHED';

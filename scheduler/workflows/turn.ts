@@ -101,10 +101,15 @@ export function hasOwnKey({ undo, when }: Step): boolean {
 }
 
 /** Creates the run of a step or of one of its fan-out elements. */
-export function runOfStep(scope: Scope, definition: Step, { isUncertain }: StepEnd, nowMs: number): RunRecord {
+export function runOfStep(
+  scope: Scope,
+  definition: Step,
+  { isUncertain, usedKey }: StepEnd & Pick<StepRun, 'usedKey'>,
+  nowMs: number,
+): RunRecord {
   const { executionId, retryOf } = scope.run;
   // See `planWorkflow`.
-  const key = retryOf === undefined || hasOwnKey(definition) ? undefined : retryOf + scope.id.slice(executionId.length);
+  const key = retryOf === undefined || hasOwnKey(definition) ? usedKey : retryOf + scope.id.slice(executionId.length);
   // The step's own `retryOf` says that an earlier run may have had an effect under this key.
   const earlierKey = key !== undefined && { idempotencyKey: key, ...(isUncertain === true && { retryOf: key }) };
   // Only the library names its functions `workflow+step`, and only its workers know the graph.
@@ -112,7 +117,8 @@ export function runOfStep(scope: Scope, definition: Step, { isUncertain }: StepE
   return {
     ...runOf(scope, definition, nowMs),
     ...(isOfLibrary && { graphId: graphIdOf(stepsIn(scope.run.task)) }),
-    ...(definition.undo === undefined ? earlierKey : { canBeUndone: true }),
+    ...earlierKey,
+    ...(definition.undo !== undefined && { canBeUndone: true }),
     deadlineMs: scope.deadlineMs,
   };
 }

@@ -31,18 +31,17 @@ export function deniesEffect(thrown: unknown): boolean {
 }
 
 /**
- * Whether a request may still be in progress after this error. Only a final status proves that it has ended. A bare
- * `Error` comes from the application and not from a client, so `reportsNoResponse` decides by its message.
+ * Whether a request may still be in progress after this error. Only a final status proves that it has ended. Any
+ * other error may stand for a timeout that the application has caught.
  */
 export function mayLeaveRequest(thrown: unknown): boolean {
-  if (typeof thrown !== 'object' || thrown === null || deniesEffect(thrown)) return false;
+  if (deniesEffect(thrown)) return false;
   try {
     const status = [thrown as Statuses, (thrown as { response?: Statuses }).response]
       .flatMap((one) => [one?.status, one?.statusCode])
       .find((one) => typeof one === 'number');
     // A body can break off after 200. A gateway that gives up sends 502 or more, and 409 can mean "still in progress".
-    if (status !== undefined) return status < 400 || status > 501 || [408, 409, 499].includes(status);
-    return classesOf(thrown).join() !== 'Error' || 'cause' in thrown || Object.keys(thrown).length > 0;
+    return status === undefined || status < 400 || status > 501 || [408, 409, 499].includes(status);
   } catch {
     return true;
   }

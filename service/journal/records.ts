@@ -40,6 +40,8 @@ export type Started = OfStep & {
   readonly runId?: string;
   /** The step or child was called with an `undo`. A stored record may not say. */
   readonly hasUndo?: true;
+  /** It was called with `undo: 'impossible'`. */
+  readonly isFinal?: true;
   /** As `Ended.after`, because the call may never end. */
   readonly after?: string;
 };
@@ -226,6 +228,11 @@ export function hasTimestamp(record: Plain): boolean {
 export function stepIdOf(name: string, count: number): string {
   const escaped = name.replaceAll('#', '##');
   return count === 1 ? escaped : `${escaped}#${count}`;
+}
+
+/** The name in a step's id. */
+export function nameInStepId(id: string): string {
+  return id.replaceAll(/##|#\d+$/g, (part) => (part === '##' ? '#' : ''));
 }
 
 /** The name of the step that `run.undoSignal` makes. */

@@ -1,7 +1,15 @@
 import { runIdOfScope } from '../../scheduler/durable/index.js';
 import { SAME_SIGNALS, SAME_VALUES, type Obstacle, type RetryRequest } from '../../scheduler/retries/index.js';
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
-import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './records.js';
+import {
+  isWork,
+  nameInStepId,
+  NEWER_FORMAT,
+  signalsStepOf,
+  stepIdOf,
+  type Earlier,
+  type JournalRecord,
+} from './records.js';
 
 /*
  * Two calls are provably the same work only if the function had got the same outcomes before both. So a retry goes
@@ -19,7 +27,8 @@ import { isWork, NEWER_FORMAT, type Earlier, type JournalRecord } from './record
  * A service may use a random value as a key, and any later call may have seen that value. So the retry draws it again
  * if work after it was undone. That changes an outcome too, so the cut moves back to the draw.
  *
- * A signal may report a payment, which has no `undo` of its own. So any undone work may have reversed it.
+ * A signal may report a payment, which has no `undo` of its own. So any undone work may have reversed it, unless
+ * the function has left that to `undoSignal`.
  */
 
 export interface Cut {
@@ -45,7 +54,7 @@ export function cutOf(
   const { repeat = [], keepOthers = false } = request;
   const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
-  const isRepeated = repeatsUndone(run, lastOf(left.filter(isWork)));
+  const [isRepeated, hasOwnUndo] = [repeatsUndone(run, lastOf(left.filter(isWork))), awaitsUndoSignal(left)];
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
   const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
   const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
@@ -75,7 +84,7 @@ export function cutOf(
     if (followsDraw(call) && (precedesOutcome(call) || (keepOthers && isWork(call)))) return 'draw';
     if (call.kind === 'signal') {
       if (!isKept(call) || (call.turn ?? 0) > undoneFrom) return 'signal';
-      return undoneUntil >= 0 && !repeat.includes(SAME_SIGNALS) ? 'earlySignal' : undefined;
+      return undoneUntil >= 0 && !hasOwnUndo(call) && !repeat.includes(SAME_SIGNALS) ? 'earlySignal' : undefined;
     }
     if (isBefore(call)) return undefined;
     if (!keepOthers) return 'effect';
@@ -113,6 +122,12 @@ export function cutOf(
 function repeatsUndone({ failed }: FailedRun, standsUntil: number): (call: Call) => boolean {
   return ({ id, outcome, isUndone, isNamed, turn = Infinity }) =>
     isUndone !== undefined && (isNamed ?? (outcome?.error === undefined || failed.has(id) || turn > standsUntil));
+}
+
+/** Returns a test for the waits whose signals an `undoSignal` has yet to reverse. */
+function awaitsUndoSignal(standing: readonly Call[]): (wait: Call) => boolean {
+  const ids = new Set(standing.map(({ id }) => id));
+  return ({ id }) => ids.has(stepIdOf(signalsStepOf(nameInStepId(id)), 1));
 }
 
 /**

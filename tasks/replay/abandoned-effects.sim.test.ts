@@ -383,7 +383,7 @@ describe('a signal after a caught failure', () => {
   });
 
   test.each<[string, Order, number[]]>([
-    ['was sent after the compensation', (shop) => shop.lostCharge().catch(() => paid(shop)), [500]],
+    ['was sent after the compensation', (shop) => shop.lostCharge().catch(() => paid(shop)), [31_000]],
     [
       'is the next input of a loop',
       (shop) =>

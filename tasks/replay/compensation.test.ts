@@ -162,7 +162,7 @@ test('a worker of 0.5.0 pauses before a compensation in a run that goes on, and 
     const journal = new TestJournal();
     await journal.execute((run) =>
       run
-        .step('charge', () => fail('lost'), { ...ONCE, undo: () => 0 })
+        .step('charge', () => Promise.reject({ status: 500 }), { ...ONCE, undo: () => 0 })
         .catch(() => (catches ? run.step('backup', () => 1) : fail('no'))),
     );
     const shown = journal.records.filter((record) => record.type === 'patch' || record.type === 'ended');

@@ -147,7 +147,7 @@ export class Compensations {
     // A failure is unwanted only if this run has recorded it with `owesUndo`. After one from an earlier run or release,
     // the function may already have gone on.
     const isNewFailure = error !== undefined && ended.owesUndo === true && !operation.isKept;
-    if ((isUnwanted || isNewFailure) && !ended.keepsEffects) this.#unwanted.add(operation);
+    if ((isUnwanted || isNewFailure) && !operation.forbidsRollback) this.#unwanted.add(operation);
     if (this.#keepsForgotten) this.keepForgotten();
     if (omitted !== undefined) this.#omitted.set(operation, omitted);
     if (operation.isStillRunning) this.#stillRunning.push(operation);

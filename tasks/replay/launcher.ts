@@ -101,13 +101,14 @@ export class Launcher {
     this.writer.add(this.#started(operation, fields));
   }
 
-  #started({ step, kind, origin, hasUndo }: Operation, fields: Partial<Started>): Started {
+  #started({ step, kind, origin, hasUndo, isFinal }: Operation, fields: Partial<Started>): Started {
     const started = {
       type: 'started',
       step,
       kind,
       atMs: this.#nowMs(),
       ...(hasUndo && { hasUndo }),
+      ...(isFinal && { isFinal }),
       ...fields,
     } as const;
     return this.recordsOrigins && origin !== undefined ? { ...started, after: origin } : started;
@@ -182,7 +183,7 @@ export class Launcher {
     }
     if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true, ...(isHarmless && { isHarmless }) };
     // A retry may fail before it makes this call again.
-    if (operation.request.isFinal && !ended.hadNoEffect && ended.innerEffects?.length !== 0)
+    if (operation.isFinal && !ended.hadNoEffect && ended.innerEffects?.length !== 0)
       ended = { ...ended, isFinal: true };
     this.recordsOrigins ||= this.isStopping || canBeCut(ended);
     return this.recordsOrigins && origin !== undefined ? { ...ended, after: origin } : ended;

@@ -153,6 +153,11 @@ export class Operation {
     return (this.request.undo ?? this.started?.hasUndo ?? this.ended?.owesUndo) !== undefined;
   }
 
+  /** Whether the call has `undo: 'impossible'`, or had that before a deploy. */
+  get isFinal(): boolean {
+    return (this.request.isFinal ?? this.started?.isFinal) === true;
+  }
+
   /** `undo: 'harmless'` declares that the effect needs no compensation, and relies on no other. */
   get isHarmless(): boolean {
     return this.request.undo?.isHarmless === true;
@@ -184,12 +189,12 @@ export class Operation {
 
   /** Whether it may have passed a point of no return, or is a child that has kept its effects. */
   get forbidsRollback(): boolean {
-    const { ended, earlier, request } = this;
+    const { ended, earlier } = this;
     if (ended?.keepsEffects ?? ended?.isFinal) return true;
     // In a retry, only the new child can say what has become of the effects of the earlier one.
     const hasChildReported = ended !== undefined && (ended.error === undefined || ended.innerEffects !== undefined);
     if (earlier?.keepsEffects && !hasChildReported) return true;
-    return request.isFinal === true && this.mayHaveEffect && !this.hasLeftNothing;
+    return this.isFinal && this.mayHaveEffect && !this.hasLeftNothing;
   }
 
   /** Whether it is a step or child that waits for its first start, and is no loser. */

@@ -45,6 +45,7 @@ const UNWANTED_EFFECT = 'a step that failed or lost a race may have had its effe
 const UNREACHED =
   'the function ended without a call whose effect the retry has kept, and may have done that work twice. Reverse the effect if it is unwanted, and retry with keepOthers and its name in repeat';
 const UNSETTLED_CHILD = 'the function ended, but a child that it had stopped has left something to settle by hand';
+const CHILD_REVERSED = '; a child has compensated its own steps';
 /** A child names this many of its effects to its parent. */
 const LABELS_MAX = 5;
 const LABEL_LENGTH = 200;
@@ -75,7 +76,9 @@ export function stopOf(durable: ReplayedFunction, status: RunStatus, runId: stri
   const { cancelReason } = status.waits;
   // First the reasons to stop whatever the function does, then its mistakes, and last the ways in which it can end.
   if (compensations.isResumed) return { cause: 'failed', reason: 'an earlier run ended before it could compensate' };
-  if ((end === undefined || compensations.owesUnwanted) && cancelReason !== undefined)
+  // The next call may be another `undoSignal`, whose signals a cancellation must reverse too.
+  const isDeclaring = status.open.size > 0 && status.open.values().every(({ request }) => request.isAlwaysOwed);
+  if ((end === undefined ? !isDeclaring : compensations.owesUnwanted) && cancelReason !== undefined)
     return { cause: 'cancelled', reason: cancelReason };
   if (compensations.hasFailed || (compensations.hasUncompensatedChild && end?.type !== 'threw'))
     return { cause: 'failed', reason: UNWANTED_EFFECT };
@@ -207,12 +210,13 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
   }
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
   const { effects, lostSignals } = durable;
-  const { standing, hasReversed } = status.compensations;
+  const { standing, hasReversed, hasChildReversed } = status.compensations;
   const unstarted = [...status.open.values()].filter(({ ended, earlier }) => !ended && earlier?.keepsEffects);
   const { retried, irreversible, unreached } = status.deliveries;
   const remaining =
-    (standing.length > 0 || retried !== undefined) && keepsEffects(durable, stopped, status)
-      ? keptEffectsNote([
+    (standing.length > 0 || hasChildReversed || retried !== undefined) && keepsEffects(durable, stopped, status)
+      ? (hasChildReversed ? CHILD_REVERSED : '') +
+        keptEffectsNote([
           ...new Set([...[...standing, ...unstarted].map(labelOf), ...effects.remaining(true), ...irreversible]),
         ])
       : remainingEffectsNote([...new Set([...effects.remaining(hasReversed), ...irreversible])]);

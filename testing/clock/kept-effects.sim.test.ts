@@ -140,12 +140,14 @@ describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (k
     errorWith({ response: { status: 503 } }),
     errorWith({ response: { status: 200 } }),
     { code: 14 },
+    new Error('the charge failed'),
+    'no luck',
   ])('waits for its late request after error %#, %s', async (error) => {
     expect(await endAfter(error)).toBe('FAILED charge refund');
   });
 
-  test.each([errorWith({}), errorWith({ statusCode: 402 }), errorWith({ response: { status: 500 } })])(
-    'does not wait after the response or bare error %#',
+  test.each([errorWith({ statusCode: 402 }), errorWith({ response: { status: 500 } })])(
+    'does not wait after response %#',
     async (error) => expect(await endAfter(error)).toBe('FAILED refund charge'),
   );
 });

@@ -3,6 +3,7 @@ import { PermanentFailure, type DurableContext, type RunFailure } from '../../ta
 import { submitTask } from '../../tasks/requests.js';
 import { definitionOf } from '../../tasks/task-options.js';
 import { delay, fail, ONCE } from '../durable/trial.fixture.js';
+import { deployed } from './deploys.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
 
@@ -320,4 +321,76 @@ test('an order is refunded once the operator has said that its doubtful shipment
   const second = await first.retry();
   expect(await endOf(second)).toBe('FAILED charge');
   expect(await endOf(await second.retry({ repeat: ['ship'], keepOthers: true }))).toBe('FAILED charge refund');
+});
+
+test('a shipment in doubt stays a point of no return after a deploy that no longer says so', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const retry = { maxAttempts: 2, initialMs: 10_000 };
+  const register = (on: TestScheduler, options: object) =>
+    on.durable('order', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      await run.step('ship', (step) => act('ship')(step).then(() => fail('no response')), { retry, ...options });
+    });
+  const { id } = await register(scheduler, { undo: 'impossible' }).submit(null);
+  await scheduler.advance(1_000);
+  const next = await deployed(scheduler, (on) => register(on, {}));
+  await next.advance('5m');
+  expect([await next.run(id).state(), ...ledger]).toEqual(['FAILED', 'charge', 'ship']);
+});
+
+test('a child that ships after it has lost a race is not recalled', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = scheduler.durable('ship', (_input: null, run) =>
+    run.step('ship', act('ship', 1_000), { undo: 'impossible' }),
+  );
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await Promise.race([run.call('ship', ship, null, { undo: act('refund') }), run.sleep('deadline', { ms: 500 })]);
+    await run.sleep('later', { ms: 5_000 });
+  });
+  expect(await endOf(await order.submit(null))).toBe('FAILED ship');
+});
+
+test('a shipped order says that its cancelled child has refunded, and its retry charges again', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const pay = scheduler.durable('pay', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    await run.sleep('settle', { ms: 60_000 });
+  });
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('ship', act('ship'), { undo: 'impossible' });
+    await run.call('pay', pay, null);
+  });
+  const run = await order.submit(null);
+  await scheduler.advance(5_000).then(() => run.cancel());
+  expect(await reasonOf(run)).toMatch(/a child has compensated its own steps.*step "ship".* remains/);
+  expect(await endOf(await run.retry())).toBe('SUCCEEDED ship charge refund charge');
+});
+
+test('a retry keeps a payment whose undoSignal has not run, and refunds it if the shipment is declined', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  let ship = (): unknown => fail('no response');
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.undoSignal('paid#1', act('refund'));
+    await Promise.all([run.waitFor('paid#1'), run.waitFor('paid#1')]);
+    await run.step('ship', () => ship(), { undo: 'impossible' });
+  });
+  const first = await order.submit(null);
+  for (const key of ['deposit', 'rest']) await first.signal('paid#1', key, { key });
+  await reasonOf(first);
+  ship = decline;
+  expect(await endOf(await first.retry({ repeat: ['ship'], keepOthers: true }))).toBe('FAILED refund refund');
+});
+
+test('a run that is cancelled before its start refunds the signals of each undoSignal', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.undoSignal('card', act('card'));
+    await run.undoSignal('voucher', act('voucher'));
+    await run.step('ship', act('ship'));
+  });
+  await order.pause();
+  const run = await order.submit(null);
+  for (const name of ['card', 'voucher']) await run.signal(name, 1);
+  await run.cancel().then(() => order.resume());
+  expect(await endOf(run)).toBe('CANCELLED voucher card');
 });

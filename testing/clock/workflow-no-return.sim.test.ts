@@ -14,6 +14,7 @@ describe.each(['step', 'sub-workflow', 'fan-out'])("a workflow's point of no ret
     const faults = new Set(given);
     const ship = async (...args: unknown[]) => {
       if (faults.has('declined')) await decline();
+      if (faults.has('unsent')) fail('socket hang up');
       await act('ship', faults.has('slow') ? 5_000 : 0)(...args);
       if (faults.has('lost')) fail('socket hang up');
     };
@@ -47,6 +48,12 @@ describe.each(['step', 'sub-workflow', 'fan-out'])("a workflow's point of no ret
     const { run, endOf, faults } = await submitOrder('lost');
     await endOf(run).then(() => faults.clear());
     expect(await endOf(await run.retry())).toBe('SUCCEEDED charge ship');
+  });
+
+  test('is refunded by a retry whose shipment is declined, once the operator has ruled out the first', async () => {
+    const { run, endOf, faults } = await submitOrder('unsent');
+    await endOf(run).then(() => faults.add('declined'));
+    expect(await endOf(await run.retry({ repeat: ['ship'], keepOthers: true }))).toBe('FAILED charge refund');
   });
 
   test('is not refunded by a retry whose shipment is declined', async () => {
@@ -103,4 +110,52 @@ test('a point of no return takes no undoOptions', async () => {
   expect(() => scheduler.workflow('order').step('ship', [], decline, { ...FINAL, undoOptions: {} })).toThrow(
     'undoOptions: has no effect',
   );
+});
+
+test.each([
+  ['succeeds', 'FAILED ship'],
+  ['is declined', 'FAILED refund'],
+])('an onFailure step waits for a concurrent shipment that %s', async (how, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler
+    .workflow('order')
+    .step('ship', [], how === 'succeeds' ? act('ship', 5_000) : () => delay(5_000).then(decline), FINAL)
+    .step('invoice', [], () => delay(1_000).then(decline))
+    .onFailure('refund', ['invoice'], act('refund'));
+  expect(await endOf(await order.submit(null))).toBe(end);
+});
+
+test('an onFailure step does not follow a shipment whose result is no list', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler
+    .workflow('order')
+    .step('ship', [], act('ship') as () => Promise<never>, FINAL)
+    .each('mail', 'ship', act('mail'))
+    .onFailure('refund', ['mail'], act('refund'));
+  expect(await endOf(await order.submit(null))).toBe('FAILED ship');
+});
+
+test('an empty list of shipments is no point of no return', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler
+    .workflow('order')
+    .step('charge', [], (...given) => act('charge')(...given).then(() => []), { undo: act('refund') })
+    .each('ship', 'charge', act('ship'), FINAL)
+    .step('licence', ['ship'], decline);
+  expect(await endOf(await order.submit(null))).toBe('FAILED charge refund');
+});
+
+test('a charge in doubt after the shipment keeps its key through two retries', async () => {
+  const { scheduler, act, endOf } = await startedShop({ history: {} });
+  let lostResponses = 2;
+  const charge = (...given: unknown[]) =>
+    act('charge')(...given).then(() => lostResponses-- > 0 && fail('no response'));
+  const first = await scheduler
+    .workflow('order')
+    .step('ship', [], act('ship'), FINAL)
+    .step('charge', ['ship'], charge, { undo: act('refund'), retry: { maxAttempts: 1 } })
+    .submit(null);
+  const second = await endOf(first).then(() => first.retry());
+  expect(await endOf(second)).toBe('FAILED ship charge');
+  expect(await endOf(await second.retry())).toBe('SUCCEEDED ship charge');
 });

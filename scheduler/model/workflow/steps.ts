@@ -73,6 +73,8 @@ const stepFields = {
   executionId: t.string,
   startedMs: t.int,
   endedMs: t.int,
+  /** For a step with an `undo` in a retry: the key of an earlier run's attempt, which was not compensated. */
+  usedKey: t.optional(t.string),
   /** Set if this step was generated at run time from an earlier step's result. */
   planned: t.optional(
     t.object({

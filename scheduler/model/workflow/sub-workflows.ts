@@ -14,6 +14,10 @@ export function allSteps(steps: readonly Step[]): readonly Step[] {
   return steps.flatMap((step) => [step, ...allSteps(stepsIn(step))]);
 }
 
+export function isFannedOut({ forEach, shards, broadcast }: Step): boolean {
+  return (forEach ?? shards ?? broadcast) !== undefined;
+}
+
 export function hasUndo(step: Step): boolean {
   return step.undo !== undefined || stepsIn(step).some(hasUndo);
 }

@@ -1,4 +1,4 @@
-import { hasFinalStep, stepsIn } from './sub-workflows.js';
+import { hasFinalStep, isFannedOut, stepsIn } from './sub-workflows.js';
 import type { Step } from '../task.js';
 import { stepRunId } from '../run/ids.js';
 import { elementRunId, type Branch, type ElementRun, type StepRun } from './steps.js';
@@ -15,19 +15,33 @@ export function anyKeepsEffects(parts: readonly (Branch & Pick<StepRun, 'element
   return parts.some(({ keepsEffects, elements, steps = [] }) => keepsEffects ?? anyKeepsEffects(elements ?? steps));
 }
 
+/** Whether a point of no return is running at any depth, so that its effect is not known yet. */
+export function isFinalStepRunning(definitions: readonly Step[], steps: readonly StepRun[]): boolean {
+  return definitions.filter(hasFinalStep).some((definition) => {
+    const step = steps.find(({ id }) => id === definition.id);
+    return (step?.elements ?? [step]).some((branch) =>
+      branch?.steps === undefined
+        ? branch?.state === 'RUNNING'
+        : isFinalStepRunning(definitionsBelow(definition, branch.steps), branch.steps),
+    );
+  });
+}
+
 /** Sets `keepsEffects` in each point of no return that may have had its effect, also in a run that this one retries. */
 export function withFinalSteps(definitions: readonly Step[], steps: readonly StepRun[]): readonly StepRun[] {
   if (!definitions.some(hasFinalStep)) return steps;
   return steps.map((step) => {
     const definition = definitions.find(({ id }) => id === step.id);
     if (definition === undefined || !hasFinalStep(definition)) return step;
-    const mark = <B extends Branch>(branch: B): B => {
+    const mark = <B extends Branch>(branch: B, isWork = true): B => {
       const { steps: below, state, isUncertain } = branch;
       if (below !== undefined) return { ...branch, steps: withFinalSteps(definitionsBelow(definition, below), below) };
-      const isPassed = isUncertain === true || (state === 'SUCCEEDED' && definition.isFinal === true);
+      const isPassed = isUncertain === true || (isWork && state === 'SUCCEEDED' && definition.isFinal === true);
       return isPassed ? { ...branch, keepsEffects: true } : branch;
     };
-    return step.elements === undefined ? mark(step) : { ...step, elements: step.elements.map(mark) };
+    // A fan-out that has ended has the marks of its elements, and may have had none.
+    if (step.elements === undefined) return mark(step, !isFannedOut(definition));
+    return { ...step, elements: step.elements.map((element) => mark(element)) };
   });
 }
 

@@ -76,13 +76,14 @@ export class AbandonedEffects {
       this.#beforeRace.add(step);
   }
 
-  /** The losers' steps and children that have succeeded, and have an `undo`. */
+  /** The losers' steps and children that have succeeded, and can be compensated. */
   get succeeded(): Operation[] {
-    return this.#reversible.filter((one) => mayBeAbandoned(one) && one.readers.isLost);
+    return this.#reversible.filter((one) => mayBeAbandoned(one) && one.readers.isLost && !one.forbidsRollback);
   }
 
-  /** Whether the function has not got the error of a child that has left something behind. */
+  /** Whether the function has not got the outcome of a child that has left something behind. */
   get hidesUnsettled(): boolean {
+    if (this.#reversible.some(({ readers, forbidsRollback }) => readers.isLost && forbidsRollback)) return true;
     return this.unsettled.some(({ isDelivered, hadLost, readers }) => !isDelivered || (hadLost && readers.isAbandoned));
   }
 
