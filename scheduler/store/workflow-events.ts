@@ -4,7 +4,7 @@ import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
 import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
-import { forbidsRollback, reasonOf } from '../model/run/run.js';
+import { hasKeptEffects, reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
 import { decode, type RunRecord } from '../model/run/records.js';
@@ -111,7 +111,7 @@ export function endOf(run: RunRecord): StepEnd {
   const { state, result, resultTypes, history, snooze, isInSaga, undo } = run;
   const marks = {
     ...(history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true }),
-    ...((forbidsRollback(run) || (isInSaga === true && undo?.state === 'UNDO_FAILED')) && { keepsEffects: true }),
+    ...((hasKeptEffects(run) || (isInSaga === true && undo?.state === 'UNDO_FAILED')) && { keepsEffects: true }),
   };
   if (state === 'SUCCEEDED')
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...marks };

@@ -394,3 +394,20 @@ test('a run that is cancelled before its start refunds the signals of each undoS
   await run.cancel().then(() => order.resume());
   expect(await endOf(run)).toBe('CANCELLED voucher card');
 });
+
+test('a webhook is not told to refund a shipment from before continueAsNew', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (isShipped: boolean, run): Promise<unknown> => {
+    if (isShipped) return run.waitFor('delivered');
+    await run.step('ship', act('ship', 1_000), { undo: 'impossible' });
+    return run.continueAsNew(true);
+  });
+  const run = await order.submit(false);
+  await scheduler.advance(500).then(() => order.pause());
+  await scheduler
+    .advance(5_000)
+    .then(() => run.cancel())
+    .then(() => order.resume());
+  expect(await endOf(run)).toBe('CANCELLED ship');
+  await expect(run.signal('paid', 1)).rejects.toMatchObject({ code: 'uncompensated' });
+});

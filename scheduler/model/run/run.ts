@@ -213,13 +213,8 @@ export function notUndone({ undo, ...run }: RunRecord, atMs: number, note: strin
 export const KEPT_EFFECTS: LeftEffects = Object.freeze({ labels: Object.freeze([]), areKept: true });
 
 /** Whether the run has failed on a suspicion, or has ended past a point of no return or by force. Nobody may refund it. */
-export function hasKeptEffects({ leftEffects }: RunRecord): boolean {
-  return leftEffects?.areKept === true;
-}
-
-/** Whether the parent or the workflow of a run that has ended must not compensate. */
-export function forbidsRollback(run: RunRecord): boolean {
-  return hasKeptEffects(run) || run.past?.isFinal === true;
+export function hasKeptEffects({ leftEffects, past }: RunRecord): boolean {
+  return leftEffects?.areKept === true || past?.isFinal === true;
 }
 
 function assertMayFollow(run: RunRecord, state: RunState): void {

@@ -24,7 +24,7 @@ const endFields = {
   isCutOff: t.optional(t.bool),
   /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),
-  /** The step, or one inside it, is past a point of no return, `forbidsRollback`, or has failed to compensate itself. */
+  /** The step, or one inside it, is past a point of no return, `hasKeptEffects`, or has failed to compensate itself. */
   keepsEffects: t.optional(t.bool),
 };
 
