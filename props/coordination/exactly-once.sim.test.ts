@@ -1,4 +1,4 @@
-// The writes of `coordinatorClient` take effect once, under a partition that outlasts the store's window of request ids.
+// Writes by `coordinatorClient` and by `txn` messages take effect once, under a partition that outlasts the store's request ids.
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { createCalendar } from '../../runtime/node/calendar.js';

@@ -3,27 +3,48 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RequestError } from '../../runtime/node/index.js';
 import { observe } from '../../sim/process/observe.js';
-import { coordinatorClient } from '../../protocols/node/coordinator/index.js';
+import {
+  COORDINATOR_ACTOR,
+  coordinatorClient,
+  type CoordinatorAnswer,
+} from '../../protocols/node/coordinator/index.js';
 import { REQUEST_WINDOW } from '../../protocols/raft/replication/commit.js';
 import { node } from './member.fixture.js';
 
+/** Of each kind. */
 const WRITERS = 16;
 const WRITES_EACH = 8;
 const PATIENT = { timeoutMs: Infinity };
 const store = coordinatorClient(node);
 
+function putWithClient(key: string, value: string): Promise<string> {
+  return store.put(key, value, PATIENT).then(
+    () => 'acknowledged',
+    (error: unknown) => {
+      if (!(error instanceof RequestError)) throw error;
+      return error.mayHaveHappened ? 'unknown' : 'refused';
+    },
+  );
+}
+
+/** Retries a `txn` message, as an actor would. */
+async function putWithMessage(key: string, value: string): Promise<string> {
+  const then = [{ kind: 'put', key, value, leaseId: '' }];
+  const txn = { type: 'txn', requestId: value, compare: [], then, else: [] };
+  for (; ; await sleep(100)) {
+    const reply = (await node.ask(COORDINATOR_ACTOR, txn).catch(() => undefined)) as CoordinatorAnswer | undefined;
+    if (reply?.type === 'txn-done') return 'acknowledged';
+    if (reply?.type === 'failed' && reply.isFinal === true) return 'unknown';
+  }
+}
+
 async function write(writer: number): Promise<void> {
+  const put = writer < WRITERS ? putWithClient : putWithMessage;
   await sleep(Math.random() * 20);
   for (let n = 0; n < WRITES_EACH; n++) {
     const value = `${writer}.${n}`;
     if (writer === 0 && n === WRITES_EACH / 2) observe({ type: 'halfway' });
-    const outcome = await store.put(`written/${writer}`, value, PATIENT).then(
-      () => 'acknowledged',
-      (error: unknown) => {
-        if (!(error instanceof RequestError)) throw error;
-        return error.mayHaveHappened ? 'unknown' : 'refused';
-      },
-    );
+    const outcome = await put(`written/${writer}`, value);
     observe({ type: 'write-ended', value, outcome });
   }
 }
@@ -45,6 +66,6 @@ if (node.node === 'n1') await report();
 else if (node.node === 'n2') await flood();
 else {
   await store.get('ready', PATIENT);
-  await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
+  await Promise.all(Array.from({ length: 2 * WRITERS }, (_, writer) => write(writer)));
   await store.put('written/last', 'last', PATIENT);
 }

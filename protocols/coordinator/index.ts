@@ -41,3 +41,10 @@ export {
   type OperationResult,
   type Sort,
 } from './operations.js';
+export {
+  mayHaveApplied,
+  noSentTransactions,
+  recordAttempt,
+  recordRefusal,
+  type SentTransactions,
+} from './sent-transactions.js';

@@ -30,10 +30,10 @@ export const coordinatorRequests = messages('coordinator-request', {
    * A transaction. `requestId` must never be reused, and makes retries safe: a coordinator with `transactionsOnce`
    * applies the transaction once and returns the first result for a duplicate.
    *
-   * Deduplication is bounded. Raft remembers the last 10,000 requests across all clients and applies an older duplicate
-   * again. In the single-node lease store, an id of the form `<client>#<number>` declares that the client's numbers
-   * increase. A duplicate that is too old to recognise then fails with `unknown` and is never applied again.
-   * `coordinatorClient` prevents late duplicates on every coordinator, with `requestIdAfter`.
+   * Raft remembers the last 10,000 requests across all clients. Under `startNode`, a later retry from the same node fails
+   * with `unknown` and `isFinal`. Take the id from `context.uniqueId()`, so that this holds until the node restarts.
+   * In the single-node lease store, an id of the form `<client>#<number>` declares that the client's numbers increase.
+   * A duplicate that is too old to recognise then fails in the same way, from any node.
    */
   txn: {
     requestId: t.string,

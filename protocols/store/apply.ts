@@ -23,13 +23,18 @@ const REVISIONS_PER_MS = 10;
 /** No store reaches this revision by counting. */
 const CLOCK_REVISION_MIN = 1e12;
 
+/** Whether the store has skipped to the clock. No member of such a store runs release 0.5.0. */
+export function hasSkipped({ revision }: Pick<Store, 'revision'>): boolean {
+  return revision >= CLOCK_REVISION_MIN;
+}
+
 /**
  * Fencing tokens are revisions, and the resources that check them outlive a store's disk. So a store skips to a revision
  * that follows from the time whenever it starts to serve. Release 0.5.0 halts at the command, so a store that
  * has never skipped needs `areAllNew`.
  */
 export function skipToClock(store: Store, wallMs: number, areAllNew: boolean): StoreCommand | undefined {
-  if (!areAllNew && store.revision < CLOCK_REVISION_MIN) return undefined;
+  if (!areAllNew && !hasSkipped(store)) return undefined;
   return { kind: 'skip-revisions', revision: Math.max(CLOCK_REVISION_MIN, Math.floor(wallMs) * REVISIONS_PER_MS) };
 }
 

@@ -1,4 +1,4 @@
-export { applyCommand, skipToClock, type Applied } from './apply.js';
+export { applyCommand, hasSkipped, skipToClock, type Applied } from './apply.js';
 export { findCommandFault, findOperationsFault } from './operations/validation.js';
 export { findDuplicateKey } from './operations/duplicate-keys.js';
 export { outcomeType, storeCommandType, type Outcome, type StoreCommand, type Transaction } from './command.js';

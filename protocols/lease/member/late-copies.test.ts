@@ -26,6 +26,19 @@ it("a store refuses the member's own retry of an actor's transaction that it may
   expect(member.answers()).toMatchObject([{ type: 'failed', error: 'unknown', isFinal: true }]);
 });
 
+it("a store refuses an actor's repeat of a transaction that succeeded long ago, every time", () => {
+  const store = single.make({ limits: { maxClients: 4, unnumberedResults: 3 } });
+  const member = new IsolatedMember({ isDeployed: true });
+  for (const command of probesOf(member)) member.store(replyOf(store, { type: 'store-execute', command }));
+  for (let attempt = 1; attempt <= 3; attempt++) {
+    member.ask(write, attempt);
+    member.store(replyOf(store, copiesOf(member).at(-1)));
+    for (let n = 0; n < 3; n++) execute(store, put(`other-${attempt}-${n}`, 'k'));
+  }
+  const refusal = { type: 'failed', error: 'unknown', isFinal: true };
+  expect(member.answers()).toMatchObject([{ type: 'txn-done' }, refusal, refusal]);
+});
+
 it('a replicated store has Raft check the position', () => {
   const server = new IsolatedServer();
   server.becomes('leader', 1, 'n1');

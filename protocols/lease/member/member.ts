@@ -40,15 +40,7 @@ import { proclaim, readLeader, handleLeaderRead, handleProclaimOutcome } from '.
 import { listLeases, readTimeToLive, replyToLeaseQuery, type LeaseReading } from './lease-requests.js';
 import { readMembers, handleRegistration, handleMembersRead, handleMemberEvents, watchMembers } from './membership.js';
 import { memberOptions } from './options.js';
-import {
-  handleProbed,
-  outcomeOfAllCopies,
-  probeId,
-  retryIfUnknown,
-  retryDue,
-  sendAgain,
-  takePending,
-} from './requests.js';
+import { handleProbed, settleCopies, probeId, retryIfUnknown, retryDue, sendAgain, takePending } from './requests.js';
 import { followRedirection, leadingServer, recordResponse, recordWatchAck, spreadWatches } from './servers.js';
 import {
   startSession,
@@ -81,7 +73,7 @@ export type MemberParams = {
    * requests.
    */
   readonly changesBy?: AnyAddress;
-  /** Set by `startNode`. The member then keeps its own retries of a client's transaction from applying twice. */
+  /** Set by `startNode`. The member then keeps a late retry of a client's transaction from applying twice. */
   readonly isDeployed?: boolean;
 };
 
@@ -267,7 +259,7 @@ function handleExecuted(
       if (!handleProclaimOutcome(context, continuation, outcome))
         handleChangeOutcome(context, member, continuation, {
           ...executed,
-          outcome: outcomeOfAllCopies(pending, outcome),
+          outcome: settleCopies(member, pending, outcome),
         });
       return;
     case 'session':

@@ -1,5 +1,12 @@
 import { assert } from '../../../runtime/assert.js';
-import { LATE_REQUEST, positionIn, requestIdAfter, UNKNOWN_POSITION } from '../../coordinator/index.js';
+import {
+  LATE_REQUEST,
+  mayHaveApplied,
+  recordAttempt,
+  recordRefusal,
+  requestIdAfter,
+  UNKNOWN_POSITION,
+} from '../../coordinator/index.js';
 import type { Outcome, StoreCommand } from '../../store/index.js';
 import type { StoreRequest } from '../messages.js';
 import { addresseeOf, leadingServer, rotateIfSilent } from './servers.js';
@@ -99,22 +106,25 @@ export function sendAgain(context: MemberContext, member: Member): void {
 }
 
 /*
- * A store could take the member's late retry of an actor's transaction for a new one. The id must stay as it is, because
- * the actor may use it again. So under `startNode`, each further copy carries the store's position in a field. See `isLate`.
+ * A store could take a late retry of an actor's transaction for a new one. The id must stay as it is, because the actor
+ * may use it again. So under `startNode`, each retry by the member or the actor carries the store's position in a field.
+ * The first copy does not, because the position may be as old as the last keep-alive. See `isLate`.
  */
 
 function sendCopy(context: MemberContext, member: Member, pending: Pending): void {
-  const { request: message, after, attempts } = pending;
+  const { id, request: message, attempts } = pending;
   const position = member.probing === 'on' ? member.storePosition : null;
-  const isGuarded = position !== null && after !== undefined;
+  const isRetry = position !== null && mayHaveApplied(member.sent, id);
+  if (position !== null && attempts === 0 && isClientTransaction(pending))
+    pending.after = recordAttempt(context, member.sent, id, position);
+  const { after } = pending;
+  const isGuarded = position !== null && after !== undefined && (isRetry || attempts > 0);
   context.send(addresseeOf(member, message), isGuarded ? { ...message, after } : message);
   pending.lastSentMs = context.nowMs();
-  if (position !== null && attempts === 0 && needsPosition(pending)) pending.after = position;
 }
 
-function needsPosition({ id, request: message, continuation }: Pending): boolean {
-  const isTransaction = message.type === 'store-execute' && message.command.kind === 'txn';
-  return isTransaction && continuation.for === 'client' && positionIn(id) === undefined;
+function isClientTransaction({ request: message, continuation }: Pending): boolean {
+  return message.type === 'store-execute' && message.command.kind === 'txn' && continuation.for === 'client';
 }
 
 /** Reads wait too, so that they do not overtake a write. */
@@ -144,10 +154,21 @@ export function handleProbed(context: MemberContext, member: Member, position: n
   }
 }
 
-/** The store has refused one copy of a late request. If there were other copies, one of them may have taken effect. */
-export function outcomeOfAllCopies({ attempts, wasRedirected }: Pending, outcome: Outcome): Outcome {
-  const isLate = outcome.kind === 'failed' && outcome.detail === LATE_REQUEST;
-  return isLate && (attempts > 1 || wasRedirected === true) ? { ...outcome, error: 'unknown' } : outcome;
+/**
+ * Records the store's refusal of one copy of a client's request, and returns the outcome for the client. If the copy was
+ * late and there were other copies, one of them may have taken effect.
+ */
+export function settleCopies(
+  { sent }: Member,
+  { id, after, attempts, wasRedirected }: Pending,
+  outcome: Outcome,
+): Outcome {
+  if (outcome.kind !== 'failed') return outcome;
+  const isOnlyCopy = attempts <= 1 && wasRedirected !== true;
+  const isRefused = outcome.error === 'unavailable' || outcome.error === 'invalid';
+  if (isOnlyCopy && isRefused && after !== undefined) recordRefusal(sent, id);
+  const isInDoubt = outcome.detail === LATE_REQUEST && (!isOnlyCopy || mayHaveApplied(sent, id));
+  return isInDoubt ? { ...outcome, error: 'unknown' } : outcome;
 }
 
 function armRetry(context: MemberContext, member: Member, atMs: number): void {

@@ -1,7 +1,12 @@
 import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import type { Context, ReplyTo } from '../../../runtime/actor/context.js';
 import { combineMessages, messages, type MessageOf } from '../../../runtime/schema/schema.js';
-import { coordinatorRequests, type KeyValue } from '../../coordinator/index.js';
+import {
+  coordinatorRequests,
+  noSentTransactions,
+  type KeyValue,
+  type SentTransactions,
+} from '../../coordinator/index.js';
 import type { Change } from '../../store/index.js';
 import { leaseRequests, type ElectionLeader } from '../client-messages.js';
 import { storeAnswers, type StoreRequest, type WatchSpec } from '../messages.js';
@@ -41,6 +46,7 @@ export interface Member {
   storePosition: number | null;
   /** Whether the member asks the store for its position. While it is `waiting` for the first reply, it holds its clients' requests. */
   probing: 'off' | 'waiting' | 'on';
+  readonly sent: SentTransactions;
   /** In-flight requests, by id. */
   readonly pending: Map<string, Pending>;
   retryAtMs: number | undefined;
@@ -126,8 +132,8 @@ export interface Pending {
   nextSendMs: number;
   retryAfterMs: number;
   attempts: number;
-  /** The store's position before the first copy of a client's transaction was sent. */
-  after?: number;
+  /** The store's position before the client's first attempt at this transaction. */
+  after?: number | undefined;
   /** Set once a redirect has sent another copy, which does not count in `attempts`. */
   wasRedirected?: true;
   /** When the request times out, or undefined if it never does. */
@@ -213,6 +219,7 @@ export function newMember(
     counter: 0,
     storePosition: null,
     probing: 'off',
+    sent: noSentTransactions(),
     pending: new Map(),
     retryAtMs: undefined,
     session: { phase: 'none' },

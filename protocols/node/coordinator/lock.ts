@@ -18,11 +18,11 @@ export async function acquireLock(claim: Claim, prefix: string): Promise<Right> 
   const { node, what, waiting, signal, ttlMs } = claim;
   const leaseId = await keepLease(claim);
   const key = prefix + leaseId;
-  // A late retry needs no guard: it leaves the key's create revision as it is, or fails because the lease has ended.
+  // A repeat under a new id is harmless: it leaves the key's create revision as it is, or fails because the lease has ended.
   const put = { kind: 'put', key, value: node.node, leaseId } as const;
-  const txn = { type: 'txn', requestId: newRequestId(), compare: [], then: [put], else: [] } as const;
+  const txn = { type: 'txn', compare: [], then: [put], else: [] } as const;
   const enter = (): Promise<unknown> =>
-    ask(node, what, txn, waiting).catch((error: unknown) => {
+    ask(node, what, { ...txn, requestId: newRequestId() }, waiting).catch((error: unknown) => {
       if (isLateRefusal(error)) return enter();
       if (isLeaseGone(error)) claim.lose('the store has ended its lease');
       throw error;

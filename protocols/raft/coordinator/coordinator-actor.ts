@@ -1,4 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
+import { recordAttempt } from '../../coordinator/index.js';
 import {
   applyNotice,
   applySummary,
@@ -17,12 +18,13 @@ import {
 import {
   defaultStoreLimits,
   findOperationsFault,
+  hasSkipped,
   unpackOutcome,
   type Outcome,
   type PackedOutcome,
   type StoreCommand,
 } from '../../store/index.js';
-import { answerClient, answerOf, failClient, continuationOfResponse } from './replies.js';
+import { answerClient, answerOf, failClient, failTransaction, continuationOfResponse } from './replies.js';
 import {
   advanceElection,
   advanceElections,
@@ -108,15 +110,26 @@ export const raftCoordinatorActor: Actor<CoordinatorState, CoordinatorMessage, C
 );
 
 function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn'>): void {
+  const { context, state } = turn;
   const { requestId, compare, then, else: otherwise } = message;
-  const continuation = { for: 'txn', replyTo: turn.context.replyTo(), requestId } as const;
-  change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation);
+  const continuation = { for: 'txn', replyTo: context.replyTo(), requestId } as const;
+  const position =
+    state.options.isDeployed === true ? recordAttempt(context, state.sent, requestId, state.applied) : undefined;
+  // A leader of release 0.5.0 would drop a proposal with `after`.
+  const after = hasSkipped(state.store) ? position : undefined;
+  change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation, after);
 }
 
 /** Proposes a write. Raft deduplicates by `requestId`, so the command itself has none. */
-function change(turn: CoordinatorTurn, requestId: string, command: StoreCommand, continuation: Continuation): void {
+function change(
+  turn: CoordinatorTurn,
+  requestId: string,
+  command: StoreCommand,
+  continuation: Continuation,
+  after?: number,
+): void {
   countRequest(turn);
-  propose(turn.context, turn.state, requestId, command, continuation, { direct: false });
+  propose(turn.context, turn.state, requestId, command, continuation, { direct: false, after });
 }
 
 function onRead(turn: CoordinatorTurn, { operations }: CoordinatorMessageOf<'read'>): void {
@@ -242,6 +255,7 @@ function onFailure(
   const error = failure === 'unanswered' ? 'unknown' : failure;
   switch (continuation.for) {
     case 'txn':
+      return failTransaction(turn, continuation.replyTo, continuation.requestId, error, detail);
     case 'lease-grant':
     case 'lease-revoke':
       return failClient(turn, continuation.replyTo, continuation.requestId, error, detail);

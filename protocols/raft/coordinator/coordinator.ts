@@ -62,6 +62,7 @@ function memberActors({ members }: CoordinatorCluster, options: Plain): readonly
       name: COORDINATOR_ACTOR,
       definition: raftCoordinatorActor,
       params: parameters,
+      deployedParams: () => ({ isDeployed: true }),
       supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
     },
   ];

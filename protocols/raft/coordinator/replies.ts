@@ -1,5 +1,11 @@
 import type { ReplyTo } from '../../../runtime/actor/context.js';
-import type { CoordinatorAnswer, CoordinatorError } from '../../coordinator/index.js';
+import {
+  LATE_REQUEST,
+  mayHaveApplied,
+  recordRefusal,
+  type CoordinatorAnswer,
+  type CoordinatorError,
+} from '../../coordinator/index.js';
 import { isExhausted, type Outcome } from '../../store/index.js';
 import type { Continuation, CoordinatorState, CoordinatorTurn } from './state.js';
 
@@ -19,6 +25,21 @@ export function failClient(
   detail: string,
 ): void {
   answerClient(turn, replyTo, { type: 'failed', requestId, error, detail });
+}
+
+/** Raft's refusal of a late attempt says nothing about the earlier attempts. */
+export function failTransaction(
+  turn: CoordinatorTurn,
+  replyTo: ReplyTo,
+  requestId: string,
+  error: CoordinatorError,
+  detail: string,
+): void {
+  const { sent } = turn.state;
+  if (error !== 'unknown') recordRefusal(sent, requestId);
+  if (detail === LATE_REQUEST && mayHaveApplied(sent, requestId))
+    answerClient(turn, replyTo, { type: 'failed', requestId, error: 'unknown', detail, isFinal: true });
+  else failClient(turn, replyTo, requestId, error, detail);
 }
 
 /** Converts a command's outcome to the reply for its client. */

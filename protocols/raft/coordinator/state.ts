@@ -1,7 +1,13 @@
 import { addressOf, type Address, type NodeId } from '../../../runtime/actor/address.js';
 import type { Context, ReplyTo } from '../../../runtime/actor/context.js';
 import { combineMessages, messages, t, type MessageOf } from '../../../runtime/schema/schema.js';
-import { coordinatorRequests, COORDINATOR_ACTOR, type CoordinatorAnswer } from '../../coordinator/index.js';
+import {
+  coordinatorRequests,
+  COORDINATOR_ACTOR,
+  noSentTransactions,
+  type CoordinatorAnswer,
+  type SentTransactions,
+} from '../../coordinator/index.js';
 import {
   lessorTimerFields,
   newLessor,
@@ -63,6 +69,7 @@ export interface CoordinatorState extends Lessor {
   /** Whether the clients may stop polling. See `sleep.ts`. */
   maySleep: boolean;
   requestsSinceWake: number;
+  readonly sent: SentTransactions;
 }
 
 export type CoordinatorParameters = LessorOptions & {
@@ -72,6 +79,8 @@ export type CoordinatorParameters = LessorOptions & {
    * the Raft leader's node.
    */
   readonly takeoverMs: number;
+  /** Set by `startNode`. The coordinator then keeps a client's late retry of a transaction from applying twice. */
+  readonly isDeployed?: boolean;
 };
 
 export function initialCoordinator(parameters: CoordinatorParameters): CoordinatorState {
@@ -86,6 +95,7 @@ export function initialCoordinator(parameters: CoordinatorParameters): Coordinat
     isSole: false,
     maySleep: false,
     requestsSinceWake: 0,
+    sent: noSentTransactions(),
   };
 }
 
