@@ -79,6 +79,21 @@ describe.skipIf(!hasCommit(RELEASE))('a store that release 0.5.0 created', () =>
     },
   );
 
+  it.each(REPLICATED)(
+    'issues no token from a backup of that release while a member is missing (%s)',
+    async (...kind) => {
+      const { start, restartAll, backUp, token } = await cluster(...kind);
+      await restartAll('old');
+      await token('n1');
+      await backUp('before');
+      for (const id of ['n1', 'n2']) await start(id, 'new', 'before');
+      const first = token('n1');
+      await Promise.race([first, sleep(3 * raft.electionTimeoutMs.max)]);
+      await start('n3', 'new', 'before');
+      expect(await first).toBeGreaterThan(SKIPPED);
+    },
+  );
+
   it.each(REPLICATED)('can be rolled back until its last member is upgraded, and then skips (%s)', async (...kind) => {
     const { start, restartAll, token, haltsOf } = await cluster(...kind);
     await restartAll('old');

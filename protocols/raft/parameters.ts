@@ -153,6 +153,11 @@ export function isDeployed(parameters: RaftParameters): boolean {
   return parameters['isDeployed'] === true;
 }
 
+/** The optional parameter `allMembersUpgraded`: the operator states that no member will run release 0.5.0 again. */
+export function areAllMembersUpgraded(parameters: RaftParameters): boolean {
+  return parameters['allMembersUpgraded'] === true;
+}
+
 /** See `identity/first-start.ts`. */
 type FirstStart = { readonly peers: readonly NodeId[]; readonly listenMs: number };
 
@@ -181,6 +186,7 @@ const NAMES = Object.freeze([
   ...Object.keys(RAFT_DEFAULTS),
   'sleepsWhenIdle',
   'witnesses',
+  'allMembersUpgraded',
   'isDeployed',
   'firstStart',
 ]);

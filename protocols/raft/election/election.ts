@@ -4,7 +4,7 @@ import { reportWatermarks } from '../identity/watermarks.js';
 import { lastIndex, lastTerm } from '../log/log.js';
 import { memberAddress, type RaftTurn } from '../state.js';
 import { armElectionTimer, isInGracePeriod, postponeElection, REQUEST_VOTES_TIMER } from './election-timer.js';
-import { becomeCandidate, becomeLeader, becomePreCandidate } from './roles.js';
+import { becomeCandidate, becomeLeader, becomePreCandidate, waitsForPeers } from './roles.js';
 
 /** Starts an election if the election timeout has expired. Otherwise re-arms the timer for the remaining time. */
 export function onElectionDue(turn: RaftTurn): void {
@@ -19,6 +19,7 @@ export function onElectionDue(turn: RaftTurn): void {
   armElectionTimer(turn);
   if (!mayCampaign(state)) return;
   if (isDue) reportWatermarks(turn);
+  if ((isDue || campaignsEarly) && waitsForPeers(turn)) return;
   if (campaignsEarly || (isDue && !state.parameters.preVote)) startElection(turn, false);
   else if (isDue) askForPreVotes(turn);
 }
@@ -70,7 +71,7 @@ export function onVotesDue(turn: RaftTurn): void {
 export function countVote(turn: RaftTurn, voter: string, granted: boolean): void {
   const { state } = turn;
   state.votes.set(voter, granted);
-  if (voteResult(state.configuration, state.votes) !== 'won') return;
+  if (voteResult(state.configuration, state.votes) !== 'won' || waitsForPeers(turn)) return;
   if (state.role === 'candidate') becomeLeader(turn);
   else startElection(turn, false);
 }

@@ -8,8 +8,10 @@ const machine = {
   openingCommand: (_state, _wallMs, areAllNew) => (areAllNew ? 'open' : undefined),
 };
 const OLD_LOG = { term: 1, votedFor: '', terms: [1] };
-const oldMember = () =>
-  new MemberUnderTest(undefined, OLD_LOG, { isDeployed: true, checkQuorum: false }, false, machine);
+const oldMember = (options) =>
+  new MemberUnderTest(undefined, OLD_LOG, { isDeployed: true, checkQuorum: false, ...options }, false, machine);
+const CAMPAIGN = { type: 'request-pre-vote', term: 2, lastIndex: 0, lastTerm: 0 };
+const HEARTBEAT = { type: 'append-entries', term: 1, prevIndex: 1, prevTerm: 1, entries: [], commit: 0, round: 0 };
 const commandsOf = ({ state }) => state.log.entries.slice(1).map(({ command }) => command);
 
 function report(member, peer) {
@@ -25,7 +27,9 @@ it('a leader starts its term with the opening entry if all its peers have report
 });
 
 it('a report from before a possible rollback does not count, and the entry follows the last report once', () => {
-  const member = oldMember().lead();
+  const member = oldMember();
+  member.from('n3', HEARTBEAT);
+  member.lead();
   report(member, 'n2');
   member.advance(601);
   report(member, 'n3');
@@ -39,6 +43,38 @@ it('a report from before a possible rollback does not count, and the entry follo
 it('an opening entry in the log is proof without reports, even before it is applied', () => {
   const member = oldMember();
   const entries = [{ term: 1, requestId: 'opening-of-term/1', command: 'open' }];
-  member.from('n2', { type: 'append-entries', term: 1, prevIndex: 1, prevTerm: 1, entries, commit: 0, round: 0 });
+  member.from('n2', { ...HEARTBEAT, entries });
   expect(commandsOf(member.lead())).toEqual(['open', 'open', null]);
+});
+
+it('a member whose data may be an old backup does not campaign while a peer is missing', () => {
+  const member = oldMember();
+  for (let n = 0; n < 5; n++) {
+    report(member, 'n2');
+    member.from('n2', CAMPAIGN);
+    member.advance(200);
+  }
+  expect(member.state).toMatchObject({ role: 'follower', term: 1 });
+});
+
+it('a candidate does not take the leadership once the reports are outdated', () => {
+  const member = oldMember();
+  for (const peer of ['n2', 'n3']) report(member, peer);
+  for (let n = 0; n < 4; n++) member.advance(200);
+  member.sync();
+  member.from('n2', { type: 'vote', term: member.state.term, granted: true });
+  expect(member.state.role).toBe('candidate');
+});
+
+it.each([CAMPAIGN, { ...CAMPAIGN, type: 'request-vote', transfer: false }])(
+  'a $type of release 0.5.0 ends the wait, because only this member may have a long enough log',
+  (request) => {
+    const member = oldMember();
+    member.from('n2', request);
+    expect(commandsOf(member.lead())).toEqual([null]);
+  },
+);
+
+it('allMembersUpgraded replaces the reports', () => {
+  expect(commandsOf(oldMember({ allMembersUpgraded: true }).lead())).toEqual(['open', null]);
 });

@@ -1,10 +1,13 @@
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
+import { warn } from '../../../runtime/actor/turn.js';
+import type { Plain } from '../../../runtime/schema/data.js';
 import { membersOf } from '../configuration/configuration.js';
+import { unreportedPeers } from '../identity/watermarks.js';
 import { appendEntries, saveHardState } from '../log/durability.js';
 import { entryAt, lastIndex, requestBytesAt, type LogEntry } from '../log/log.js';
 import { observeRaft } from '../observations.js';
-import { isDeployed } from '../parameters.js';
+import { areAllMembersUpgraded, isDeployed } from '../parameters.js';
 import { failReads } from '../reads/reads.js';
 import { setFollowers } from '../replication/progress.js';
 import { heartbeatToAll, replicateToAll } from '../replication/sending.js';
@@ -134,40 +137,53 @@ export function becomeLeader(turn: RaftTurn): void {
 }
 
 const OPENING_ID_PREFIX = 'opening-of-term/';
-/** A member reports once per election timeout, and a vote can delay that once. An older report may precede a rollback. */
-const REPORT_VALID_IN_TIMEOUTS = 3;
 
 /**
  * Returns a new leader's entry with the machine's `openingCommand`, if there is one. The entry precedes the no-op, so no
  * log of a new group can start without it.
  */
 function openingEntries(turn: RaftTurn): LogEntry[] {
-  const { context, state, machine } = turn;
-  const { log, term, parameters, replica } = state;
-  if (!isDeployed(parameters) || machine.openingCommand === undefined) return [];
-  const areAllNew =
-    lastIndex(log) === 0 ||
-    haveAllReported(turn) ||
-    log.entries.some(({ requestId }) => requestId.startsWith(OPENING_ID_PREFIX));
-  const command = machine.openingCommand(replica.machine, context.wallMs(), areAllNew);
+  const { state } = turn;
+  const command = openingCommand(turn);
   if (command === undefined) return [];
-  state.openedTerm = term;
-  return [{ term, requestId: `${OPENING_ID_PREFIX}${term}`, command }];
+  state.openedTerm = state.term;
+  return [{ term: state.term, requestId: `${OPENING_ID_PREFIX}${state.term}`, command }];
+}
+
+function openingCommand(turn: RaftTurn, assumesAllNew = false): Plain | undefined {
+  const { context, state, machine } = turn;
+  const { log, parameters, replica } = state;
+  if (!isDeployed(parameters) || machine.openingCommand === undefined) return undefined;
+  const areAllNew =
+    assumesAllNew ||
+    areAllMembersUpgraded(parameters) ||
+    lastIndex(log) === 0 ||
+    unreportedPeers(turn).length === 0 ||
+    log.entries.some(({ requestId }) => requestId.startsWith(OPENING_ID_PREFIX));
+  return machine.openingCommand(replica.machine, context.wallMs(), areAllNew);
+}
+
+/**
+ * Data of release 0.5.0 may be a restored backup, which must not serve without the opening entry. So a member that cannot
+ * append that entry leads only if it has seen the group at work: a leader, or a candidate of that release.
+ */
+export function waitsForPeers(turn: RaftTurn): boolean {
+  const { lastLeader, watermarks } = turn.state.identity;
+  if (lastLeader !== undefined || watermarks.hasSeenOldCandidate) return false;
+  if (openingCommand(turn) !== undefined || openingCommand(turn, true) === undefined) return false;
+  const missing = unreportedPeers(turn).join(', ');
+  const warning = `this store has data of release 0.5.0, which may be a backup, so it waits for ${missing} before it issues fencing tokens; start all members, or set the Raft parameter allMembersUpgraded if none will run 0.5.0 again`;
+  warn(turn.context, 'upgrade-waits', warning);
+  return true;
 }
 
 /** Appends the opening entry in the middle of a term, if the group's last member has only now been upgraded. */
 export function openIfDue(turn: RaftTurn): void {
   const { state } = turn;
-  if (state.role !== 'leader' || state.openedTerm === state.term || !haveAllReported(turn)) return;
+  if (state.role !== 'leader' || state.openedTerm === state.term || unreportedPeers(turn).length > 0) return;
   const entries = openingEntries(turn);
   appendEntries(turn, entries);
   if (entries.length > 0) replicateToAll(turn);
-}
-
-/** Release 0.5.0 reports no watermarks. */
-function haveAllReported({ context, state }: RaftTurn): boolean {
-  const sinceMs = context.nowMs() - REPORT_VALID_IN_TIMEOUTS * state.parameters.electionTimeoutMs.max;
-  return state.peers.every((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) >= sinceMs);
 }
 
 /**

@@ -18,6 +18,8 @@ import { newId, recordLoss } from './identity.js';
 const CELL = 'watermarks';
 /** More than one, because a backup's own reports must not replace the watermark that exposes it. */
 const INCARNATIONS_KEPT = 4;
+/** A member reports once per election timeout, and a vote can delay that once. An older report may precede a rollback. */
+const REPORT_VALID_IN_TIMEOUTS = 3;
 
 export function recoverWatermarks({ identity, term, log }: RaftState, cells: ReadonlyMap<string, Plain>): void {
   const stored = (cells.get(CELL) ?? []) as unknown as readonly [NodeId, readonly Watermark[]][];
@@ -41,6 +43,18 @@ export function reportWatermarks(turn: RaftTurn): void {
     watermarks.ofPeers.size > 0 ||
     machine.hasVersion15?.(state.replica.machine) === true;
   if (isReporting) for (const peer of state.peers) reportTo(turn, peer);
+}
+
+/** The peers that are down or run release 0.5.0, which reports no watermarks. */
+export function unreportedPeers({ context, state }: RaftTurn): NodeId[] {
+  const sinceMs = context.nowMs() - REPORT_VALID_IN_TIMEOUTS * state.parameters.electionTimeoutMs.max;
+  return state.peers.filter((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) < sinceMs);
+}
+
+export function noteCandidate(turn: RaftTurn, candidate: NodeId): void {
+  const { parameters, identity } = turn.state;
+  if (isDeployed(parameters) && unreportedPeers(turn).includes(candidate))
+    identity.watermarks.hasSeenOldCandidate = true;
 }
 
 function reportTo({ context, state }: RaftTurn, peer: NodeId): void {
