@@ -289,6 +289,22 @@ test("a violation in a command's observation is marked at that command, without 
   expect(text).not.toMatch(/append-|raftEntry/);
 });
 
+test("a violation in a command's observation is explained without the steps of a lock around it", async () => {
+  const program = `import { hostname } from 'node:os';
+    import { coordinatorClient } from 'orrery/coordinator';
+    import { startNode } from 'orrery/node';
+    import { raftClient, raftCoordinator, raftMember, stateMachine } from 'orrery/raft';
+    const machine = stateMachine({ init: () => ({}), commands: { pay: (_, id, { observe }) => observe({ type: 'paid', id }) } });
+    const members = ['n1', 'n2'];
+    const peers = { n1: { host: 'n1', port: 7100 }, n2: { host: 'n2', port: 7100 } };
+    const actors = [raftMember(machine, { members }, 'shop'), ...raftCoordinator.memberActors(hostname(), { members, stores: [] }, null)];
+    const node = await startNode({ node: hostname(), cluster: 'c', listen: peers.n1, peers, allowPlaintext: true, dataDirectory: 'data', actors });
+    await coordinatorClient(node).lock('till', () => raftClient(node, machine, 'shop').pay('t1'));`;
+  const properties = { always: { paidOnce: observedOnce('paid', 'id') } };
+  const { text } = await explain({ 'main.mjs': program }, { n1: 'main.mjs', n2: 'main.mjs' }, [], { properties });
+  expect(text.match(/(?<=^n\d\/)\S+ \S+/gm)).toEqual(['shop applies', 'shop applies']);
+});
+
 test('a client that never finishes is explained by the request that it repeats, and by the final state', async () => {
   const { text } = await explainService(
     `{ init: () => ({ jobs: {} }), commands: { add: ({ jobs }, id) => void (jobs[id] = 'queued') },

@@ -27,6 +27,8 @@ export interface CommandStory {
   readonly calls: readonly Span[];
   /** The name of each relevant command that was never applied, by the turn that asked for it. */
   readonly unapplied: ReadonlyMap<Turn, string>;
+  /** Whether one of the user's properties has failed at what a command observed. */
+  readonly isByCommand: boolean;
   /** Whether a turn only replicates commands, and is left out. */
   isFolded(turn: Turn): boolean;
 }
@@ -64,7 +66,14 @@ export function commandStoryOf(failure: Failure, divergence: Divergence | undefi
     return caller === undefined ? [] : { caller, fromUs: caller.atUs, untilUs: applied.turn.atUs };
   });
   const unapplied = new Map(divergence || failure.isAtEnd ? [] : unappliedOf(all, failure));
-  return { events, callers: [...calls.map(({ caller }) => caller), ...unapplied.keys()], calls, unapplied, isFolded };
+  return {
+    events,
+    callers: [...calls.map(({ caller }) => caller), ...unapplied.keys()],
+    calls,
+    unapplied,
+    isByCommand,
+    isFolded,
+  };
 }
 
 /** The last calls from processes that mention an id from the violation, and that no replica has applied. */
@@ -82,7 +91,6 @@ function unappliedOf(all: readonly FirstApplied[], failure: Failure): readonly (
   return calls.slice(-UNAPPLIED_MAX);
 }
 
-/** Whether one of the user's properties has failed at what a command observed. */
 function isCausedByCommand(failure: Failure): boolean {
   const { violating, violation } = failure;
   if (violating?.commands === undefined || violation.kind !== 'always') return false;

@@ -31,6 +31,7 @@ const NO_COMMANDS: CommandStory = Object.freeze({
   callers: [],
   calls: [],
   unapplied: new Map(),
+  isByCommand: false,
   isFolded: () => false,
 });
 const LEADERSHIP = Object.freeze(['elected', 'deposed', 'member-dead']);
@@ -66,7 +67,12 @@ function withCommands(failure: Failure, ofActors: readonly TurnEvent[], story: C
   // At the end of a run, the other turns are mostly the heartbeats of the service's protocols.
   const isRoutine = ({ isKey, repeats }: TurnEvent): boolean =>
     failure.isAtEnd && failure.processNodes.size > 0 && (isKey !== true || repeats !== undefined);
-  const others = ofActors.filter((event) => !story.isFolded(event.turn) && !isRoutine(event));
+  // The code of the callers explains why they sent the commands. The actors that it used before, as for a lock, do not.
+  const isExplained =
+    story.isByCommand && story.callers.length > 0 && story.callers.every((turn) => failure.isOfProcess(turn));
+  const others = ofActors.filter(
+    (event) => !story.isFolded(event.turn) && !isRoutine(event) && (event.isKey === true || !isExplained),
+  );
   const isMissing = (turn: Turn): boolean => !failure.isOfProcess(turn) && !others.some((one) => one.turn === turn);
   const shown = new Set([...story.callers, ...leadershipTurnsOf(failure)]);
   const callers = [...shown].filter(isMissing).map((turn) => failure.eventOf(turn, false));
