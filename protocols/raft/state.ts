@@ -142,6 +142,8 @@ export interface RaftState {
   electionDueMs: number;
   /** Until this time, a slow command may still block the other members, so their silence causes no election. */
   graceUntilMs?: number;
+  /** The commands that have been slow at least once. */
+  slowCommands?: Set<string>;
   /** How much longer than usual this member waits for others and its disk, because a large state makes members pause. */
   slackMs?: number;
   /** Leader: the index of the last long command that it interrupted, in order to send the commit index first. */

@@ -102,9 +102,10 @@ function startStep({ context, state, machine }: RaftTurn): ((entry: LogEntry) =>
     const tookMs = Math.round(nowMs - previousMs);
     if (tookMs > state.parameters.heartbeatMs) state.graceUntilMs = Math.max(state.graceUntilMs ?? 0, nowMs + tookMs);
     const name = tookMs < SLOW_COMMAND_MS ? undefined : steps.nameOf(command);
-    if (name !== undefined) {
-      // An actor's clock cannot tell a slow command from a pause during a fast one.
-      const warning = `the command ${name} took ${tookMs} ms, in which this member served no requests; unless the process was paused, make the command visit fewer objects`;
+    // An actor's clock cannot tell a slow command from a pause during a fast one, so one slow run is no evidence.
+    if (name !== undefined && state.slowCommands?.has(name) !== true) (state.slowCommands ??= new Set()).add(name);
+    else if (name !== undefined) {
+      const warning = `the command ${name} took ${tookMs} ms and has been slow before, and this member served no requests meanwhile; unless the process was paused, make the command visit fewer objects`;
       warn(context, `slow-${name}`, warning);
     }
     previousMs = nowMs;

@@ -56,9 +56,11 @@ it('the snapshot of a stopping member has all committed commands', () => {
   expect(state.snapshot.head.index).toBe(state.commit);
 });
 
-it('a member warns of a command that blocks it for a second', () => {
-  const { member } = groupWithCommands(1, 1200);
+it('a member warns of a command that blocks it for a second twice, because once may be a pause of the process', () => {
+  const { member } = groupWithCommands(2, 1200);
   member.sync();
+  expect([countOf(member), member.driven.warnings]).toEqual([1, []]);
+  runUntil(member, () => countOf(member) === 2);
   expect(member.driven.warnings).toEqual([
     expect.stringMatching(/the command work took 1200 ms.*unless the process was paused/),
   ]);
