@@ -77,7 +77,9 @@ describe('a call', () => {
     const keep = (value) => group.keep(value, { requestId: 'same', ...PATIENT });
     const first = { at: new Date(1), tags: ['a'] };
     await keep(first);
-    await expect(keep({ ...first, at: new Date(2) })).rejects.toMatchObject(failure('invalid', false, 'another input'));
+    await expect(keep({ ...first, at: new Date(2) })).rejects.toMatchObject(
+      failure('invalid', false, 'requestId "same" belongs to a command with another input'),
+    );
     expect(await keep({ tags: ['a'], at: new Date(1) })).toEqual(first);
   });
 
@@ -379,6 +381,7 @@ it.each([
   [{ ...definition, comands: {} }, 'comands is not a field'],
   [{ ...definition, version: 0 }, 'version must be an integer'],
   [{ ...definition, keepRequestIdsMs: '1h' }, 'keepRequestIdsMs must be an integer'],
+  [{ ...definition, maxRequestIdBytes: 2 ** 31 }, 'maxRequestIdBytes must be at most 1 GiB'],
   [{ ...definition, commands: { status() {} } }, 'status is a method of raftClient'],
   [{ ...definition, commands: { total() {} } }, 'total is both a command and a query'],
   [{ ...definition, commands: { async pay() {} } }, 'pay must be synchronous'],

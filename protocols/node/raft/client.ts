@@ -170,7 +170,8 @@ class Member {
         const after = this.node.stateOf(this.actor, ({ applied }: RaftState) => applied) ?? 0;
         return { type: 'propose', requestId, command: { after, ...marked } };
       },
-      send: (request, attempt) => this.#ask(request, attempt),
+      send: (request, attempt) =>
+        this.#ask(request, attempt, (detail) => detail.replace(JSON.stringify(requestId), () => JSON.stringify(id))),
     };
     const size = { what: name, bytes: estimatedBytes(call) };
     return resultOf(await this.#limit.run(size, options, (timed) => writeOnce(name, timed, write)), 'command');
@@ -284,12 +285,17 @@ class Member {
     await this.#ask({ type: 'change-configuration', requestId, changes, transition: 'simple' }, attempt);
   }
 
-  async #ask(request: RaftMessage, attempt: AttemptOptions): Promise<Outcome> {
+  /** @param reword Puts the caller's own names into Raft's error. */
+  async #ask(
+    request: RaftMessage,
+    attempt: AttemptOptions,
+    reword = (detail: string): string => detail,
+  ): Promise<Outcome> {
     const reply = (await this.node.ask(this.actor, request, attempt)) as Reply;
     if ('result' in reply) return reply.result as Outcome;
-    if (reply.error === 'invalid') throw invalid(reply.detail);
+    if (reply.error === 'invalid') throw invalid(reword(reply.detail));
     if (reply.reason === 'request-ids-full') throw new FinalRequestError('unavailable', reply.detail, false);
-    throw new RequestError('unavailable', this.#explain(reply), reply.error === 'unknown');
+    throw new RequestError('unavailable', reword(this.#explain(reply)), reply.error === 'unknown');
   }
 
   /** Rewords Raft's error, whose own text is written for clients that can try another member. */

@@ -187,6 +187,17 @@ it('a member that keeps ids for longer than an earlier leader returns the latest
   expect(findCallerId(ids, 'a').index).toBe(2);
 });
 
+it.each([
+  ['a string of 254 characters', 'x'.repeat(254), true],
+  ['a string of 255 characters', 'x'.repeat(255), false],
+  ['250 small numbers', Array.from({ length: 250 }, () => 1), true],
+  ['a string of 100,000 characters', 'x'.repeat(100_000), false],
+])('the limit of a kept result is its own encoded size: %s', (_name, value, isKept) => {
+  const ids = callerIdsOf([]);
+  addCallerId(ids, 'a', { index: 1, result: { value } }, DAY_MS);
+  expect(findCallerId(ids, 'a').result).toEqual(isKept ? { value } : { isDropped: true });
+});
+
 it('a leader that returns continues the clock of the leader in between, which may have lost time', () => {
   const machine = stateMachine({ init: () => ({}), commands: { add() {} }, maxRequestIdBytes: 1 });
   const member = new MemberUnderTest(['n1', 'n2'], undefined, { checkQuorum: false }, false, machine);

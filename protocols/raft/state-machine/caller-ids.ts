@@ -71,7 +71,7 @@ export function addCallerId(
   { index, inputHash = 0, result }: Applied,
   keepMs: number,
 ): void {
-  const kept = estimatedBytes(result) <= RESULT_BYTES_MAX ? result : withoutContents(result as Outcome);
+  const kept = isSmall(result as Outcome) ? result : withoutContents(result as Outcome);
   const body = CODEC.encodePlain([requestId, index, inputHash, kept] satisfies Body);
   const hash = hashOf(requestId);
   const number = hash % BUCKET_COUNT;
@@ -84,6 +84,12 @@ export function addCallerId(
   view.setFloat64(earlier.length + TIME, ids.clockMs);
   bucket.set(body, earlier.length + HEADER_BYTES);
   store(ids, number, bucket);
+}
+
+function isSmall({ value, graph, thrown }: Outcome): boolean {
+  const contents = (value ?? graph ?? thrown ?? null) as Plain;
+  // The estimate can be nine times the encoded size. It spares a large result from being encoded.
+  return estimatedBytes(contents) <= 10 * RESULT_BYTES_MAX && CODEC.encodePlain(contents).length <= RESULT_BYTES_MAX;
 }
 
 /** Forgets some ids from before `sinceMs`, while the table has `maxBytes` or more. Returns whether it is smaller then. */

@@ -36,7 +36,7 @@ export interface MachineDefinition<State extends object, C = Commands<State>, Q 
   readonly keepRequestIdsMs?: number;
   /**
    * When the kept ids have this size, the group refuses commands with a new `requestId`. Default: 128 MiB, which is
-   * enough for over a million UUIDs.
+   * enough for over a million UUIDs. At most 1 GiB.
    */
   readonly maxRequestIdBytes?: number;
 }
@@ -66,6 +66,8 @@ export function validateDefinition(definition: AnyDefinition): string | undefine
     return `${stray} is not a field; use version, init, migrate, commands, queries, keepRequestIdsMs and maxRequestIdBytes`;
   for (const [name, value = 1] of Object.entries({ version, keepRequestIdsMs, maxRequestIdBytes }))
     if (!Number.isSafeInteger(value) || value < 1) return `${name} must be an integer of at least 1, got ${value}`;
+  if ((maxRequestIdBytes ?? 0) > 2 ** 30)
+    return `maxRequestIdBytes must be at most 1 GiB, because the ids are part of each snapshot, got ${maxRequestIdBytes}; lower keepRequestIdsMs instead`;
   if (typeof init !== 'function') return 'init must be a function that returns the first state';
   if (typeof commands !== 'object' || commands === null) return 'commands must be an object of functions';
   const both = Object.keys(commands).find((name) => Object.hasOwn(queries, name));
