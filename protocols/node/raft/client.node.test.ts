@@ -77,9 +77,8 @@ describe('a call', () => {
     const keep = (value) => group.keep(value, { requestId: 'same', ...PATIENT });
     const first = { at: new Date(1), tags: ['a'] };
     await keep(first);
-    await expect(keep({ ...first, at: new Date(2) })).rejects.toMatchObject(
-      failure('invalid', false, 'requestId "same" belongs to a command with another input'),
-    );
+    const reuse = failure('invalid', false, 'requestId "same" belongs to a command with another input');
+    await expect(keep({ ...first, at: new Date(2) })).rejects.toMatchObject(reuse);
     expect(await keep({ tags: ['a'], at: new Date(1) })).toEqual(first);
   });
 

@@ -71,7 +71,9 @@ export function onVotesDue(turn: RaftTurn): void {
 export function countVote(turn: RaftTurn, voter: string, granted: boolean): void {
   const { state } = turn;
   state.votes.set(voter, granted);
-  if (voteResult(state.configuration, state.votes) !== 'won' || waitsForPeers(turn)) return;
+  if (voteResult(state.configuration, state.votes) !== 'won') return;
+  // The peers' reports may have expired during the campaign.
+  if (waitsForPeers(turn)) return;
   if (state.role === 'candidate') becomeLeader(turn);
   else startElection(turn, false);
 }

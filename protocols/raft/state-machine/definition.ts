@@ -66,7 +66,7 @@ export function validateDefinition(definition: AnyDefinition): string | undefine
     return `${stray} is not a field; use version, init, migrate, commands, queries, keepRequestIdsMs and maxRequestIdBytes`;
   for (const [name, value = 1] of Object.entries({ version, keepRequestIdsMs, maxRequestIdBytes }))
     if (!Number.isSafeInteger(value) || value < 1) return `${name} must be an integer of at least 1, got ${value}`;
-  if ((maxRequestIdBytes ?? 0) > 2 ** 30)
+  if ((maxRequestIdBytes ?? 0) > 1024 * 1024 * 1024)
     return `maxRequestIdBytes must be at most 1 GiB, because the ids are part of each snapshot, got ${maxRequestIdBytes}; lower keepRequestIdsMs instead`;
   if (typeof init !== 'function') return 'init must be a function that returns the first state';
   if (typeof commands !== 'object' || commands === null) return 'commands must be an object of functions';
