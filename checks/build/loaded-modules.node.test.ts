@@ -27,6 +27,7 @@ function loadedBy(...args: readonly string[]) {
     'hooks.mjs': HOOKS,
     'register.mjs': `import { register } from 'node:module'; register('./hooks.mjs', import.meta.url);`,
     'orrery.yaml': `{ node: n1, cluster: c, listen: '127.0.0.1:0', coordinator: raft, dataDirectory: data, executors: { functions: stop.mjs } }`,
+    'tasks.yaml': `{ version: 1, tasks: [{ id: a, schedule: manual, run: { shell: 'true' } }] }`,
     // The node loads its task functions after its other components.
     'stop.mjs': `process.reallyExit(0);`,
   };
@@ -88,6 +89,20 @@ it.each([
     prints: 'no node is running',
     packages: ['@exodus/bytes', '@noble/hashes', 'cli-table3', 'commander', 'msgpackr', 'picocolors', 'yaml', 'zod'],
     maxModules: 220,
+  },
+  {
+    entry: 'orrery status',
+    args: [MAIN, 'status', '--folder', 'data'],
+    prints: 'no node is running',
+    packages: ['@noble/hashes', 'cli-table3', 'commander', 'picocolors'],
+    maxModules: 90,
+  },
+  {
+    entry: 'orrery task submit',
+    args: [MAIN, 'task', 'submit', 'tasks.yaml', '--folder', 'data'],
+    prints: 'no node is running',
+    packages: ['@exodus/bytes', '@noble/hashes', 'cli-table3', 'commander', 'picocolors', 'yaml'],
+    maxModules: 135,
   },
 ])('$entry loads only what it needs', ({ args, prints, packages, maxModules }) => {
   const loaded = loadedBy(...args);

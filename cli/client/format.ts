@@ -1,5 +1,11 @@
 import { stripVTControlCharacters } from 'node:util';
-import { fannedStepOf, type CommandOptions, type Executor, type Progress } from '../../scheduler/model/index.js';
+import {
+  fannedStepOf,
+  type CommandOptions,
+  type Executor,
+  type Progress,
+  type TaskDefinition,
+} from '../../scheduler/model/index.js';
 
 /** A one-line description of what a task runs. */
 export function formatWork(executor: Executor): string {
@@ -42,4 +48,8 @@ export function stripControls(text: string): string {
 
 export function formatProgress({ attempt, atMs, value }: Progress): string {
   return `progress: ${stripControls(JSON.stringify(value))} (attempt ${attempt}, ${new Date(atMs).toISOString()})`;
+}
+
+export function formatCron({ schedule }: TaskDefinition): string {
+  return schedule.kind === 'cron' ? `${schedule.expression} (${schedule.timeZone})` : schedule.kind;
 }

@@ -2,7 +2,8 @@ import { clearTimeout, performance, setTimeout, sleep } from '../../runtime/node
 import { failOver, newFailover, skipBusyAddresses, type Failover } from '../../scheduler/remote-client/index.js';
 import { rowOf, type RequestKind } from '../../service/client/request-table.js';
 import { ControlError, requireSendable, timeoutMsOf } from '../../service/control/control-client.js';
-import { REMOTE_PATH, type ControlRequestBody, type ControlResult } from '../../service/control/control-protocol.js';
+import type { ControlRequestBody, ControlResult } from '../../service/control/control-protocol.js';
+import { REMOTE_PATH } from '../../service/control/endpoints.js';
 import { MemberRequest, type Failure } from '../../tasks/remote/member-request.js';
 import { NodeTransport } from '../../tasks/remote/node-transport.js';
 import { isOutcome, Tries, type Outcome } from '../../tasks/remote/retry-rule.js';

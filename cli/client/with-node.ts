@@ -1,4 +1,3 @@
-import { readConfig } from '../../service/config/config.js';
 import { ControlClient, ControlError } from '../../service/control/control-client.js';
 import type { Result } from '../../service/control/control-protocol.js';
 import { refusalOfOldNode } from '../../service/control/old-releases.js';
@@ -56,9 +55,21 @@ async function connect(flags: NodeFlags): Promise<NodeClient> {
 
 async function openClient(flags: NodeFlags): Promise<NodeClient> {
   const { config = '', url } = flags;
-  if (url === undefined) return ControlClient.open(flags.folder ?? readConfig(config).dataDirectory);
+  if (url === undefined) return flags.folder === undefined ? openByConfig(config) : ControlClient.open(flags.folder);
   const [remote, { remoteNode }] = await Promise.all([import('./remote-client.js'), import('./remote-node.js')]);
   return new remote.RemoteClient(remoteNode(url, flags));
+}
+
+async function openByConfig(file: string): Promise<NodeClient> {
+  const { readLocation } = await import('../../service/config/node-location.js');
+  const { dataDirectory } = await readLocation(file);
+  try {
+    return await ControlClient.open(dataDirectory);
+  } catch (error) {
+    // An error in the configuration is the likely reason why no node is running.
+    (await import('../../service/config/config.js')).readConfig(file);
+    throw error;
+  }
 }
 
 export async function statusOf(client: NodeClient): Promise<Result<'status'>> {

@@ -1,6 +1,7 @@
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { readStore, type StoreClient, type StoreContext } from '../../protocols/recipes/client/client.js';
 import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
+import { LEVELS } from '../model/limits.js';
 import { KEYS } from '../store/keys.js';
 
 /*
@@ -8,21 +9,6 @@ import { KEYS } from '../store/keys.js';
  * produces them. The gate reads the size in the store's last response, so it costs no request while there is room.
  */
 
-/** The share of the capacity at which each kind of work stops, or needs the reserve. */
-export const LEVELS = Object.freeze({
-  /** Starting a durable run or a workflow, or adding a child or a step to those that a run has open. */
-  start: 0.75,
-  /** The next step or child of a run that has started. */
-  step: 0.85,
-  /** Submissions, schedules, ticks and large signals. */
-  intake: 1,
-  /** A plain task normally frees its space. So a store that submissions have filled drains at full speed. */
-  task: 1 + 1 / 16,
-  /** Small signals to a run that has not read its earlier ones. */
-  signal: 1.25,
-  /** The same for a signal with hardly any payload, such as an approval that would let the run finish. */
-  tinySignal: 2,
-});
 export type Level = keyof typeof LEVELS;
 
 /** Other actors write too, so one actor's writes in flight may take only this share of the capacity. */

@@ -1,2 +1,1 @@
-export { LEVELS } from './gate.js';
 export { levelOf } from './runs.js';

@@ -83,7 +83,7 @@ export {
   OVERLAP_POLICIES,
   STEP_CONDITIONS,
 } from './fields.js';
-export { ID, ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LIMITS, ROLLOUT_LIMITS } from './limits.js';
+export { ID, ID_FORM, isSubmissionKey, isTaskId, KEY_FORM, LEVELS, LIMITS, ROLLOUT_LIMITS } from './limits.js';
 export {
   FULL_ID_FORM,
   inNamespace,

@@ -117,3 +117,19 @@ export function nestedType<T>(typeAround: (inner: Type<readonly T[]>) => Type<T>
   for (let depth = 1; depth < LIMITS.workflowDepth; depth++) type = typeAround(t.array(type));
   return type;
 }
+
+/** The share of the store's capacity at which each kind of work stops, or needs the reserve. */
+export const LEVELS = Object.freeze({
+  /** Starting a durable run or a workflow, or adding a child or a step to those that a run has open. */
+  start: 0.75,
+  /** The next step or child of a run that has started. */
+  step: 0.85,
+  /** Submissions, schedules, ticks and large signals. */
+  intake: 1,
+  /** A plain task normally frees its space. So a store that submissions have filled drains at full speed. */
+  task: 1 + 1 / 16,
+  /** Small signals to a run that has not read its earlier ones. */
+  signal: 1.25,
+  /** The same for a signal with hardly any payload, such as an approval that would let the run finish. */
+  tinySignal: 2,
+});

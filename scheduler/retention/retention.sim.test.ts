@@ -7,7 +7,7 @@ import { exampleRun, removedSchedule, SingleNode, taskOf, withCoordinatorHandler
 import { DEFAULT_SCHEDULER_OPTIONS } from '../options.js';
 import { doneKey, KEYS, lastPartOf, scheduleKey, tickKey } from '../store/keys.js';
 import { isAbsent, isPresent, put } from '../store/operations.js';
-import { submissionIdOf } from '../../service/definitions/declared-schedules.js';
+import { submissionIdOf } from '../../service/definitions/submission-ids.js';
 import { api } from '../api-actor/api.js';
 import { SCHEDULER_ACTOR } from '../requests/messages.js';
 import { decodeRun } from '../store/stored-run.js';

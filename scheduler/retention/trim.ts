@@ -37,7 +37,7 @@ import {
   type TrimContinuation,
 } from './state.js';
 import { plainEqual } from '../../protocols/store/index.js';
-import { LEVELS } from '../capacity/gate.js';
+import { LEVELS } from '../model/limits.js';
 import { FOR_RUNS } from './requests.js';
 
 /*

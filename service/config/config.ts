@@ -6,7 +6,8 @@ import { isNodeId } from '../../runtime/actor/address.js';
 import { findInsecurity } from '../../runtime/node/transport/security.js';
 import type { SourceNode } from '../../scheduler/task-files/index.js';
 import { issueMessage, unknownFieldMessage } from '../parsing/issue-message.js';
-import { keyFile, mayHoldSecret, quoted } from '../parsing/secrets.js';
+import { mayHoldSecret, quoted } from '../parsing/secrets.js';
+import { keyFile } from './key-file.js';
 import { interpretFile, positionOf, valueOf, type Path } from '../parsing/source-text.js';
 import { FileFaultsError } from '../parsing/yaml-text.js';
 import { archiveSchema } from './archive-config.js';
@@ -16,16 +17,16 @@ import { recordingSchema } from './recording-config.js';
 import { scalingSchema } from './scaling-config.js';
 import { optionalExecutors, withAbsoluteExecutors } from './executors-config.js';
 import { validateCoordinatorOptions, type ConfigError } from './coordinator-options.js';
-import { endpoint, ENDPOINT_FORM } from './endpoint.js';
+import { endpoint } from './endpoint.js';
+import { ENDPOINT_FORM } from './endpoint-text.js';
 import { ENVIRONMENT } from './environment-source.js';
 import { EnvironmentSettings } from './environment.js';
+import { MAX_CONFIG_BYTES } from './node-location.js';
 import { httpServerSchema } from './http-config.js';
 import { isMember, MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
 import { DEFAULT_ABORT_GRACE_MS } from './defaults.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';
-
-const MAX_CONFIG_BYTES = 256 * 1024;
 
 const nodeId = z.string().refine(isNodeId, {
   error: ({ input }) =>

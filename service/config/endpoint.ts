@@ -1,17 +1,10 @@
 import { z } from 'zod';
 import { quoted } from '../parsing/secrets.js';
-
-export const ENDPOINT_FORM = 'HOST:PORT with a port up to 65535, such as 127.0.0.1:7101';
+import { ENDPOINT_FORM, parseEndpoint } from './endpoint-text.js';
 
 export const endpoint = z.string().transform((text, context) => {
-  const parts = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
-  const port = Number(parts?.[3]);
-  if (parts === null || port > 65_535) {
-    context.addIssue({
-      code: 'custom',
-      message: `expected ${ENDPOINT_FORM}, found ${quoted(text)}`,
-    });
-    return z.NEVER;
-  }
-  return { host: parts[1] ?? (parts[2] as string), port };
+  const parsed = parseEndpoint(text);
+  if (parsed !== undefined) return parsed;
+  context.addIssue({ code: 'custom', message: `expected ${ENDPOINT_FORM}, found ${quoted(text)}` });
+  return z.NEVER;
 });

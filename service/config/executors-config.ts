@@ -1,7 +1,8 @@
 import { basename } from 'node:path';
 import { z } from 'zod';
 import { ID_FORM, isGrpcTarget, isTaskId, TARGET_FORM } from '../../scheduler/model/index.js';
-import { keyFile, quoted } from '../parsing/secrets.js';
+import { quoted } from '../parsing/secrets.js';
+import { keyFile } from './key-file.js';
 import { HEAP_MEGABYTES } from './defaults.js';
 
 const path = z.string().min(1);

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { keyFile } from '../parsing/secrets.js';
+import { keyFile } from './key-file.js';
 import { endpoint } from './endpoint.js';
 
 const tlsSchema = z.strictObject({ cert: z.string().min(1), key: keyFile.min(1) });

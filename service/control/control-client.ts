@@ -3,13 +3,8 @@ import { connect, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from '../../runtime/node/real-time.js';
 import { REQUEST_TIMEOUT_MS } from '../client/replies.js';
 import { controlPath } from './control-path.js';
-import {
-  MAX_LINE_BYTES,
-  type ControlResponse,
-  type ControlRequestBody,
-  type ControlReply,
-  type ControlResult,
-} from './control-protocol.js';
+import type { ControlResponse, ControlRequestBody, ControlReply, ControlResult } from './control-protocol.js';
+import { MAX_LINE_BYTES } from './endpoints.js';
 import { jsonOf } from '../values/json.js';
 import { LineReader, LineWriter } from './lines.js';
 import { IS_WINDOWS } from '../../runtime/node/platform.js';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { NodeSetupError } from '../../runtime/node/setup-error.js';
-import { CONTROL_SOCKET } from './control-protocol.js';
+import { CONTROL_SOCKET } from './endpoints.js';
 import { IS_WINDOWS } from '../../runtime/node/platform.js';
 
 /** The longest socket path that all systems support. */

@@ -42,17 +42,6 @@ import type { RetryPreview } from '../client/retry-preview.js';
 import type { MatchingPage } from '../client/matching-runs.js';
 import type { Listed } from '../client/run-search.js';
 import type { RequestFailure } from '../client/scheduler-client.js';
-import { MAX_BODY_BYTES } from '../parsing/read-body.js';
-
-/**
- * The CLI talks to a local node over this socket in the data directory, which only its owner can open. Each request and
- * each response is one line of JSON.
- */
-export const CONTROL_SOCKET = 'control.sock';
-
-export const MAX_LINE_BYTES = MAX_BODY_BYTES;
-export const MAX_CONNECTIONS = 32;
-export const MAX_REQUESTS_IN_FLIGHT = 64;
 
 const shortText = z.string().min(1).max(300);
 const task = checkedBy<TaskDefinition>(taskDefinitionType, 'task');
@@ -158,7 +147,7 @@ function schemaOf<Name extends Verb>(verbs: readonly Name[]): z.ZodType<RequestO
 
 const VERBS = Object.keys(REQUESTS) as readonly Verb[];
 export const CONTROL_VERBS = VERBS.filter((verb): verb is ControlVerb => rowOf(verb).isStreamOnly !== true);
-/** The schemas are built on first use. The CLI loads this file too, and needs neither. */
+/** The schemas are built on first use, because many nodes need only one. */
 let controlRequest: z.ZodType<ControlRequest> | undefined;
 let streamRequest: z.ZodType<StreamRequest> | undefined;
 
@@ -166,9 +155,6 @@ export type ControlRequest = RequestOf<ControlVerb>;
 /** The requests of a remote application, which arrive as a stream of lines. */
 export type StreamRequest = RequestOf<Verb>;
 export type StreamRequestBody = WithoutId<StreamRequest>;
-
-/** The URL prefix for remote clients. A client appends the command name (`verb`) and posts its request there. */
-export const REMOTE_PATH = '/control/v1/';
 
 /** A request without its id, which the client assigns. */
 export type ControlRequestBody = WithoutId<ControlRequest>;

@@ -4,14 +4,8 @@ import { NodeSetupError, type RunningNode } from '../../runtime/node/index.js';
 import { nextTick, setImmediate, setTimeout } from '../../runtime/node/real-time.js';
 import type { NodeStatus } from '../status/node-status.js';
 import type { FindOutage, NodePart } from '../lifecycle/node-part.js';
-import {
-  MAX_CONNECTIONS,
-  MAX_LINE_BYTES,
-  MAX_REQUESTS_IN_FLIGHT,
-  parseRequest,
-  type ControlResponse,
-  type ControlReply,
-} from './control-protocol.js';
+import { parseRequest, type ControlResponse, type ControlReply } from './control-protocol.js';
+import { MAX_CONNECTIONS, MAX_LINE_BYTES, MAX_REQUESTS_IN_FLIGHT } from './endpoints.js';
 import { controlPath } from './control-path.js';
 import { ControlVerbs } from './control-verbs.js';
 import { LineReader, LineWriter } from './lines.js';

@@ -2,6 +2,7 @@ import { formatDuration } from '../../runtime/parsing/duration.js';
 import {
   awaitsRetry,
   fits,
+  LEVELS,
   namedWorkOf,
   namespaceOf,
   ownerOf,
@@ -13,7 +14,7 @@ import {
 import type { Quota, TaskDefinition } from '../../scheduler/index.js';
 import { awaitsOrderKey, orderQueueOf, pauseNamesOf } from '../../scheduler/store/index.js';
 import type { Result } from './control-protocol.js';
-import { levelOf, LEVELS } from '../../scheduler/capacity/index.js';
+import { levelOf } from '../../scheduler/capacity/index.js';
 import type { Capacity } from '../status/capacity.js';
 
 type Workers = Result<'workers'>['workers'];

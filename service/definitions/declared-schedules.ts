@@ -3,8 +3,8 @@ import type { KnownSchedule, SchedulerRequest } from '../../scheduler/requests/i
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { resultOf } from '../client/replies.js';
 import type { SchedulerReply } from '../client/scheduler-client.js';
-import { createHash } from 'node:crypto';
-import { declaredId, runIdOfSubmission } from '../../scheduler/model/index.js';
+import { submissionIdOf } from './submission-ids.js';
+import { runIdOfSubmission } from '../../scheduler/model/index.js';
 import { changedFields, findFieldNeedingDispatcher } from '../../scheduler/definitions/index.js';
 import { mapInBatches } from '../client/map-in-batches.js';
 import { tunableCount } from '../../runtime/node/requests/tunable.js';
@@ -90,8 +90,4 @@ function changesOf(
     ({ task }) => ({ taskId: task.id, change: 'remove', fields: [] }) as const,
   );
   return [...changes, ...removed];
-}
-
-export function submissionIdOf(task: TaskDefinition): string {
-  return declaredId(createHash('sha256').update(JSON.stringify(task)).digest('hex').slice(0, 20));
 }

@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto';
 import { sleep as wait } from '../../runtime/node/real-time.js';
-import { declaredId, hasStarted, isDeclared, submittedRunId, type RunRecord } from '../../scheduler/model/index.js';
+import { declaredId, hasStarted, submittedRunId, type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, TaskDefinition } from '../../scheduler/index.js';
 import { resultOf } from '../client/replies.js';
 import type { Log } from '../log/log.js';
-import { allSchedules, orphans, submissionIdOf } from './declared-schedules.js';
+import { allSchedules, orphans } from './declared-schedules.js';
+import { submissionIdOf } from './submission-ids.js';
 import { SchedulerClient } from '../client/scheduler-client.js';
 import { createCalendar } from '../../runtime/node/calendar.js';
 import type { RunningNode } from '../../runtime/node/index.js';
@@ -159,11 +160,6 @@ async function submitUntilAccepted(
     }
     await wait(RESUBMIT_MS, undefined, { ref: false });
   }
-}
-
-/** Turns a user's idempotency key into a submission id. Alters keys that look like ids from a definitions file. */
-export function commandIdOf(key: string, { schedule }: TaskDefinition): string {
-  return schedule.kind === 'cron' && isDeclared(key) ? key.replace('-', '_') : key;
 }
 
 interface Declared {

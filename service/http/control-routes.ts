@@ -1,5 +1,6 @@
 import { rowOf } from '../client/request-table.js';
-import { CONTROL_VERBS, parseRequest, REMOTE_PATH } from '../control/control-protocol.js';
+import { CONTROL_VERBS, parseRequest } from '../control/control-protocol.js';
+import { REMOTE_PATH } from '../control/endpoints.js';
 import type { ControlVerbs } from '../control/control-verbs.js';
 import { jsonReply, plainText, unready, type RouteRequest, type Reply, type Route } from './route.js';
 import { namesIn } from './access/audit.js';

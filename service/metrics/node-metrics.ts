@@ -6,7 +6,7 @@ import { settledWithin } from '../client/settled-within.js';
 import { readQueueLengths } from './backlog.js';
 import type { ScrapedMetrics } from './scraped-metrics.js';
 import { readBacklogAgeMs } from '../status/backlog.js';
-import { gossipCapacity, readCapacity } from '../status/capacity.js';
+import { gossipCapacity, readCapacity } from '../status/watch-capacity.js';
 import { readRemoteWorkers, slotsOf, type RemoteWorker } from '../status/remote-workers.js';
 import type { CertificateFiles } from '../certificates/certificate-files.js';
 import { RUNNER_ACTOR, type RunnerAnswer } from '../../scheduler/model/index.js';

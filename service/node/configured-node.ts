@@ -21,7 +21,7 @@ import { DiskProblems } from '../membership/disk-problems.js';
 import { sayFarewell } from '../lifecycle/shutdown.js';
 import type { Log } from '../log/log.js';
 import { Membership } from '../membership/membership.js';
-import { capacityWarningsPart } from '../status/capacity-warnings.js';
+import { capacityWarningsPart } from '../status/watch-capacity.js';
 import { StatusPart } from '../status/node-status.js';
 import { observerOf, outageOf, type FindOutage, type NodePart } from '../lifecycle/node-part.js';
 import { quorumPart } from '../status/quorum-part.js';

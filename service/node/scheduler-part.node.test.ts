@@ -7,7 +7,8 @@ import { createCalendar, type RunningNode } from '../../runtime/node/index.js';
 import type { TaskDefinition } from '../../scheduler/index.js';
 import { readConfig } from '../config/config.js';
 import { ControlClient } from '../control/control-client.js';
-import { CONTROL_SOCKET, MAX_LINE_BYTES, type ControlResult } from '../control/control-protocol.js';
+import type { ControlResult } from '../control/control-protocol.js';
+import { CONTROL_SOCKET, MAX_LINE_BYTES } from '../control/endpoints.js';
 import { readDefinitionsFile } from '../definitions/definitions-file.js';
 import { startConfiguredNode, type ConfiguredNode } from './configured-node.js';
 

@@ -1,5 +1,3 @@
-import { z } from 'zod';
-
 /* Configuration errors are logged, so they must not reveal a secret in the invalid value. */
 
 const QUOTED_LENGTH_MAX = 60;
@@ -25,8 +23,3 @@ function withoutCredentials(text: string): string {
 export function mayHoldSecret(field: string): boolean {
   return /(^|\.)env(ironment)?(\.|$)/.test(field);
 }
-
-/** The path of a private key. A pasted key is rejected, because it would be logged as the name of a missing file. */
-export const keyFile = z.string().refine((text) => !text.includes('-----BEGIN'), {
-  error: 'contains the key itself; save the key in a file that only the node can read, and put its path here',
-});

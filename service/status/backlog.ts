@@ -1,7 +1,7 @@
 import type { RunningNode } from '../../runtime/node/index.js';
 import { dueMsOf, endOfQueue, KEYS, opaqueRunIn, queueOf } from '../../scheduler/store/index.js';
 import { readCoordinator } from '../client/node-queries.js';
-import { gossipCapacity } from './capacity.js';
+import { gossipCapacity } from './watch-capacity.js';
 
 const PAGE_KEYS = 100;
 /** Every order key and fairness key has a queue, so there can be too many to read. The age is then a lower bound. */

@@ -1,10 +1,4 @@
-import { COORDINATOR_ACTOR, type StoreUsage } from '../../protocols/coordinator/index.js';
-import type { GossipCoordinatorState } from '../../protocols/gossip/index.js';
-import { registersWhenFull } from '../../protocols/gossip/capacity.js';
-import type { RunningNode } from '../../runtime/node/index.js';
-import { foundIn, KEYS, openKey } from '../../scheduler/store/index.js';
-import { askActor, readCoordinator } from '../client/node-queries.js';
-import { LEVELS } from '../../scheduler/capacity/index.js';
+import { LEVELS } from '../../scheduler/model/index.js';
 
 /** How full the store is. It refuses new runs while `used` is at least `limit`. */
 export type Capacity = { readonly used: number; readonly limit: number; readonly unit: 'bytes' | 'registers' };
@@ -20,43 +14,8 @@ export function isNearlyFull({ used, limit }: Capacity): boolean {
   return used >= NEARLY_FULL_SHARE * limit;
 }
 
-function holdsBackRuns({ used, limit, unit }: Capacity): boolean {
+export function holdsBackRuns({ used, limit, unit }: Capacity): boolean {
   return unit === 'bytes' && used >= LEVELS.start * limit;
-}
-
-export function capacityOf({ bytes, maxBytes }: StoreUsage): Capacity {
-  return { used: bytes, limit: maxBytes, unit: 'bytes' };
-}
-
-/** Undefined unless the coordinator is gossip. */
-export function gossipCapacity(node: RunningNode): Capacity | undefined {
-  return node.stateOf(
-    COORDINATOR_ACTOR,
-    ({ replica, options }: Partial<GossipCoordinatorState>): Capacity | undefined =>
-      replica && options && { used: replica.held.size, limit: registersWhenFull(options), unit: 'registers' },
-  );
-}
-
-/** Undefined if the store does not respond, or does not report its size. */
-export async function readCapacity(node: RunningNode): Promise<Capacity | undefined> {
-  const operations = [{ kind: 'get', key: KEYS.clusterVersion }];
-  const response = await askActor(node, COORDINATOR_ACTOR, { type: 'read', operations });
-  const { usage } = (response ?? {}) as { readonly usage?: StoreUsage };
-  return usage === undefined ? gossipCapacity(node) : capacityOf(usage);
-}
-
-/** The open runs that have spent the store's reserve. */
-export async function readReserveHolders(node: RunningNode, capacity: Capacity | undefined): Promise<string[]> {
-  if (capacity === undefined || !holdsBackRuns(capacity)) return [];
-  const [stored] = await readCoordinator(node, [{ kind: 'get', key: KEYS.reserveHolders }]);
-  const ids = ((stored && foundIn(stored)?.value) ?? []) as readonly string[];
-  if (ids.length === 0) return [];
-  // The dispatcher updates the list only while runs wait.
-  const open = await readCoordinator(
-    node,
-    ids.map((id) => ({ kind: 'get', key: openKey(id) })),
-  );
-  return ids.filter((_id, at) => open[at] !== undefined && foundIn(open[at]) !== undefined);
 }
 
 export function describeReserveHolders(ids: readonly string[]): string {

@@ -4,7 +4,8 @@ import { RUNNER_ACTOR } from '../../scheduler/model/index.js';
 import type { RunnerState } from '../../scheduler/worker/index.js';
 import { readOpenBreakers } from '../client/node-queries.js';
 import { readBacklogAgeMs } from './backlog.js';
-import { readCapacity, readReserveHolders, type Capacity } from './capacity.js';
+import type { Capacity } from './capacity.js';
+import { readCapacity, readReserveHolders } from './watch-capacity.js';
 import { summariseRemoteWorkers, type RemoteWorkers } from './remote-workers.js';
 
 /** A node's view of its cluster, in addition to its own status. */

@@ -5,7 +5,8 @@ import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import type { Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode } from '../../client/with-node.js';
-import { noSchedule, readSchedule } from './list-schedules.js';
+import { noSchedule } from './list-schedules.js';
+import { readSchedule } from '../../client/read-schedule.js';
 import { IN_FILE, nextOf } from './format-schedule.js';
 
 const DONE = Object.freeze({ pause: 'paused', resume: 'resumed', remove: 'removed' });

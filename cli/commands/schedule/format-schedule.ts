@@ -3,8 +3,7 @@ import { createCalendar } from '../../../runtime/node/calendar.js';
 import type { KnownSchedule } from '../../../scheduler/requests/index.js';
 import { idleReasonOf } from '../../../scheduler/model/index.js';
 import type { CronSchedule } from '../../../scheduler/index.js';
-import { formatCron } from '../task/list-tasks.js';
-import { formatCommandOptions, formatWork, stripControls } from '../../client/format.js';
+import { formatCommandOptions, formatCron, formatWork, stripControls } from '../../client/format.js';
 
 /** This warning is printed when a command changes a schedule that comes from a node's definitions file. */
 export const IN_FILE =

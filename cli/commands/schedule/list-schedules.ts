@@ -4,8 +4,9 @@ import { allSchedules, type readChanges } from '../../../service/definitions/dec
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { printTable, type Output } from '../../../terminal/output.js';
 import type { NamespaceFlags, TaskFlags } from '../../client/flags.js';
-import { formatCron } from '../task/list-tasks.js';
-import { REFUSED, withNode, type NodeClient, type Result } from '../../client/with-node.js';
+import { formatCron } from '../../client/format.js';
+import { REFUSED, withNode, type NodeClient } from '../../client/with-node.js';
+import { readSchedule } from '../../client/read-schedule.js';
 import { nextOf, formatSchedule } from './format-schedule.js';
 
 export async function listSchedules(flags: NamespaceFlags): Promise<ExitCode> {
@@ -30,10 +31,6 @@ export async function showSchedule(taskId: string, flags: TaskFlags): Promise<Ex
 
 export function noSchedule(taskId: string): string {
   return `no schedule named ${taskId}. Run "orrery schedule list" to see all schedules.`;
-}
-
-export async function readSchedule(client: NodeClient, taskId: string): Promise<KnownSchedule | undefined> {
-  return ((await client.ask({ verb: 'schedules', limit: 1, task: taskId })) as Result<'schedules'>).schedules[0];
 }
 
 export async function readSchedules(client: NodeClient, namespace?: string): Promise<readonly KnownSchedule[]> {

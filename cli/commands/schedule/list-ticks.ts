@@ -3,7 +3,8 @@ import { EXIT } from '../../../terminal/exit-code.js';
 import { printTable } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { REFUSED, withNode, type Result } from '../../client/with-node.js';
-import { noSchedule, readSchedule } from './list-schedules.js';
+import { noSchedule } from './list-schedules.js';
+import { readSchedule } from '../../client/read-schedule.js';
 
 export interface TicksFlags extends TaskFlags {
   readonly count: number;

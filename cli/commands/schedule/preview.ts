@@ -1,6 +1,6 @@
 import type { Calendar } from '../../../runtime/ports.js';
 import { upcomingTicks } from '../../../service/client/ticks.js';
-import { formatCron } from '../task/list-tasks.js';
+import { formatCron } from '../../client/format.js';
 import type { TaskDefinition } from '../../../scheduler/index.js';
 
 /** The upcoming due times (ticks) of a set of schedules, computed with one version of the time zone data. */

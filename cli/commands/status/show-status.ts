@@ -2,7 +2,6 @@ import { describeCapacity, isFull } from '../../../service/status/capacity.js';
 import type { Recovery } from '../../../service/status/recoveries.js';
 import type { NodeOverview } from '../../../service/http/api/node-overview.js';
 import { adviceOn, clusterNodes, type NodeStatus } from '../../../service/status/node-status.js';
-import { readConfig } from '../../../service/config/config.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
 import { formatDuration, renderTable, printTable, type Output } from '../../../terminal/output.js';
@@ -64,9 +63,9 @@ async function readView(client: NodeClient, { config, json }: TaskFlags): Promis
   if (json === true || status.confinedTo !== undefined) return view;
   if (!('read' in client)) {
     // A data folder does not record the addresses of peers.
-    return config === undefined
-      ? view
-      : { ...view, nodes: clusterNodes(readConfig(config), status.connectedTo, status.members) };
+    if (config === undefined) return view;
+    const { readLocation } = await import('../../../service/config/node-location.js');
+    return { ...view, nodes: clusterNodes(await readLocation(config), status.connectedTo, status.members) };
   }
   const overview = (await client.read('/api/v1/status')) as NodeOverview;
   const { node, nodes, serves, advice } = overview;

@@ -1,9 +1,4 @@
-import {
-  isTerminal,
-  reasonOf as whyEnded,
-  type RunRecord,
-  type TaskDefinition,
-} from '../../../scheduler/model/index.js';
+import { isTerminal, reasonOf as whyEnded, type RunRecord } from '../../../scheduler/model/index.js';
 import { placeInList, type PlaceInList } from '../../../scheduler/requests/index.js';
 import { isPaused } from '../../../scheduler/store/index.js';
 import { withoutPlaceholders } from '../../../service/client/run-facts.js';
@@ -13,7 +8,7 @@ import { formatDuration, printTable, type Output } from '../../../terminal/outpu
 import { UsageError } from '../../../terminal/usage-error.js';
 import type { ListFlags } from '../../client/flags.js';
 import { heldBackReasons } from '../../client/format-held-back.js';
-import { stripControls } from '../../client/format.js';
+import { formatCron, stripControls } from '../../client/format.js';
 import { filterOf, pastTimeMs } from '../../client/search-options.js';
 import { withNode, type NodeClient, type Result } from '../../client/with-node.js';
 
@@ -124,8 +119,4 @@ export function colouredState({ colours }: Output, { state }: RunRecord): string
   if (state === 'SUCCEEDED') return colours.green(state);
   if (state === 'FAILED') return colours.red(state);
   return state === 'RUNNING' ? colours.cyan(state) : state === 'CANCELLED' ? colours.yellow(state) : state;
-}
-
-export function formatCron({ schedule }: TaskDefinition): string {
-  return schedule.kind === 'cron' ? `${schedule.expression} (${schedule.timeZone})` : schedule.kind;
 }

@@ -1,6 +1,6 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { crc32 } from './crc32.js';
+import { crc32 } from './frame.js';
 
 it("equals zlib's checksum at every length", () => {
   const bytes = Uint8Array.from({ length: 200 }, (_, i) => i * 151);

@@ -1,4 +1,4 @@
-import { crc32 } from './crc32.js';
+import { crc32 as zlibCrc32 } from 'node:zlib';
 
 /**
  * The framing layer. Each direction of a connection starts with the magic bytes, followed by frames. A frame has a
@@ -20,6 +20,25 @@ const BODY_CHECK_AT = LENGTH_BYTES + KIND_BYTES;
 const HEAD_CHECK_AT = BODY_CHECK_AT + 4;
 export const HEAD_BYTES = HEAD_CHECK_AT + 4;
 const NOTHING = new Uint8Array(0);
+
+/** For shorter inputs, the call into zlib costs more than the checksum. */
+const ZLIB_FROM_BYTES = 96;
+/** Reflected form of the polynomial of zlib's CRC-32. */
+const POLYNOMIAL = 0xedb88320;
+
+const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
+  let crc = byte;
+  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
+  return crc;
+});
+
+/** zlib's CRC-32 of the first `length` bytes. */
+export function crc32(bytes: Uint8Array, length = bytes.length): number {
+  if (length >= ZLIB_FROM_BYTES) return zlibCrc32(length === bytes.length ? bytes : bytes.subarray(0, length));
+  let crc = -1;
+  for (let at = 0; at < length; at++) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[at]!) & 0xff]!;
+  return ~crc >>> 0;
+}
 
 export function encodeFrame(kind: FrameKind, body: Uint8Array = NOTHING): Uint8Array {
   // Most frames are small and come from Node's buffer pool. Every byte is overwritten below.

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { REMOTE_PATH } from '../../control/control-protocol.js';
+import { REMOTE_PATH } from '../../control/endpoints.js';
 import { Client } from '../../../tasks/remote/client.js';
 import { ServedNode, tokenOf } from '../served-node.fixture.js';
 

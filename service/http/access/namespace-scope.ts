@@ -1,7 +1,8 @@
 import { inNamespace, namespaceOf, qualified, type TaskDefinition } from '../../../scheduler/model/index.js';
 import { rowOf, type FieldScope } from '../../client/request-table.js';
 import { includesRole, type Caller } from '../../client/roles.js';
-import { REMOTE_PATH, type StreamRequestBody, type ControlReply } from '../../control/control-protocol.js';
+import type { StreamRequestBody, ControlReply } from '../../control/control-protocol.js';
+import { REMOTE_PATH } from '../../control/endpoints.js';
 import { plainText, type RouteRequest, type Reply, type Route } from '../route.js';
 
 /* The allow list for a token that is confined to a namespace. Routes that are not listed here are denied. */

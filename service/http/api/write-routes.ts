@@ -15,7 +15,7 @@ import {
 } from '../../../scheduler/model/index.js';
 import { resultOf } from '../../client/replies.js';
 import type { SchedulerClient, SchedulerReply } from '../../client/scheduler-client.js';
-import { commandIdOf } from '../../definitions/submit-definitions.js';
+import { commandIdOf } from '../../definitions/submission-ids.js';
 import { mapInBatches } from '../../client/map-in-batches.js';
 import type { DefinitionsReader } from '../definitions/definitions-reader.js';
 import { jsonReply, plainText, type RouteRequest, type Reply } from '../route.js';

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import { clearTimeout, nextTick, setImmediate, setTimeout } from '../../../runtime/node/real-time.js';
-import { MAX_LINE_BYTES } from '../../control/control-protocol.js';
+import { MAX_LINE_BYTES } from '../../control/endpoints.js';
 import { LineReader } from '../../control/lines.js';
 import type { Caller } from '../../client/roles.js';
 import { encodeLine, KEEP_ALIVE_MS, type FailureLine, type Refusal } from '../../control/wire.js';
