@@ -1,6 +1,7 @@
 // Finds the connection pools of a process, so that a test with `operations` can see a connection that is never released.
 // The traffic does not show that, because such a connection looks like an idle one.
 import type { PoolTracker } from '../process.js';
+import { onFirstAssignment } from './on-assignment.js';
 
 type Pool = Record<string, { readonly length: number }>;
 
@@ -22,9 +23,6 @@ const LIBRARIES: readonly Library[] = [
   { file: /[\\/]sequelize-pool[\\/]lib[\\/]Pool\.js$/, className: 'Pool', list: '_inUseObjects' },
 ];
 
-// A process sees a wrapper of this function, which would take these changes for the program's.
-const { defineProperty } = Object;
-
 export class ConnectionPools implements PoolTracker {
   private readonly pools = new Map<Pool, Library>();
 
@@ -35,14 +33,7 @@ export class ConnectionPools implements PoolTracker {
     const { className, list } = library;
     const type: unknown = className === undefined ? module.exports : Object(module.exports)[className];
     if (typeof type !== 'function') return;
-    const { pools } = this;
-    defineProperty(type.prototype, list, {
-      configurable: true,
-      set(this: Pool, value: unknown) {
-        defineProperty(this, list, { value, writable: true, enumerable: true, configurable: true });
-        pools.set(this, library);
-      },
-    });
+    onFirstAssignment(type.prototype, list, (pool: Pool, value) => (this.pools.set(pool, library), value));
   }
 
   /** How many connections the application has taken and not released. */

@@ -9,6 +9,7 @@ import type { Device, OriginTracker, Process } from '../process.js';
 import { applicationFrames } from './application-frames.js';
 import { isStartedBetween, type Context } from './context.js';
 import { MemoryQueues } from './memory-queues.js';
+import { defineProperty, onFirstAssignment } from './on-assignment.js';
 
 /** Reading the stack is slow, so a step does it only this often. */
 const STACKS_MAX = 500;
@@ -26,9 +27,6 @@ const MYSQL_QUEUE = /[\\/]mysql2[\\/]lib[\\/](base[\\/])?(pool|connection)\.js$/
 
 type Method = (...args: unknown[]) => unknown;
 type Entry = Record<(typeof QUEUES)[number]['method'], Method>;
-
-// A process sees a wrapper of this function, which would take these changes for the program's.
-const { defineProperty } = Object;
 
 /** Outlives the restarts of a node's process. */
 class Ids implements Device {
@@ -164,14 +162,8 @@ export class Origins implements OriginTracker {
     const queue = QUEUES.find((each) => each.file.test(file));
     const exports = queue && module.exports;
     if (queue === undefined || typeof exports !== 'function') return;
-    const watch = (entries: Entry[]): Entry[] => this.watchQueue(entries, queue.method);
     for (const field of queue.fields.filter((name) => !(name in exports.prototype)))
-      defineProperty(exports.prototype, field, {
-        configurable: true,
-        set(this: object, entries: Entry[]) {
-          defineProperty(this, field, { value: watch(entries), writable: true, enumerable: true, configurable: true });
-        },
-      });
+      onFirstAssignment(exports.prototype, field, (_, entries: Entry[]) => this.watchQueue(entries, queue.method));
   }
 
   private watchQueue(entries: Entry[], method: keyof Entry): Entry[] {
