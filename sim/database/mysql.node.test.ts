@@ -108,6 +108,59 @@ describe.skipIf(!hasMysql())('MySQL', () => {
     });
   });
 
+  it('returns binary values in hex, and leaves a ? in a comment', async () => {
+    await queryFresh(db, (query) => {
+      const binary = "select x'ff00' as a, cast('ü' as binary) as b, b'101' as c, 'ü' as d, date('2020-01-02') as e";
+      expect.soft(query('db', binary)).toEqual([{ a: '\\xff00', b: '\\xc3bc', c: '\\x05', d: 'ü', e: '2020-01-02' }]);
+      const comments =
+        "select /* ? */ ? as a, -- who's this?\n ? as b, # ?\n /*!50000 ? as c, */ 1--? as `d?`, 'e' as e";
+      expect(query('db', comments, [1, 2, 3, 4])).toEqual([{ a: 1, b: 2, c: 3, 'd?': 5, e: 'e' }]);
+    });
+  });
+
+  it.each([
+    ['comments', (sql: string) => sql],
+    ['a BOM and CRLF', (sql: string) => `\ufeff${sql.replaceAll('\n', '\r\n')}`],
+  ])('finds the delimiters of a script with %s', async (_, encode) => {
+    const script = `delimiter $$ -- for the bodies
+      create table t (v int,
+        delimiter text) $$ create procedure a() begin do 1; end $$ -- it's the first
+      /* Not this one:
+      DELIMITER //
+      */
+      create procedure b() begin -- costs $$
+        insert into t values (1, 'a $$
+      delimiter ;
+      ');
+      end$$ # the second
+      -- Back to normal
+      DELIMITER ;
+      create table u (
+        delimiter text);
+      call b(); /* the end */
+      DELIMITER //
+      call b()//call b()// /* really */`;
+    const init = pathToFileURL(join(writeProject({ 'schema.sql': encode(script) }), 'schema.sql'));
+    expect(await run('', [], mysql({ init }))).toMatchObject({ sum: 3 });
+  });
+
+  it('loads the output of mariadb-dump', async () => {
+    const cwd = writeProject({});
+    const schema = `create table t (v int, note text, id binary(2)); create definer = app@localhost view doubled as select 2 * v from t;
+      insert into t values (1, 'it''s;;\\nDELIMITER //', x'ff00');
+      create definer = app@localhost trigger twice before insert on t for each row begin -- it's doubled ;;
+        set new.v = new.v * 2; /* twice */ end;
+      create definer = app@localhost function ten() returns int begin # don't ;;
+        return 10; end;
+      create definer = app@localhost procedure fill() begin insert into t (v) values (ten()); end`;
+    const dump = 'mariadb-dump --no-defaults --routines -h $MYSQL_HOST -P $MYSQL_PORT test';
+    const command = `${dump} --hex-blob > hex.sql && ${dump} > raw.sql`;
+    await run('', [], mysql({ init: [schema, { command, inputs: [], cwd }] }));
+    const load = (name: string) => run('', [], mysql({ init: [pathToFileURL(join(cwd, name)), 'call fill()'] }));
+    expect.soft(await load('hex.sql').catch(String)).toMatchObject({ sum: 21 });
+    await expect(load('raw.sql')).rejects.toThrow('--hex-blob');
+  });
+
   it('runs dumps and commands in init', async () => {
     const cwd = writeProject({
       'dump.sql': `/*!40101 SET NAMES utf8mb4 */;\ncreate table t (v int);\nDELIMITER ;;

@@ -1,7 +1,8 @@
 // The client libraries are asynchronous, and a property is not. This client speaks just enough of MySQL's text protocol.
 import { Buffer } from 'node:buffer';
 import { COMMAND, PACKET_BYTES_MAX, ReplyReader, STATUS, valuesOf } from '../../races/access/wire/mysql-packets.js';
-import { MYSQL_STRING } from '../../races/access/wire/sql-text.js';
+import type { Column } from '../../races/access/wire/mysql-packets.js';
+import { MYSQL_COMMENT, MYSQL_QUOTED } from '../../races/access/wire/sql-text.js';
 import { ServerError } from '../server/server.js';
 import type { Channel, Client } from './engine.js';
 
@@ -11,7 +12,7 @@ const CAPABILITIES = 0x3_a2_09;
 const UTF8MB4 = 45;
 /** The codes of the decimal, integer and floating-point types. */
 const NUMBER_TYPES = [0, 1, 2, 3, 4, 5, 8, 9, 13, 246];
-const PLACEHOLDER = new RegExp(`${MYSQL_STRING.source}|\`[^\`]*\`|\\?`, 'g');
+const PLACEHOLDER = new RegExp(`${MYSQL_QUOTED.source}|${MYSQL_COMMENT.source}|\\?`, 'g');
 
 /** An error that MariaDB has reported. */
 export class MysqlStatementError extends ServerError {
@@ -61,13 +62,14 @@ export function rowsOf({ results }: ReplyReader): Record<string, unknown>[] {
   const { columns = [], rows = [] } = results.findLast((result) => result.columns.length > 0) ?? {};
   return rows.map((row) => {
     const values = valuesOf(row, columns, false);
-    return Object.fromEntries(columns.map(({ name, type }, index) => [name, decode(type, values[index] ?? null)]));
+    return Object.fromEntries(columns.map((column, index) => [column.name, decode(column, values[index] ?? null)]));
   });
 }
 
-/** A number that JavaScript would round stays a string. */
-function decode(type: number, bytes: string | null): unknown {
+/** A number that JavaScript would round stays a string. Bytes are written as in PostgreSQL, such as `\xff00`. */
+function decode({ type, holdsBytes }: Column, bytes: string | null): unknown {
   if (bytes === null) return null;
+  if (holdsBytes) return `\\x${Buffer.from(bytes, 'latin1').toString('hex')}`;
   const isExact = NUMBER_TYPES.includes(type) && String(Number(bytes)) === bytes.replace(/\.0*$|(\.\d*[1-9])0+$/, '$1');
   return isExact ? Number(bytes) : Buffer.from(bytes, 'latin1').toString();
 }

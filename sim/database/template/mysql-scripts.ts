@@ -1,10 +1,11 @@
+import { MYSQL_COMMENT, MYSQL_QUOTED } from '../../races/access/wire/sql-text.js';
 import { MysqlClient, MysqlStatementError } from '../engines/mysql-client.js';
 import type { Lockstep } from '../server/lockstep.js';
 import { ServerError } from '../server/server.js';
 import type { Script } from './sql-file.js';
 
 /** The one command of the `mysql` program that dumps use. */
-const DELIMITER = /^[ \t]*delimiter[ \t]+(\S+).*$/im;
+const DELIMITER = /delimiter[ \t]+(['"`]?)(\S+)\1.*/iy;
 const HINTS = [
   [/collation: 'utf8mb4_0900/, "this MariaDB lacks MySQL's collation, so use utf8mb4_unicode_ci"],
   [/skip-grant-tables/, 'the server accepts any login, so remove the statements about users and privileges'],
@@ -33,19 +34,34 @@ export function runMysqlScript(server: Lockstep, { name, sql }: Script): void {
   server.disconnect();
 }
 
-/** Splits a script at each `DELIMITER`, and wherever a line ends with a delimiter other than the semicolon. */
+/**
+ * Splits a script at each `DELIMITER` command, and at each delimiter other than the semicolon. Neither counts in a string or a
+ * comment, and the command only counts where a statement can start.
+ */
 function* partsOf(sql: string): Generator<{ readonly text: string; readonly offset: number }> {
-  const pieces = [';', ...sql.split(DELIMITER)];
-  let offset = 0;
-  for (let index = 0; index < pieces.length; index += 2) {
-    const [delimiter = ';', section = ''] = pieces.slice(index, index + 2);
-    for (const part of delimiter === ';'
-      ? [section]
-      : section.split(new RegExp(`${RegExp.escape(delimiter)}\\s*?$`, 'm'))) {
-      const text = part.trim();
-      offset = sql.indexOf(text, offset);
-      if (text !== '') yield { text, offset };
-      offset += text.length;
+  let tokens = tokensFor(';');
+  let offset: number | undefined;
+  /** Where the last token ends that is no comment. */
+  let end = 0;
+  for (let match; (match = tokens.exec(sql));) {
+    const [, delimiter, comment] = match;
+    if (comment !== undefined) continue;
+    DELIMITER.lastIndex = match.index;
+    const next = offset === undefined || sql[end - 1] === ';' ? DELIMITER.exec(sql)?.[2] : undefined;
+    if (next !== undefined) {
+      tokens = tokensFor(next);
+      tokens.lastIndex = DELIMITER.lastIndex;
+    } else if (delimiter === undefined || delimiter === ';') {
+      offset ??= match.index;
+      end = tokens.lastIndex;
+      continue;
     }
+    if (offset !== undefined) yield { text: sql.slice(offset, end), offset };
+    offset = undefined;
   }
+  if (offset !== undefined) yield { text: sql.slice(offset, end), offset };
+}
+
+function tokensFor(delimiter: string): RegExp {
+  return new RegExp(`(${RegExp.escape(delimiter)})|(${MYSQL_COMMENT.source})|${MYSQL_QUOTED.source}|\\S`, 'g');
 }

@@ -24,7 +24,12 @@ export function readScript(path: string): Script {
   if (start.startsWith('PGDMP')) refuseArchive(path, 'custom');
   if (start === 'toc.dat\0') refuseArchive(path, 'tar');
   if (start.startsWith('\x1f\x8b')) throw new ServerError(`init: ${path} is compressed with gzip; unpack it`);
-  const sql = readText(bytes, (problem) => new ServerError(`init: ${path} is ${problem}`));
+  // Converting such a dump to UTF-8 would change its binary values.
+  const isMysqlDump = /^-- (MySQL|MariaDB) dump /m.test(bytes.toString('latin1', 0, 200));
+  const sql = readText(bytes, (problem) => {
+    const reason = isMysqlDump ? 'not UTF-8; dump the database again with --hex-blob' : problem;
+    return new ServerError(`init: ${path} is ${reason}`);
+  });
   // PostgreSQL's protocol ends a statement at this character.
   if (sql.includes('\0'))
     throw new ServerError(`init: ${path} has a NUL character, so it is not SQL; save it as UTF-8`);

@@ -14,6 +14,9 @@ export const STATUS = Object.freeze({ inTransaction: 1, moreResults: 8, hasCurso
 const PROGRESS = 0xff_ff;
 const NULL_LENGTH = 0xfb;
 const UNSIGNED_FLAG = 0x20;
+const BINARY_CHARACTER_SET = 63;
+/** The codes of `BIT`, and of the string and geometry types. Numbers and dates have the binary character set too. */
+const STRING_TYPES = Object.freeze([15, 16, 249, 250, 251, 252, 253, 254, 255]);
 /** The sizes of the integer types, by their codes. */
 const INTEGER_BYTES: Readonly<Record<number, number>> = Object.freeze({ 1: 1, 2: 2, 3: 4, 8: 8, 9: 4, 13: 2 });
 const TYPE = Object.freeze({ float: 4, double: 5, null: 6, timestamp: 7, date: 10, time: 11, dateTime: 12 });
@@ -84,6 +87,8 @@ export interface ValueType {
 
 export interface Column extends ValueType {
   readonly name: string;
+  /** Whether its values are bytes that are no text. */
+  readonly holdsBytes: boolean;
 }
 
 /** What a client has asked for in its login. */
@@ -189,10 +194,11 @@ export class ReplyReader {
     for (let packet; columns.length < count && (packet = this.next());) {
       // The catalog, the database, two names of the table and two of the column
       const names = Array.from({ length: this.capabilities.hasTypeNames ? 7 : 6 }, packet.text, packet);
-      packet.bytes(7); // A length, the character set and the width
+      const [, characterSet, , type] = [packet.count(), packet.integer(2), packet.bytes(4), packet.integer(1)];
       columns.push({
         name: utf8(names[4] ?? ''),
-        type: packet.integer(1),
+        type,
+        holdsBytes: characterSet === BINARY_CHARACTER_SET && STRING_TYPES.includes(type),
         isUnsigned: (packet.integer(2) & UNSIGNED_FLAG) > 0,
       });
     }

@@ -44,6 +44,9 @@ class SqlText {
 }
 
 export const MYSQL_STRING = /'[^'\\]*(?:(?:\\[^]|'')[^'\\]*)*'|"[^"\\]*(?:\\[^][^"\\]*)*"/;
+export const MYSQL_QUOTED = new RegExp(`${MYSQL_STRING.source}|\`[^\`]*\``);
+/** It does not match `/*!` or `/*M!`, whose contents the server runs. */
+export const MYSQL_COMMENT = /(?:--(?!\S)|#)[^\n]*|\/\*(?!M?!)[^]*?\*\//;
 export const POSTGRES_TEXT = new SqlText(/'(?:[^']|'')*'/, /"[^"]*"/, /--.*/);
 export const MYSQL_TEXT = new SqlText(MYSQL_STRING, /`[^`]*`/, /--(?!\S).*|#.*/);
 
