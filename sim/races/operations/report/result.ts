@@ -41,6 +41,8 @@ export interface SearchResult {
   readonly stoppedAt?: string | undefined;
 }
 
+type Failure = { readonly name: string; readonly kind?: string };
+
 /** Adds up the results of searches that have shared the checks of one test. What several have found is listed once. */
 export function mergeResults(parts: Readonly<NonEmpty<SearchResult>>): SearchResult {
   const union = (read: (part: SearchResult) => readonly string[]): string[] => [...new Set(parts.flatMap(read))];
@@ -50,8 +52,9 @@ export function mergeResults(parts: Readonly<NonEmpty<SearchResult>>): SearchRes
   const failures = parts.flatMap((part) => [...part.findings, ...part.gaps]);
   const counts = ({ name }: { readonly name: string }): boolean => !hasFailedPair(name, failures);
   const findings: Finding[] = [];
-  for (const finding of inOrder(parts.flatMap((part) => part.findings).filter(counts)))
-    if (addsTo(findings, finding)) findings.push(finding);
+  // A shard reports a failed assertion only once, so its triple may stand for later checks too.
+  for (const finding of inOrder(parts.flatMap((part) => part.findings)))
+    if ((counts(finding) || finding.kind === 'assertion') && addsTo(findings, finding)) findings.push(finding);
   const gaps = groupBy(inOrder(parts.flatMap((part) => part.gaps).filter(counts)), ({ entries }) =>
     JSON.stringify(entries),
   );
@@ -75,10 +78,13 @@ export function mergeResults(parts: Readonly<NonEmpty<SearchResult>>): SearchRes
   };
 }
 
-/** Whether a check is a triple, and one of its pairs has failed. It would only show that failure again. */
-export function hasFailedPair(name: string, failures: readonly { readonly name: string }[]): boolean {
+/**
+ * Whether a check is a triple, and one of its pairs has failed. It would only show that failure again. A failed assertion does not
+ * count: only the first check that finds it reports it, and which check that is depends on the shards.
+ */
+export function hasFailedPair(name: string, failures: readonly Failure[]): boolean {
   const pairs = pairsWithin(name);
-  return failures.some((failure) => pairs.includes(failure.name));
+  return failures.some((failure) => pairs.includes(failure.name) && failure.kind !== 'assertion');
 }
 
 /** Whether the search has ended without a failure, although it had nothing to try. */
