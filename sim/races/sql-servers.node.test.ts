@@ -36,6 +36,17 @@ const BUGS = {
     check: ['doctors where on_call = 1', 1],
     cause: /^Cause: a race on doctors\. .'s SELECT ran before .'s (UPDATE|COMMIT)\b.*\n.*returns 1 row/,
   },
+  // In MySQL, the last SELECT sees the other row as of the first SELECT.
+  'write skew that is checked after the write': {
+    buggy: `await query('select n from counters');
+      await query('update doctors set on_call = 0 where id = $1', id);
+      if ((await query('select id from doctors where on_call = 1')).length === 0) await query('rollback');`,
+    fixed: `await query('select n from counters for update');
+      await query('update doctors set on_call = 0 where id = $1', id);
+      if ((await query('select id from doctors where on_call = 1')).length === 0) await query('rollback');`,
+    check: ['doctors where on_call = 1', 1],
+    cause: /^Cause: a race on doctors\. .'s SELECT (ran|used a snapshot from) before .'s UPDATE\b.*\n.*returns 0 rows/,
+  },
   // The two requests use different rows. Only InnoDB locks the gap in which both are missing.
   'a gap-lock deadlock': {
     buggy: `if ((await query('select id from carts where id = $1 for update', id)).length === 0)

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
-enum { CONNECTION_CLASS = 1, TABLE_CLASS = 15, CONNECT = 0, TABLE_LOCK = 0 };
-enum { AUDIT_PLUGIN = 5, LICENSE_BSD = 2, STABLE = 5, NOTE_BYTES_MAX = 1024 };
+enum { GENERAL_CLASS = 0, CONNECTION_CLASS = 1, TABLE_CLASS = 15, CONNECT = 0, DISCONNECT = 1, TABLE_LOCK = 0 };
+enum { AUDIT_PLUGIN = 5, LICENSE_BSD = 2, STABLE = 5, UNSIGNED_STATUS = 2, NOTE_BYTES_MAX = 1024 };
 // A session's random generator is within this many words of its start.
 enum { SESSION_WORDS = 1024, SEED_LIMIT = 0x3fffffff };
 
@@ -24,6 +24,16 @@ struct table_event {
 
 [[gnu::weak]] double thd_rnd(void *session);
 [[gnu::weak]] int thd_tx_isolation(const void *session);
+[[gnu::weak]] bool has_temporary_tables(void *session) __asm__("_ZN3THD24has_thd_temporary_tablesEv");
+
+// No query shows another session's temporary tables, so a status variable counts the sessions that have any.
+static unsigned temporary_sessions;
+
+static void count_temporary_tables(bool has_any) {
+  static THREAD_LOCAL bool had_any;
+  temporary_sessions += has_any - had_any;
+  had_any = has_any;
+}
 
 // MariaDB seeds RAND() with the session's address, which varies. The generator is the two words that a draw changes.
 static void seed_session(unsigned long *session) {
@@ -48,7 +58,9 @@ static void note_table(void *session, const struct table_event *event) {
 static void notify(void *session, unsigned event_class, const void *event) {
   if (!self || !self->accept_number) return;
   if (event_class == TABLE_CLASS) note_table(session, event);
+  else if (event_class == GENERAL_CLASS) count_temporary_tables(session && has_temporary_tables(session));
   else if (*(const unsigned *)event == CONNECT) seed_session(session);
+  else if (*(const unsigned *)event == DISCONNECT) count_temporary_tables(false);
 }
 
 ssize_t send(int fd, const void *bytes, size_t count, int flags) {
@@ -64,7 +76,13 @@ static struct {
   void *release;
   typeof(notify) *notify;
   unsigned long classes;
-} audit = {0x0302, nullptr, notify, 1 << CONNECTION_CLASS | 1 << TABLE_CLASS};
+} audit = {0x0302, nullptr, notify, 1 << GENERAL_CLASS | 1 << CONNECTION_CLASS | 1 << TABLE_CLASS};
+
+static struct {
+  const char *name;
+  void *value;
+  int type;
+} status[] = {{"orrery_temporary_sessions", &temporary_sessions, UNSIGNED_STATUS}, {}};
 
 struct plugin {
   int type;
@@ -76,6 +94,6 @@ struct plugin {
   void *status, *settings;
   const char *version_name;
   unsigned maturity;
-} _maria_plugin_declarations_[] = {{AUDIT_PLUGIN, &audit, "orrery", "", "", LICENSE_BSD, .version_name = "1", .maturity = STABLE}, {}};
+} _maria_plugin_declarations_[] = {{AUDIT_PLUGIN, &audit, "orrery", "", "", LICENSE_BSD, .status = status, .version_name = "1", .maturity = STABLE}, {}};
 
 int _maria_plugin_interface_version_ = 0x0100, _maria_sizeof_struct_st_plugin_ = sizeof(struct plugin);

@@ -18,6 +18,8 @@ export interface Row {
   readonly count: number;
   /** When it was last written, on the wall clock, if that is known. */
   readonly writtenMs?: number;
+  /** Its generated id, if the table's ids have restarted. Such an id is the same in each run, so it looks like a constant. */
+  readonly restartedId?: string;
   /** For a Redis key: the time from the start of the trial to `writtenMs`. */
   readonly elapsedMs?: number;
   /** For an idempotent request: what it shares with its repeats. A repeat counts only if its headers differ. */
@@ -70,6 +72,8 @@ export interface ChangeLog {
    * @param isPlain Whether all SQL statements since then are known to write only tables and sequences.
    */
   read(isPlain: boolean): Calls<readonly Row[]>;
+  /** Looks at the data between two calls of `read`, to learn when each row was written. */
+  sample?(): Calls;
   /** Restores the data as of `start`, or throws if it cannot. Call `read` first. */
   undo(): Calls;
   /** Takes output that is no reply to a call, such as a notification. Returns how many of the bytes it has consumed. */

@@ -24,6 +24,9 @@ export type ChangeReport = { readonly type: 'database-changes'; readonly rows?: 
 /** Opens a session that bypasses the network, and returns the function that sends on it. */
 type Connect = (onOutput: (bytes: string) => void) => (bytes: string) => void;
 
+/** A sample follows each write within this time. */
+const SAMPLE_US = 1_000_000;
+
 /** Runs the calls of a `ChangeLog` on a database node, one request at a time. */
 export class ChangeTracker {
   private readonly log: ChangeLog;
@@ -31,6 +34,9 @@ export class ChangeTracker {
   /** The requests in the order of arrival. The first one is running, and waits for the reply to `call`. */
   private readonly queue: Calls<unknown>[] = [];
   private call: Call | undefined;
+  /** The latest sample, which is queued like a request but not reported. */
+  private sample: Calls | undefined;
+  private isSampleDue = false;
 
   constructor(
     private readonly system: OperatingSystem,
@@ -41,15 +47,31 @@ export class ChangeTracker {
     const wallMs = (): number => Math.floor(system.wallUs / 1000);
     this.log = {
       postgres: () => new PostgresLog(params),
-      mysql: () => new MysqlLog(params, writtenTables),
+      mysql: () => new MysqlLog(params, writtenTables, wallMs),
       redis: () => new RedisLog(params, wallMs),
     }[params.kind]();
+    writtenTables.onWrite = () => this.sampleSoon();
   }
 
   receive(value: unknown): void {
     const { changes, skippedIds = 0, isPlain = false } = (value ?? {}) as ChangeRequest;
     if (!['start', 'read', 'undo'].includes(changes)) return;
-    this.queue.push(changes === 'read' ? this.log.read(isPlain) : this.log[changes](Number(skippedIds)));
+    this.enqueue(changes === 'read' ? this.log.read(isPlain) : this.log[changes](Number(skippedIds)));
+  }
+
+  private sampleSoon(): void {
+    if (this.isSampleDue) return;
+    this.isSampleDue = true;
+    this.system.loop.after(SAMPLE_US, 'database', () => {
+      this.isSampleDue = false;
+      if (this.queue.length > 0) return;
+      this.sample = this.log.sample?.();
+      if (this.sample !== undefined) this.enqueue(this.sample);
+    });
+  }
+
+  private enqueue(calls: Calls<unknown>): void {
+    this.queue.push(calls);
     if (this.queue.length === 1) this.proceed(undefined);
   }
 
@@ -75,8 +97,7 @@ export class ChangeTracker {
 
   private finish(result: Omit<ChangeReport, 'type'>): void {
     this.call = undefined;
-    this.queue.shift();
-    this.system.observe({ type: 'database-changes', ...result });
+    if (this.queue.shift() !== this.sample) this.system.observe({ type: 'database-changes', ...result });
     if (this.queue.length > 0) this.proceed(undefined);
   }
 

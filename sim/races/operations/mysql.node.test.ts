@@ -76,6 +76,37 @@ describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => 
     expect(text).not.toContain('a boot for each trial');
   });
 
+  test('ids that TRUNCATE has restarted may come in any order, but must refer to the same rows', LONG, async () => {
+    const init = `create table items (id int auto_increment primary key, name text); insert into items (name) values ('a');
+      create table tags (item_id int); create table done as select 0 as n`;
+    // The first request refills the table, and the second one adds to it.
+    const reportWith = (tagged: string): Promise<string> => {
+      const code = `const sessions = mysqlPool({ multipleStatements: true });
+        const add = async (name) => (await sessions.query('insert into items (name) values ($1)', [name])).rows.insertId;
+        async function handle() {
+          const { rows } = await sessions.query('begin not atomic do get_lock("l", 9); update done set n = n + 1; ' +
+            'if (select n from done) = 1 then truncate items; end if; select n from done; do release_lock("l"); end');
+          if (rows[0][0].n > 1) return add('b');
+          const id = await add('a');
+          await sessions.query('insert into tags values ($1)', [${tagged}]);
+        }`;
+      return report(code, { db: mysql({ init }) });
+    };
+    expect.soft(await reportWith('id')).toMatch(/^0 failures/);
+    expect(entriesIn(await reportWith('1')).join()).toContain('send + send: items');
+  });
+
+  test('a renewal that a stored function loses is found', LONG, async () => {
+    const init = `create table plans as select now() + interval 1 day as ends; create table one as select 1 as n;
+      create function renew(since datetime) returns int begin update plans set ends = greatest(since, now() + interval 2 day) + interval 30 day; return 1; end`;
+    const code = `const sessions = mysqlPool({ dateStrings: true });
+      async function handle() {
+        await sessions.query('select renew($1) from one', [(await sessions.query('select ends from plans')).rows[0].ends]);
+      }`;
+    const text = await report(code, { db: mysql({ init }) });
+    expect(entriesIn(text), text).toEqual(['send + send: plans.ends']);
+  });
+
   test('a value that is too large to read is not taken for NULL', async () => {
     const code = `const sessions = mysqlPool();
       async function handle() { await sessions.query("update files set data = repeat('x', 9000000)"); }`;

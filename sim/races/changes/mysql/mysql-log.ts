@@ -17,9 +17,9 @@ const TRIGGERS = `select trigger_schema as db, trigger_name as name, concat(acti
     event_object_table as \`table\`, action_statement as body, sql_mode as mode from information_schema.triggers order by action_order`;
 /** The kinds of statement that write only through the tables that they open, if at all. `SET GLOBAL` is checked by itself. */
 const PLAIN_KINDS =
-  'select|insert|update|delete|replace|load|show|stmt|set_option|begin|commit|rollback|savepoint|release|lock|unlock|call|do|change_db|admin|signal|resignal|get_diag|compound|empty|prepare|execute|dealloc';
+  'select|insert|update|delete|replace|load|show|stmt|set_option|begin|commit|rollback|savepoint|release|lock|unlock|call|do|change_db|admin|signal|resignal|get_diag|compound|empty|prepare|execute|dealloc|xa_recover';
 const COUNTERS = `select lower(variable_name) as name, variable_value as value from information_schema.global_status
-    where variable_name like 'COM\\_%' and variable_name not regexp '^COM_(${PLAIN_KINDS})' and variable_value <> '0'
+    where variable_name regexp '^(COM_(?!${PLAIN_KINDS})|ORRERY_)' and variable_value <> '0'
   union all select 'SET GLOBAL', sum(crc32(concat(variable_name, variable_value))) from information_schema.global_variables
     where variable_name not like 'GTID%'`;
 /** The parts of the schema: a view of `information_schema`, its column with the database, and the columns that count. */
@@ -42,6 +42,8 @@ const SCHEMA = [
       from information_schema.${view} where ${database} not in (${SYSTEM_DATABASES})`,
   )
   .join(' union all ');
+/** The optimizer's statistics, which `DROP TABLE` and `ANALYZE TABLE` write. */
+const STATISTICS = /^mysql\.(table|column|index)_stats$/;
 /** Only these columns have room for ids in a range of their own. */
 const WIDE_INTEGER = /^(big)?int$/;
 
@@ -52,7 +54,7 @@ export class MysqlLog implements ChangeLog {
   private readonly copies = new Map<string, TableCopy>();
   /** By table: where its range of new ids starts. */
   private readonly firstIds = new Map<string, bigint>();
-  private hasTruncated = false;
+  private mayHaveRestartedIds = false;
   private counters = new Map<string, string>();
   private schema = '';
   /** The names of the writes that could not be compared. None of them can be restored. */
@@ -61,15 +63,16 @@ export class MysqlLog implements ChangeLog {
   constructor(
     private readonly params: DatabaseParams,
     private readonly written: WrittenTables,
+    private readonly wallMs: () => number,
   ) {}
 
   *start(skippedIds: number): Calls {
     yield* connect(this.params.database);
-    const columns = yield* query<Column & { db: string; table: string; isSerial: number }>(COLUMNS);
+    const columns = yield* query<Column & { db: string; table: string }>(COLUMNS);
     const byTable = Map.groupBy(columns, ({ db, table }) => sqlNameOf(db, table));
     for (const [index, { db, name, nextId }] of (yield* query<Table>(TABLES)).entries()) {
       const own = byTable.get(sqlNameOf(db, name)) ?? [];
-      const copy = new TableCopy(sqlNameOf(db, name), own);
+      const copy = new TableCopy(sqlNameOf(db, name), own, this.wallMs);
       this.copies.set(db === this.params.database ? name : `${db}.${name}`, copy);
       yield* copy.start();
       // As in PostgreSQL, new ids move to a range of their own, so that equal numbers in two tables are the same id.
@@ -83,7 +86,7 @@ export class MysqlLog implements ChangeLog {
         create or replace trigger ${quotedName(name)} ${event} on ${quotedName(table)} for each row
         if ${RESTORING} is null then ${body.replace(/;\s*$/, '')}\n; end if; set ${SQL_MODE}`);
     // A transaction that is still open may commit later, so the tables that have a copy stay in the list.
-    for (const name of this.written.writtenMs.keys()) if (!this.copies.has(name)) this.written.writtenMs.delete(name);
+    for (const name of this.written.times.keys()) if (!this.copies.has(name)) this.written.times.delete(name);
     this.counters = yield* readCounters();
     this.schema = JSON.stringify(yield* query(SCHEMA));
   }
@@ -93,26 +96,36 @@ export class MysqlLog implements ChangeLog {
     const [before, counters] = [this.counters, yield* readCounters()];
     const moved = [...counters.keys()].filter((name) => counters.get(name) !== before.get(name));
     this.counters = counters;
-    const growth = (name: string): number => Number(counters.get(name) ?? 0) - Number(before.get(name) ?? 0);
-    this.hasTruncated ||= moved.includes('com_truncate');
+    this.mayHaveRestartedIds ||= moved.length > 0;
     if (moved.includes('SET GLOBAL')) irreversible.add('SET GLOBAL');
-    if (growth('com_create_temporary_table') > growth('com_drop_temporary_table') + growth('com_drop_table'))
-      irreversible.add('CREATE TEMPORARY TABLE');
-    if (growth('com_xa_prepare') > growth('com_xa_commit') + growth('com_xa_rollback')) irreversible.add('XA PREPARE');
+    if (counters.has('orrery_temporary_sessions')) irreversible.add('CREATE TEMPORARY TABLE');
+    if (moved.includes('com_xa_prepare') && (yield* query('xa recover')).length > 0) irreversible.add('XA PREPARE');
     if (moved.length > 0 && JSON.stringify(yield* query(SCHEMA)) !== this.schema)
       irreversible.add('information_schema');
     // A statement of a rare kind, such as DROP DATABASE, may change rows without opening their table.
     if (moved.length > 0) for (const name of copies.keys()) written.add(name);
+    const restarted = new Set(yield* this.restartedTables());
     let rows: readonly Row[] = [];
-    for (const [name, writtenMs] of written.writtenMs) {
-      const changes = yield* this.changesOf(name);
-      if (changes === undefined) irreversible.add(name);
-      else
-        rows = rows.concat(
-          changes.map((row) => ({ kind: 'table', name, ...row, ...(writtenMs !== undefined && { writtenMs }) })),
-        );
+    for (const [name, times] of written.times) {
+      if (STATISTICS.test(name)) continue;
+      const copy = copies.get(name);
+      // There is no copy of a sequence, a system table, a table with history or a new table.
+      if (copy === undefined || !(yield* copy.tryToRead(times))) irreversible.add(name);
+      else rows = rows.concat(copy.changes(name, restarted.has(copy.sqlName)));
     }
     return [...rows, ...[...irreversible].map(uncompared)];
+  }
+
+  /** A row has no time of its own. It gets the time of its table's last write before the sample that first sees it. */
+  *sample(): Calls {
+    yield* query('set lock_wait_timeout = 0');
+    for (const [name, times] of this.written.times) {
+      const copy = this.copies.get(name);
+      if (!copy?.isBehind(times)) continue;
+      // A large or locked table is left for the next sample.
+      if (!(copy.isSampleDue && (yield* copy.tryToRead(times)))) this.written.onWrite?.();
+    }
+    yield* query('set lock_wait_timeout = 1');
   }
 
   *undo(): Calls {
@@ -120,37 +133,28 @@ export class MysqlLog implements ChangeLog {
     if (name !== undefined) throw new ServerError(`the change of ${name} cannot be undone`);
     yield* query('begin');
     try {
-      for (const table of this.written.writtenMs.keys()) yield* this.copies.get(table)?.undo() ?? [];
+      for (const table of this.written.times.keys()) yield* this.copies.get(table)?.undo() ?? [];
     } finally {
       yield* query('commit');
     }
-    if (this.hasTruncated) yield* this.restoreIdRanges();
+    if (!this.mayHaveRestartedIds) return;
+    // Otherwise later trials would not get the ids that a fresh boot has.
+    for (const table of yield* this.restartedTables()) yield* this.setFirstId(table, this.firstIds.get(table) ?? 0n);
+    this.mayHaveRestartedIds = false;
+    this.counters = yield* readCounters();
   }
 
-  /** `TRUNCATE` restarts a table's ids at 1. Later trials would then not get the ids that a fresh boot has. */
-  private *restoreIdRanges(): Calls {
-    for (const { db, name, nextId } of yield* query<Table>(TABLES)) {
-      const firstId = this.firstIds.get(sqlNameOf(db, name)) ?? 0n;
-      if (nextId !== null && BigInt(nextId) < firstId) yield* this.setFirstId(sqlNameOf(db, name), firstId);
-    }
-    this.hasTruncated = false;
-    this.counters = yield* readCounters();
+  /** The tables whose new ids have left their range, because `TRUNCATE` or `ALTER TABLE` has restarted them. */
+  private *restartedTables(): Calls<readonly string[]> {
+    return (this.mayHaveRestartedIds ? yield* query<Table>(TABLES) : []).flatMap(({ db, name, nextId }) => {
+      const table = sqlNameOf(db, name);
+      return nextId !== null && BigInt(nextId) < (this.firstIds.get(table) ?? 0n) ? table : [];
+    });
   }
 
   private *setFirstId(table: string, id: bigint): Calls {
     this.firstIds.set(table, id);
     yield* query(`alter table ${table} auto_increment = ${id}`);
-  }
-
-  /** Returns undefined for a sequence, a system table, a table with history, and a table that is new, altered or locked. */
-  private *changesOf(name: string): Calls<readonly Pick<Row, 'value' | 'count'>[] | undefined> {
-    const copy = this.copies.get(name);
-    try {
-      return copy && (yield* copy.read());
-    } catch (error) {
-      if (!(error instanceof ServerError)) throw error;
-      return undefined;
-    }
   }
 }
 

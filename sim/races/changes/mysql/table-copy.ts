@@ -2,14 +2,16 @@
 import { Buffer } from 'node:buffer';
 import { quotedName } from '../../../database/engines/mysql-client.js';
 import { ServerError } from '../../../database/server/server.js';
-import { parseJson, type Calls } from '../change-log.js';
+import { parseJson, type Calls, type Row } from '../change-log.js';
 import { query } from './session.js';
+import type { WriteTimes } from './written-tables.js';
 
 export interface Column {
   readonly name: string;
   readonly type: string;
   readonly isKey: number;
   readonly isGenerated: number;
+  readonly isSerial: number;
 }
 
 const BINARY = /blob|binary|bit|geometry|point|linestring|polygon/;
@@ -22,37 +24,89 @@ export class TableCopy {
   private original = new Map<string, number>();
   /** How many more of each row there were at the last `read`. */
   private difference = new Map<string, number>();
+  /** When each row of `difference` was written. */
+  private writtenMs = new Map<string, number | undefined>();
+  private readMs = 0;
 
   /** @param sqlName The quoted names of its database and itself. */
   constructor(
-    private readonly sqlName: string,
+    readonly sqlName: string,
     private readonly columns: readonly Column[],
+    private readonly wallMs: () => number,
   ) {}
 
   *start(): Calls {
     this.original = yield* this.rows();
   }
 
-  /** Returns the rows that were added (`count > 0`) or removed. */
-  *read(): Calls<readonly { readonly value: object; readonly count: number }[]> {
-    const counts = yield* this.rows();
-    for (const [row, count] of this.original) counts.set(row, (counts.get(row) ?? 0) - count);
-    this.difference = new Map([...counts].filter(([, count]) => count !== 0));
-    return [...this.difference].map(([row, count]) => {
+  /** Whether the table may have changed since it was read. */
+  isBehind({ possibleMs = -1 }: WriteTimes): boolean {
+    return possibleMs >= this.readMs;
+  }
+
+  /** A large table is sampled less often: one row per simulated millisecond. */
+  get isSampleDue(): boolean {
+    return this.wallMs() - this.readMs >= this.original.size + this.difference.size;
+  }
+
+  /** Compares the table with the copy. Returns false if it is dropped, altered or locked. */
+  *tryToRead(times: WriteTimes): Calls<boolean> {
+    try {
+      yield* this.read(times);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ServerError)) throw error;
+      return false;
+    }
+  }
+
+  /**
+   * The rows that were added (`count > 0`) or removed, as of the last read.
+   * @param hasRestartedIds Then all old rows count as removed, because a new row may have an old one's id by chance.
+   */
+  changes(name: string, hasRestartedIds: boolean): readonly Row[] {
+    const { original, difference, columns } = this;
+    const counts = hasRestartedIds
+      ? [...new Set([...original.keys(), ...difference.keys()])].flatMap((row) => {
+          const old = original.get(row) ?? 0;
+          return [-old, old + (difference.get(row) ?? 0)].map((count) => [row, count] as const);
+        })
+      : [...difference];
+    const serial = hasRestartedIds ? columns.find(({ isSerial }) => isSerial) : undefined;
+    return counts.flatMap(([row, count]) => {
+      if (count === 0) return [];
       const literals = row.split(',');
+      const value = Object.fromEntries(columns.map((column, index) => [column.name, shown(literals[index], column)]));
+      const writtenMs = this.writtenMs.get(row);
       return {
-        value: Object.fromEntries(this.columns.map((column, index) => [column.name, shown(literals[index], column)])),
-        count,
+        ...({ kind: 'table', name, value, count } as const),
+        ...(writtenMs !== undefined && { writtenMs }),
+        ...(serial && count > 0 && { restartedId: String(value[serial.name]) }),
       };
     });
   }
 
   /** Restores the rows as of `start`, and checks the result. A periodic job may write meanwhile, so it has several attempts. */
   *undo(): Calls {
-    for (let attempt = 1; (yield* this.read()).length > 0; attempt++) {
+    for (let attempt = 1; ; attempt++) {
+      yield* this.read({});
+      if (this.difference.size === 0) return;
       if (attempt > ATTEMPTS_MAX) throw new ServerError(`the rows of ${this.sqlName} cannot be restored`);
       yield* this.revertDifference();
     }
+  }
+
+  private *read({ possibleMs, likelyMs = -1 }: WriteTimes): Calls {
+    const { difference: before, writtenMs } = this;
+    const [startMs, newMs] = [this.wallMs(), likelyMs >= this.readMs ? likelyMs : possibleMs];
+    const counts = yield* this.rows();
+    for (const [row, count] of this.original) counts.set(row, (counts.get(row) ?? 0) - count);
+    const changed = [...counts].filter(([, count]) => count !== 0);
+    this.difference = new Map(changed);
+    this.writtenMs = new Map(
+      changed.map(([row, count]) => [row, count === before.get(row) ? writtenMs.get(row) : newMs]),
+    );
+    this.readMs = startMs;
   }
 
   private *revertDifference(): Calls {

@@ -3,16 +3,30 @@ import type { TableUse } from '../../access/records.js';
 
 /** An OK packet that reports no changed row, or an error. */
 const CHANGED_NOTHING = /^[^]{4}(\0\0|\xff)/;
+/** The statements that can commit earlier writes. */
+const COMMITS = /^(COMMIT|BEGIN|START|SET|UNLOCK|XA)\b/;
+const NONE: ReadonlySet<string> = new Set();
+
+/** When statements that opened a table for writing last replied, on the wall clock. */
+export interface WriteTimes {
+  /** Any such statement, or its commit. Even a `SELECT` may write, through a function. */
+  readonly possibleMs?: number;
+  /** A statement that has probably changed rows, unlike a poller that finds nothing. */
+  readonly likelyMs?: number;
+}
 
 /** The tables that the application's sessions have opened for writing, since a MariaDB node started. */
 export class WrittenTables {
-  /** For each table: when a statement last changed it, on the wall clock, if one has. */
-  readonly writtenMs = new Map<string, number | undefined>();
+  readonly times = new Map<string, WriteTimes>();
+  /** Called after each statement that may have written. */
+  onWrite: (() => void) | undefined;
   /** By session: the tables of the running statement. */
   private readonly running = new Map<number, Set<string>>();
+  /** By session: the tables of its statements since the last commit. */
+  private readonly uncommitted = new Map<number, ReadonlySet<string>>();
 
   add(name: string): void {
-    this.writtenMs.set(name, this.writtenMs.get(name));
+    this.times.set(name, this.times.get(name) ?? {});
   }
 
   open(session: number, tables: readonly TableUse[]): void {
@@ -23,12 +37,18 @@ export class WrittenTables {
   }
 
   reply({ id, statement = '' }: Session, bytes: string, wallMs: number): void {
-    const tables = this.running.get(id);
-    if (tables === undefined) return;
+    const own = this.running.get(id) ?? NONE;
+    const commits = COMMITS.test(statement);
+    if (own.size === 0 && !commits) return;
+    const all = own.union(this.uncommitted.get(id) ?? NONE);
     this.running.delete(id);
-    // A poller that finds nothing must not make the table's rows look new.
+    this.uncommitted.set(id, commits ? own : all);
     const isIdle =
       statement.startsWith('SELECT ') || (/^(INSERT|UPDATE|DELETE) /.test(statement) && CHANGED_NOTHING.test(bytes));
-    if (!isIdle) for (const name of tables) this.writtenMs.set(name, wallMs);
+    for (const name of commits ? all : own) {
+      const isLikely = own.has(name) && !isIdle;
+      this.times.set(name, { ...this.times.get(name), possibleMs: wallMs, ...(isLikely && { likelyMs: wallMs }) });
+      this.onWrite?.();
+    }
   }
 }

@@ -72,3 +72,14 @@ test.each([
 ])('refuses the options %j', (options, message) => {
   expect(() => readOperations({ servers: {}, operations: { a() {} }, ...options })).toThrow(message);
 });
+
+test('restarted ids are renamed together with their references', () => {
+  const comparison = new Comparison(new Noise(), new AcceptList([]));
+  const outcome = (a: number, b: number, tagged: number) => [
+    { kind: 'table', name: 'items', value: { id: a, name: 'a' }, count: 1, restartedId: String(a) },
+    { kind: 'table', name: 'items', value: { id: b, name: 'b' }, count: 1, restartedId: String(b) },
+    { kind: 'table', name: 'tags', value: { id: 1, item_id: tagged }, count: 1 },
+  ];
+  expect(comparison.differences(outcome(2, 1, 2), outcome(1, 2, 1))).toEqual([]);
+  expect(comparison.differences(outcome(2, 1, 1), outcome(1, 2, 1))).not.toEqual([]);
+});

@@ -36,14 +36,25 @@ export class Comparison {
     const comparable = (rows: readonly Row[]): readonly Row[] =>
       this.compared(rows.map((row) => evened.get(row) ?? row));
     const [actual, expected] = [comparable(givenActual), comparable(givenExpected)];
+    const found = this.firstDifferences(actual, expected, false);
+    // Restarted ids are first compared as they are, because a renamed one may equal an unrelated old id.
+    const canRename = found.length > 0 && [actual, expected].every((rows) => restartedIdsIn(rows).size > 0);
+    return canRename && this.firstDifferences(actual, expected, true).length === 0 ? [] : found;
+  }
+
+  private firstDifferences(
+    actual: readonly Row[],
+    expected: readonly Row[],
+    renamesRestarted: boolean,
+  ): readonly Difference[] {
     // Return the differences of the first round that has any. In later rounds, one wrong row changes the names of all related
     // ids.
     let actualNames = new Map<string, string>();
     let expectedNames = new Map<string, string>();
     let lastNameCount = 0;
     for (let round = 0; ; round++) {
-      const maskedActual = this.masked(actual, actualNames);
-      const maskedExpected = this.masked(expected, expectedNames);
+      const maskedActual = this.masked(actual, actualNames, renamesRestarted);
+      const maskedExpected = this.masked(expected, expectedNames, renamesRestarted);
       const found = sum([...maskedActual.rows, ...maskedExpected.rows.map((row) => ({ ...row, count: -row.count }))]);
       const nameCount = new Set(actualNames.values()).size;
       const isSettled = round >= NAMING_ROUNDS && nameCount <= lastNameCount;
@@ -54,7 +65,7 @@ export class Comparison {
     }
   }
 
-  /** Two sets of rows have the same digest if `differences` finds none between them, and their lifetimes are exactly equal. */
+  /** Two sets of rows have the same digest if `differences` finds none between them, and their lifetimes and restarted ids are exactly equal. */
   digest(given: readonly Row[]): string {
     return digestOf(sum(this.named(given).rows).map((row) => row.count + textOf(row)));
   }
@@ -81,16 +92,21 @@ export class Comparison {
   }
 
   /** Masks the rows' noise, and replaces their ids by `names`. Also returns the names for the next round. */
-  private masked(given: readonly Row[], names: ReadonlyMap<string, string>): Masked {
+  private masked(given: readonly Row[], names: ReadonlyMap<string, string>, renamesRestarted = false): Masked {
     const { noise } = this;
+    const restartedIds = renamesRestarted ? restartedIdsIn(given) : undefined;
     /** For each id: the rows and paths at which it occurs. Their digest is its next name. */
     const uses = new Map<string, string[]>();
     const rows = given.map((row) => {
       const ids: (readonly [id: string, path: string])[] = [];
-      const flat = noise.mask(row, ({ text, path }) => {
-        ids.push([text, path]);
-        return names.get(text) ?? '<new>';
-      });
+      const flat = noise.mask(
+        row,
+        ({ text, path }) => {
+          ids.push([text, path]);
+          return names.get(text) ?? '<new>';
+        },
+        restartedIds,
+      );
       if (ids.length > 0) {
         const digest = digestOf([textOf(flat)]);
         for (const [id, path] of ids) append(uses, id, digest + path + row.count);
@@ -99,6 +115,10 @@ export class Comparison {
     });
     return { rows, names: new Map([...uses].map(([id, places]) => [id, `<new ${digestOf(places).slice(0, 6)}>`])) };
   }
+}
+
+function restartedIdsIn(rows: readonly Row[]): ReadonlySet<string> {
+  return new Set(rows.flatMap(({ restartedId }) => restartedId ?? []));
 }
 
 /** Merges equal rows by adding their counts, and drops those that cancel out. */
