@@ -282,3 +282,14 @@ it('a request for room is served once, although the watch has not shown its dele
     expect(deletions).toBe(count);
   }
 });
+
+it('runs whose timestamps are too early do not hold up the deletion of older runs', () => {
+  const history = new History({ retentionCount: 10 });
+  for (let n = 0; n < 300; n++) history.end(`old=${n}`, 0);
+  history.prune();
+  history.passMs(MINUTE_MS / 2, 100);
+  // These end while the cluster time is an hour behind.
+  for (let n = 0; n < 100; n++) history.end(`new=${n}`, 60);
+  history.passMs(MINUTE_MS / 2 + 5_000, 10);
+  expect(history.ids()).toHaveLength(110);
+});

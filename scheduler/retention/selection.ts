@@ -40,7 +40,7 @@ export function selectRemovals(
   const { retentionCount, retentionLeastMs, isSole } = options;
   const removals: Removal[] = [];
   const left: Totals = { ...runs };
-  const pacedCount = runs.count - deletionsAfter(runs.addedCount);
+  let pacedCount = runs.count - deletionsAfter(runs.addedCount);
   let neededBytes = bytesToFree(runs, usage);
   for (const listed of oldestFirst(runs)) {
     const { entry, finishedMs, count, keyedCount, shrinkableBytes, largeBytes } = listed;
@@ -61,6 +61,8 @@ export function selectRemovals(
     } else if (canOffload(left, options, usage) && (isSole === true || finishedMs < nowMs - PEERS_READ_MS)) {
       if (largeBytes > 0) removals.push({ entry, action: 'offload' });
     } else if (finishedMs >= keptFromMs) break;
+    // A run that only looks old must not use up this pass's deletions.
+    else pacedCount -= count;
     // A run whose removal is only delayed counts as removed. Otherwise a newer run would be deleted in its place.
     addTotals(left, listed, -1);
   }
