@@ -35,25 +35,31 @@ function ofAcknowledged(check: (end: EndOfRun, indexes: ReadonlyMap<string, numb
 /**
  * Checks that an acknowledged append is never lost: it is in the longest journal of a healthy member. A restarted member
  * applies its log again only when a leader tells it the commit index. Until then, the append must be in the most
- * up-to-date log of a healthy member.
+ * up-to-date log of a healthy member. A healthy minority need not have an append at an index that it has not applied.
  */
 export function acknowledgedSurvives(): Monitor {
-  return ofAcknowledged((end, indexes) => {
-    let longest: readonly string[] = [];
-    for (const ids of journals(end).values()) if (ids.length > longest.length) longest = ids;
-    const present = new Set(longest);
-    const states = statesOf(end).map(({ state }) => state);
-    const applied = Math.max(0, ...states.map((state) => state.applied));
-    const [newest] = states
-      .map(({ log }) => log)
-      .sort((a, b) => lastTerm(b) - lastTerm(a) || lastIndex(b) - lastIndex(a));
-    for (const [id, index] of indexes) {
-      if (present.has(id)) continue;
-      if (index > applied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
-      return `${id} was acknowledged, but is lost`;
-    }
-    return undefined;
-  });
+  return withExemptions((excuses) =>
+    ofAcknowledged((end, indexes) => {
+      const { voters, outgoing } = finalConfiguration(end);
+      const isMinority = [voters, outgoing].some(
+        (all) => 2 * all.filter((one) => end.core.includes(one)).length < all.length,
+      );
+      let longest: readonly string[] = [];
+      for (const ids of journals(end).values()) if (ids.length > longest.length) longest = ids;
+      const present = new Set(longest);
+      const states = statesOf(end).map(({ state }) => state);
+      const applied = Math.max(0, ...states.map((state) => state.applied));
+      const [newest] = states
+        .map(({ log }) => log)
+        .sort((a, b) => lastTerm(b) - lastTerm(a) || lastIndex(b) - lastIndex(a));
+      for (const [id, index] of indexes) {
+        if (excuses('ahead of a minority', isMinority && index > applied) || present.has(id)) continue;
+        if (index > applied && newest?.entries[index - newest.firstIndex]?.command === id) continue;
+        return `${id} was acknowledged, but is lost`;
+      }
+      return undefined;
+    }),
+  );
 }
 
 function statesOf(end: EndOfRun): { readonly node: string; readonly state: RaftState }[] {

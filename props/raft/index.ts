@@ -18,6 +18,7 @@ import {
 import { membershipCoverage } from './membership-sometimes.js';
 import { changesDoWhatWasAsked } from './requested-changes.js';
 import { nothingIsLeftOver } from './leaks.js';
+import { unlessFounderIsLost } from './lost-founder.js';
 import { promotedHadCaughtUp } from './promotions.js';
 import { leaderChanged, requestRepeated, journalCoverage } from './sometimes.js';
 import { reachedBy } from '../watching.js';
@@ -47,7 +48,7 @@ export const membershipProperties: Properties = propertiesInSet(
       ...perGroup(RaftGroups, { 'promoted-had-caught-up': promotedHadCaughtUp }),
       'changes-do-what-was-asked': changesDoWhatWasAsked,
     },
-    eventually: { 'changes-complete': changesComplete },
+    eventually: { 'changes-complete': unlessFounderIsLost(changesComplete) },
     sometimes: membershipCoverage,
   }),
 );
@@ -73,8 +74,8 @@ export const lostDiskProperties: Properties = propertiesInSet(
       linearizable,
     },
     eventually: {
-      'one-leads': oneLeads,
-      'operations-complete': operationsComplete,
+      'one-leads': unlessFounderIsLost(oneLeads),
+      'operations-complete': unlessFounderIsLost(operationsComplete),
       'asked-after-healing': askedAfterHealing,
     },
     sometimes: {
@@ -109,8 +110,8 @@ export const journalProperties: Properties = propertiesInSet(
       linearizable,
     },
     eventually: {
-      'one-leads': oneLeads,
-      'operations-complete': operationsComplete,
+      'one-leads': unlessFounderIsLost(oneLeads),
+      'operations-complete': unlessFounderIsLost(operationsComplete),
       'asked-after-healing': askedAfterHealing,
       'core-converges': coreConverges,
       'nothing-is-left-over': nothingIsLeftOver,

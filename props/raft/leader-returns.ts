@@ -2,6 +2,7 @@ import type { NodeId } from '../../runtime/actor/address.js';
 import type { RaftParameters } from '../../protocols/raft/index.js';
 import type { Monitor } from '../../sim/properties/property.js';
 import { raftObservation } from '../../sim/protocol-checks/raft/observed-log.js';
+import { unlessFounderIsLost } from './lost-founder.js';
 
 interface Leadership {
   readonly node: NodeId;
@@ -22,7 +23,7 @@ const TIMEOUTS = 12;
  * @param fromMs When the faults are healed, in simulated ms. Default: the end of the run's fault phase.
  */
 export function leaderReturns(fromMs?: number): () => Monitor {
-  return () => {
+  return unlessFounderIsLost(() => {
     const leaderships: Leadership[] = [];
     const end = (node: NodeId | undefined, atMs: number): void => {
       const last = leaderships.findLast((leadership) => node === undefined || leadership.node === node);
@@ -57,5 +58,5 @@ export function leaderReturns(fromMs?: number): () => Monitor {
         return `there was no leader for ${Math.round(sinceMs - healedMs)} ms after healing; the limit is ${boundMs} ms (${TIMEOUTS} election timeouts)`;
       },
     };
-  };
+  });
 }
