@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { BUILT_IN_NAMES, builtInReference, PRODUCT_NAMES } from '../../props/built-in-scenarios.js';
 import { readArtifact } from '../../sim/artifact/artifact.js';
 import type { OpenedScenario } from '../../sim/loading/opened-scenario.js';
@@ -10,6 +11,8 @@ const LOOKS_LIKE_FILE = /[./\\]/;
 /** Opens a built-in scenario by name, or a user's file. Throws a user error if it cannot be found or loaded. */
 export async function openScenario(text: string): Promise<OpenedScenario> {
   const reference = builtInReference(text);
+  if (reference !== undefined && !existsSync(new URL(reference.module)))
+    throw new UsageError(`${text} tests Orrery itself, and is not in the package. Run it in a built clone of Orrery`);
   if (reference !== undefined) return { name: text, reference, origin: { kind: 'built-in' }, text };
   if (LOOKS_LIKE_FILE.test(text)) return openUserScenario(text);
   throw new UsageError(
