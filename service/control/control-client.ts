@@ -78,6 +78,7 @@ export class ControlClient {
 
   /** Rejects with a ControlError if the node rejects the request or does not respond. */
   async ask(request: ControlRequestBody): Promise<ControlResult> {
+    if (this.socket.destroyed) throw new ControlError('the connection to the node is closed', false);
     const id = ++this.#requests;
     const json = jsonOf({ id, ...request });
     requireSendable(json);
