@@ -19,6 +19,7 @@ import type { AttemptResult, WorkInput } from '../../../scheduler/model/executor
 import { makeCertificates } from '../../certificates/make-certificates.js';
 import { loadLibraries } from '../../packaging/grpc-libraries.js';
 import { WAIT, WorkingNode } from '../../../tasks/working-node.fixture.js';
+import type { RunningWork } from '../executor.js';
 import { GrpcExecutor } from './grpc-executor.js';
 import { encodeMessage } from './message-codec.js';
 import { loadMethods } from './methods.js';
@@ -139,18 +140,25 @@ it.each([
 });
 
 /** Calls the executor without a node. */
-function callDirectly(target: string, fields: Partial<WorkInput> = {}): Promise<AttemptResult> {
+function callDirectly(
+  target: string,
+  fields: Partial<WorkInput> = {},
+  request = {},
+  started = (_: RunningWork): unknown => null,
+): Promise<AttemptResult> {
   const executor = {
     kind: 'grpc',
     target,
     method: 'shop.Billing/Charge',
-    request: {},
+    request,
     metadata: {},
     done: [],
   } as const;
   const ids = { executionId: 'a=1', taskId: 'a', attempt: 1, fencingToken: 1, nominalMs: 0, timeoutMs: 60_000 };
   const grpc = new GrpcExecutor({ allow: [target], protos: [proto], tls: {} });
-  return new Promise((resolve) => grpc.run({ ...ids, executor, simulate: DEFAULT_SIMULATE, ...fields }, resolve));
+  return new Promise((resolve) =>
+    started(grpc.run({ ...ids, executor, simulate: DEFAULT_SIMULATE, ...fields }, resolve)),
+  );
 }
 
 it.each([
@@ -174,6 +182,18 @@ it.each([
   other.close();
   expect(result).toMatchObject({ ok: false, mayHaveHappened: false });
 });
+
+it.each([true, false])(
+  'an attempt that times out may have had an effect only if its call was sent: %s',
+  async (isSent) => {
+    const result = await callDirectly(targets.plain, {}, { answer: 'never' }, async (work) => {
+      if (isSent) await vi.waitUntil(() => calls[0], WAIT);
+      work.expire('too slow');
+    });
+    expect(result).toMatchObject({ ok: false, outcome: 'timed-out', mayHaveHappened: isSent });
+    await expect.poll(() => calls.every((call) => call.cancelled), WAIT).toBe(true);
+  },
+);
 
 it('a cancellation reaches the server', async () => {
   const id = await node.submit({ ...charge({ request: { answer: 'never' } }), timeout: '1h' });
