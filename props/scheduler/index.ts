@@ -29,6 +29,7 @@ import {
   submissionsEnd,
   ticksGoOn,
 } from './progress.js';
+import { onceSpread } from './schedules/lost-schedules.js';
 import { pacedByTwoDispatchers, ratesKept } from './limits/rates.js';
 import { withRealWorkProperties } from './workers/real-work.js';
 import { sagasEndWhole, sagaUndone } from './workflows/sagas.js';
@@ -114,18 +115,20 @@ const eventually: Properties['eventually'] = Object.freeze({
   'executions-end': runsEnd,
   'submissions-end': () => onceFormed(submissionsEnd()),
   'one-planner-at-last': () => onceFormed(onePlannerAtLast()),
-  'ticks-go-on': ticksGoOn,
-  'schedules-keep-up': schedulesKeepUp,
+  'ticks-go-on': (setup) => ticksGoOn(setup),
+  'schedules-keep-up': (setup) => schedulesKeepUp(setup),
 });
 
 /**
  * Liveness properties for gossip, where a member acknowledges a task before replicating it. If that member then fails
- * for good, the task is lost, so these variants check only the runs that a surviving member has seen.
+ * for good, the task is lost, so these variants check only the runs and schedules that a surviving member has seen.
  */
 const eventuallyOnceSpread: Properties['eventually'] = Object.freeze({
   ...eventually,
   'accepted-tasks-end': acceptedTasksThatSpreadEnd,
   'executions-end': runsThatSpreadEnd,
+  'ticks-go-on': onceSpread(ticksGoOn),
+  'schedules-keep-up': onceSpread(schedulesKeepUp),
   'ticks-accounted-at-last': ticksAccountedAtLast,
 });
 

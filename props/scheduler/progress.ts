@@ -203,7 +203,7 @@ export function onePlannerAtLast(): Monitor {
 const QUIET_MS = 10_000;
 
 /** After the faults are healed, the schedules keep ticking. */
-export function ticksGoOn(setup: Setup): Monitor {
+export function ticksGoOn(setup: Setup, isLost?: (taskId: string) => boolean): Monitor {
   const lastMs = new Map<string, number>();
   const registered = new Set<string>();
   return {
@@ -216,7 +216,7 @@ export function ticksGoOn(setup: Setup): Monitor {
     },
     end(end) {
       for (const taskId of frequentSchedules(setup)) {
-        if (!registered.has(taskId)) continue;
+        if (!registered.has(taskId) || isLost?.(taskId) === true) continue;
         const quietMs = end.simulatedMs - (lastMs.get(taskId) ?? 0);
         if (quietMs > QUIET_MS) return `schedule ${taskId} has not ticked in the last ${quietMs} ms`;
       }
@@ -235,7 +235,7 @@ const MAX_CURSOR_LAG_MS = 12_000;
  * After the faults are healed, the planner has processed each schedule up to the current cluster time and no further,
  * even if the clocks jumped earlier.
  */
-export function schedulesKeepUp(setup: Setup): Monitor {
+export function schedulesKeepUp(setup: Setup, isLost?: (taskId: string) => boolean): Monitor {
   const times = new Map<string, ClusterTimeSeen>();
   const cursors = new Map<string, ScheduleChanged>();
   return {
@@ -254,7 +254,7 @@ export function schedulesKeepUp(setup: Setup): Monitor {
       const nowMs = core.flatMap((node) => times.get(node)?.at(simulatedMs) ?? []);
       for (const taskId of schedulesWithoutCatchUp(setup)) {
         const throughMs = cursors.get(taskId)?.throughMs;
-        if (throughMs === undefined || nowMs.length === 0) continue;
+        if (throughMs === undefined || nowMs.length === 0 || isLost?.(taskId) === true) continue;
         const [lagMs = 0] = nowMs.map((ms) => ms - throughMs).sort((a, b) => Math.abs(a) - Math.abs(b));
         const way = lagMs > 0 ? 'behind' : 'ahead of';
         if (Math.abs(lagMs) > MAX_CURSOR_LAG_MS)
