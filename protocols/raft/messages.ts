@@ -106,7 +106,7 @@ const peerMessages = {
   /** The receiver has been the leader of `term`. It halts if its disk is older than that. */
   'you-led': { term: t.int },
   /** How far the sender has got, and what the receiver has reported to it. See `identity/watermarks.ts`. */
-  watermarks: { own: watermarkType, yours: t.array(watermarkType) },
+  watermarks: { own: watermarkType, yours: t.array(watermarkType), hasSeenOldMember: t.optional(t.bool) },
 };
 
 /** Requests from clients and local actors. Send them to any member with `ask`. */

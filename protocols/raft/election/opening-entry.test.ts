@@ -75,6 +75,23 @@ it.each([CAMPAIGN, { ...CAMPAIGN, type: 'request-vote', transfer: false }])(
   },
 );
 
+it('a peer that has seen release 0.5.0 ends the wait, because its own log may be too short', () => {
+  const [peer, member] = [oldMember(), oldMember()];
+  peer.from('n3', HEARTBEAT);
+  peer.advance(200);
+  peer.sync();
+  member.from('n2', peer.last('n2', 'watermarks'));
+  expect(commandsOf(member.lead())).toEqual([null]);
+});
+
+it('a leader of this release does not end the wait, because its opening entry may never arrive', () => {
+  const member = oldMember();
+  report(member, 'n3');
+  member.from('n3', HEARTBEAT);
+  for (let n = 0; n < 5; n++) member.advance(200);
+  expect(member.state).toMatchObject({ role: 'follower', term: 1 });
+});
+
 it('allMembersUpgraded replaces the reports', () => {
   expect(commandsOf(oldMember({ allMembersUpgraded: true }).lead())).toEqual(['open', null]);
 });

@@ -3,7 +3,7 @@ import { assert } from '../../../runtime/assert.js';
 import { warn } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { membersOf } from '../configuration/configuration.js';
-import { unreportedPeers } from '../identity/watermarks.js';
+import { noteIfOld, unreportedPeers } from '../identity/watermarks.js';
 import { appendEntries, saveHardState } from '../log/durability.js';
 import { entryAt, lastIndex, requestBytesAt, type LogEntry } from '../log/log.js';
 import { observeRaft } from '../observations.js';
@@ -165,11 +165,10 @@ function openingCommand(turn: RaftTurn, assumesAllNew = false): Plain | undefine
 
 /**
  * Data of release 0.5.0 may be a restored backup, which must not serve without the opening entry. So a member that cannot
- * append that entry leads only if it has seen the group at work: a leader, or a candidate of that release.
+ * append that entry leads only if a running member has seen that release at work, which proves an upgrade.
  */
 export function waitsForPeers(turn: RaftTurn): boolean {
-  const { lastLeader, watermarks } = turn.state.identity;
-  if (lastLeader !== undefined || watermarks.hasSeenOldCandidate) return false;
+  if (turn.state.identity.watermarks.hasSeenOldMember) return false;
   if (openingCommand(turn) !== undefined || openingCommand(turn, true) === undefined) return false;
   const missing = unreportedPeers(turn).join(', ');
   const warning = `this store has data of release 0.5.0, which may be a backup, so it waits for ${missing} before it issues fencing tokens; start all members, or set the Raft parameter allMembersUpgraded if none will run 0.5.0 again`;
@@ -207,6 +206,7 @@ export function follow(turn: RaftTurn, leader: NodeId, round: number): void {
     state.heardRound = round;
     state.leaderHeardMs = turn.context.nowMs();
     postponeElection(turn);
+    noteIfOld(turn, leader);
   }
   if (state.leader === leader && state.role === 'follower') return;
   state.leader = leader;

@@ -1,5 +1,5 @@
 import { onGroupExists } from '../identity/first-start.js';
-import { noteCandidate } from '../identity/watermarks.js';
+import { noteIfOld } from '../identity/watermarks.js';
 import { saveHardState } from '../log/durability.js';
 import { isUpToDate } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
@@ -18,7 +18,7 @@ export function onRequestVote(turn: RaftTurn, message: RaftMessageOf<'request-vo
   const candidate = sendingMember(context, state);
   if (candidate === '') return;
   if (!state.identity.isKnown) return onGroupExists(turn);
-  noteCandidate(turn, candidate);
+  noteIfOld(turn, candidate);
   if (!message.transfer && hasRecentLeader(turn)) return;
   observeTerm(turn, message.term);
   const granted = mayVoteFor(state, candidate, message);
@@ -73,7 +73,7 @@ export function onRequestPreVote(turn: RaftTurn, message: RaftMessageOf<'request
   const candidate = sendingMember(context, state);
   if (candidate === '') return;
   if (!state.identity.isKnown) return onGroupExists(turn);
-  noteCandidate(turn, candidate);
+  noteIfOld(turn, candidate);
   const { term, lastIndex, lastTerm } = message;
   const granted = term > state.term && !hasRecentLeader(turn) && isUpToDate(state.log, lastIndex, lastTerm);
   const answer = { type: 'pre-vote', term: granted ? term : state.term, granted } as const;

@@ -46,8 +46,8 @@ interface Watermarks {
   readonly ofPeers: Map<NodeId, readonly Watermark[]>;
   /** When each peer's last report arrived. */
   readonly heardMs: Map<NodeId, number>;
-  /** Whether a peer has campaigned without a report, as only release 0.5.0 does. */
-  hasSeenOldCandidate: boolean;
+  /** Whether this member or a peer has seen a member lead or campaign without a report, as only release 0.5.0 does. */
+  hasSeenOldMember: boolean;
   /** When the next report is due. */
   nextAtMs: number;
 }
@@ -68,7 +68,7 @@ export function newIdentity(): Identity {
       incarnation: '',
       ofPeers: new Map(),
       heardMs: new Map(),
-      hasSeenOldCandidate: false,
+      hasSeenOldMember: false,
       nextAtMs: 0,
     },
   };

@@ -51,20 +51,24 @@ export function unreportedPeers({ context, state }: RaftTurn): NodeId[] {
   return state.peers.filter((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) < sinceMs);
 }
 
-export function noteCandidate(turn: RaftTurn, candidate: NodeId): void {
+/** Call it for a peer that leads or campaigns. */
+export function noteIfOld(turn: RaftTurn, peer: NodeId): void {
   const { parameters, identity } = turn.state;
-  if (isDeployed(parameters) && unreportedPeers(turn).includes(candidate))
-    identity.watermarks.hasSeenOldCandidate = true;
+  if (isDeployed(parameters)) identity.watermarks.hasSeenOldMember ||= unreportedPeers(turn).includes(peer);
 }
 
 function reportTo({ context, state }: RaftTurn, peer: NodeId): void {
   const { disk, watermarks } = state.identity;
   watermarks.incarnation ||= newId(context, 'incarnation');
   const own: Watermark = { disk, incarnation: watermarks.incarnation, term: state.term, index: state.commit };
-  context.send(memberAddress(state, peer), { type: 'watermarks', own, yours: watermarks.ofPeers.get(peer) ?? [] });
+  const report = { type: 'watermarks', own, yours: watermarks.ofPeers.get(peer) ?? [] } as const;
+  context.send(
+    memberAddress(state, peer),
+    watermarks.hasSeenOldMember ? { ...report, hasSeenOldMember: true } : report,
+  );
 }
 
-export function onWatermarks(turn: RaftTurn, { own, yours }: RaftMessageOf<'watermarks'>): void {
+export function onWatermarks(turn: RaftTurn, { own, yours, hasSeenOldMember }: RaftMessageOf<'watermarks'>): void {
   const { context, state } = turn;
   const { atStart, incarnation, ofPeers, heardMs } = state.identity.watermarks;
   const earlier = yours.filter((mark) => mark.disk === state.identity.disk && mark.incarnation !== incarnation);
@@ -78,6 +82,7 @@ export function onWatermarks(turn: RaftTurn, { own, yours }: RaftMessageOf<'wate
   const peer = sendingMember(context, state);
   if (!state.peers.includes(peer)) return;
   heardMs.set(peer, context.nowMs());
+  if (hasSeenOldMember === true) state.identity.watermarks.hasSeenOldMember = true;
   const known = ofPeers.get(peer) ?? [];
   const last = known.find((mark) => mark.incarnation === own.incarnation);
   const isOld = last !== undefined && (plainEqual(last, own) || last.term > own.term || last.index > own.index);
