@@ -9,6 +9,7 @@ import { append, uniqueBy } from '../../../../runtime/collections/lists.js';
 import type { AcceptList } from './accept-list.js';
 import type { FlatRow } from './fields.js';
 import type { Noise } from './noise.js';
+import { restartedIdsIn } from './restarted-ids.js';
 
 /** A row without its noise. `count` is how many more such rows the actual outcome has than the expected one. */
 export interface Difference extends FlatRow {
@@ -37,8 +38,8 @@ export class Comparison {
       this.compared(rows.map((row) => evened.get(row) ?? row));
     const [actual, expected] = [comparable(givenActual), comparable(givenExpected)];
     const found = this.firstDifferences(actual, expected, false);
-    // Restarted ids are first compared as they are, because a renamed one may equal an unrelated old id.
-    const canRename = found.length > 0 && [actual, expected].every((rows) => restartedIdsIn(rows).size > 0);
+    // Restarted ids are first compared as they are, because not every reference to one can be recognised.
+    const canRename = found.length > 0 && [actual, expected].every((rows) => restartedIdsIn(rows) !== undefined);
     return canRename && this.firstDifferences(actual, expected, true).length === 0 ? [] : found;
   }
 
@@ -115,10 +116,6 @@ export class Comparison {
     });
     return { rows, names: new Map([...uses].map(([id, places]) => [id, `<new ${digestOf(places).slice(0, 6)}>`])) };
   }
-}
-
-function restartedIdsIn(rows: readonly Row[]): ReadonlySet<string> {
-  return new Set(rows.flatMap(({ restartedId }) => restartedId ?? []));
 }
 
 /** Merges equal rows by adding their counts, and drops those that cancel out. */

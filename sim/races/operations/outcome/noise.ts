@@ -10,6 +10,7 @@ import { groupBy, itemAt } from '../../../../runtime/collections/lists.js';
 import { daysOf, isRecent, maskedTime, msUntil } from './deadlines.js';
 import { flatten, typeOf, type Field, type FlatRow } from './fields.js';
 import { evenedOut, jitterMs, lifetimeMsOf } from './lifetimes.js';
+import type { RestartedIds } from './restarted-ids.js';
 import { fillHoles, templateOf } from './templates.js';
 
 /** What a `Noise` knows, as plain data. */
@@ -149,11 +150,12 @@ export class Noise {
   /**
    * Replaces a row's noise, field by field. An ignored field becomes `<time>` or `<varies>`, and a generated
    * id becomes what `rename` returns for it. If a template fits a string, only its holes are replaced. All other fields stay.
-   * @param restartedIds These count as generated too, in each field that may refer to one.
+   * @param restartedIds These count as generated too.
    */
-  mask(row: Row, rename: (id: Field) => string, restartedIds?: ReadonlySet<string>): FlatRow {
+  mask(row: Row, rename: (id: Field) => string, restartedIds?: RestartedIds): FlatRow {
     return this.flatten(row, (field) => {
-      if (restartedIds?.has(field.text) && mayHoldRestartedId(row, field)) return rename(field);
+      const restarted = restartedIds?.(row, field);
+      if (restarted !== undefined) return rename({ ...field, text: restarted });
       if (field.type === 'lifetime')
         return this.ignored.has(field.path) ? `${daysOf(Number(field.text) * 1000)} d` : `${field.text} s`;
       const templates = this.templates.get(field.path) ?? [];
@@ -260,11 +262,6 @@ export class Noise {
   private flatten(row: Row, read: (field: Field) => string): FlatRow {
     return flatten(row, { isWord: (part) => this.words.has(part), read });
   }
-}
-
-/** A removed row has only old ids, and the column `id` of another table has that table's. */
-function mayHoldRestartedId({ kind, count, restartedId }: Row, { key }: Field): boolean {
-  return count > 0 && ID_KEY.test(key) && (key !== 'id' || kind !== 'table' || restartedId !== undefined);
 }
 
 function constantOf({ path, text }: Field): string {
