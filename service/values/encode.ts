@@ -1,6 +1,8 @@
+import { orUndefined } from '../../runtime/assert.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   ABSENT_INPUT,
+  formOf,
   LIMITS,
   opaqueValue,
   storedValue,
@@ -10,6 +12,7 @@ import {
 } from '../../scheduler/model/index.js';
 import { isHandle, withoutAttachedSecrets } from '../process/error-secrets.js';
 import { hiddenStateOf } from './hidden-state.js';
+import { CONTAINER_BYTES, jsonSizeOf, SCALAR_BYTES } from './json-size.js';
 import { isDate, isInstance, kindOf } from './kinds.js';
 import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 
@@ -32,9 +35,6 @@ export interface EncodeOptions {
   readonly notesUndefined?: boolean;
 }
 
-/** The sizes that `plainSizeBytes` counts. */
-const SCALAR_BYTES = 9;
-const CONTAINER_BYTES = 5;
 /** Fields that are left out count too, up to this multiple of the limit. Shared references could repeat them forever. */
 const WORK_PER_BYTE = 8;
 /** Throwing an error takes about as long as encoding this many bytes. */
@@ -50,10 +50,14 @@ const REFUSAL_BYTES = 100;
  * is too large.
  */
 export function encodeValue(given: unknown, name: string, depthMax: number, options: EncodeOptions = {}): StoredValue {
+  const { bytesMax = LIMITS.valueBytes } = options;
+  // If a getter throws, the encoder reports it with its path.
+  const text = options.isOpaque === true ? orUndefined(() => asJsonText(given, depthMax, bytesMax)) : undefined;
+  if (text !== undefined) return text;
   const encoder = new Encoder(
     name,
     depthMax,
-    options.bytesMax ?? LIMITS.valueBytes,
+    bytesMax,
     options.trimsInstances === true,
     options.notesUndefined === true,
   );
@@ -69,6 +73,14 @@ export function encodeValue(given: unknown, name: string, depthMax: number, opti
     // Getters, proxies and toJSON run the application's code.
     throw error instanceof UnstorableValue ? error : encoder.refusal(`reading it threw: ${messageOf(error)}`);
   }
+}
+
+/** The opaque form of ordinary JSON data. That form is text, so the data needs no copy. Undefined for any other value. */
+function asJsonText(given: unknown, depthMax: number, bytesMax: number): StoredValue | undefined {
+  const bytes = jsonSizeOf(given, depthMax, bytesMax);
+  if (Number.isNaN(bytes)) return undefined;
+  const stored = opaqueValue({ value: given as Plain }, { bytes, hasBytes: false });
+  return formOf(stored.types) === 'json' ? stored : undefined;
 }
 
 class Encoder implements Measure {
