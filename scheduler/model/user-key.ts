@@ -40,6 +40,7 @@ export function hashedKey(key: string): string {
 /** A hash of 32 hexadecimal digits. */
 export function hashOf(key: string): string {
   // Hashes UTF-16 code units, because UTF-8 maps all unpaired surrogates to the same bytes.
-  const units = Uint8Array.from({ length: 2 * key.length }, (_, at) => key.charCodeAt(at >> 1) >> (8 * (at & 1)));
+  const units = new Uint8Array(2 * key.length);
+  for (let at = 0; at < units.length; at++) units[at] = key.charCodeAt(at >> 1) >> (8 * (at & 1));
   return bytesToHex(sha256(units).subarray(0, HASH_BYTES));
 }

@@ -140,12 +140,13 @@ export class Runnable {
     const holdsSteps = awaitsDecisions || this.mustYield();
     const isOutrun = this.parts.interruptions.outrun(nowMs);
     for (const operation of this.operations) {
+      // Thousands of children may be waiting, so this cheap test comes first.
+      if (operation.kind === 'call' && !this.parts.launcher.takesChildren) continue;
       if (this.parts.isOver() || (holdsSteps && operation.runsCode) || this.#isBlocked(operation)) continue;
       // A signal that is held back may end the function or decide a race. But it may be waiting for an interrupted step.
       if (this.parts.waits.holdsSignal && operation.runsCode && !operation.isInFlight) continue;
       if (isWork(operation) && isOutrun(operation)) continue;
       if (operation.isBetweenAttempts && this.#holdsRetry(operation)) continue;
-      if (operation.kind === 'call' && !this.parts.launcher.takesChildren) continue;
       if (
         operation.kind === 'step' &&
         !this.parts.window.admit(operation, this.parts.attachment.port.shortage === undefined)
