@@ -22,6 +22,7 @@ test.each([
   ],
   ['it was written without its index entry', entries([DUE, {}, 4], [INDEX_ENTRY, { at: DUE }, 3])],
   ['its index entry points to a missing key', entries([INDEX_ENTRY, { at: DUE }, 3])],
+  ['an update has outlived its workflow', entries(['scheduler/workflows/runs/e!3', '[]', 4])],
 ])('a run is misplaced if %s', (_, records) => {
   expect(findMisplaced(records)).toBeDefined();
 });

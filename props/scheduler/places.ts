@@ -1,7 +1,17 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { entriesOf } from '../../protocols/recipes/client/mirror.js';
 import type { AuditorState } from '../../scheduler/schedules/index.js';
-import { doneKey, holdIn, isPlace, KEYS, lastPartOf, openKey, placeIn } from '../../scheduler/store/index.js';
+import {
+  doneKey,
+  holdIn,
+  isPlace,
+  KEYS,
+  keys,
+  lastPartOf,
+  mergedEntries,
+  openKey,
+  placeIn,
+} from '../../scheduler/store/index.js';
 import type { EndOfRun } from '../../sim/index.js';
 import { checkedOnHealedNodes } from '../watching.js';
 
@@ -25,7 +35,13 @@ export function auditedRecords({ state }: EndOfRun, node: string): ReadonlyMap<s
 }
 
 export function findMisplaced(entries: ReadonlyMap<string, KeyValue>): string | undefined {
-  for (const entry of entries.values()) {
+  const updates = [...entries.values()].filter(({ key }) => keys.isUpdateKey(key));
+  const stale = updates.find(({ key, modRevision }) => {
+    const record = entries.get(keys.runKey(keys.workflowIdOf(key)));
+    return record === undefined || record.modRevision >= modRevision;
+  });
+  if (stale !== undefined) return `${stale.key} has outlived the record that it updates`;
+  for (const entry of mergedEntries([...entries.values()])) {
     const { key, value, modRevision } = entry;
     if (holdIn(entry) !== undefined) {
       if (!entries.has(doneKey(lastPartOf(key)))) return `${key} is a hold for a run that has not ended`;

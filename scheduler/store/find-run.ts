@@ -3,6 +3,7 @@ import { foundIn, readRun } from './operations.js';
 import { decodePlaced, placeIn } from './places.js';
 import type { RunRecord } from '../model/run/records.js';
 import { runIn } from './stored-run.js';
+import { placedIn, readPlace } from './workflow/updates.js';
 
 /** The maximum number of lookups for one run. Several may be needed, because a run can change keys between reads. */
 export const LOOKUPS_MAX = 10;
@@ -21,14 +22,14 @@ export interface Found {
 
 /** Builds the reads that look up a run by id. If `place` is given, that key is read too. */
 export function lookupOperations(runId: string, place?: string): readonly Operation[] {
-  return [...readRun(runId), ...(place === undefined ? [] : [{ kind: 'get', key: place } as const])];
+  return [...readRun(runId), ...(place === undefined ? [] : [readPlace(place)])];
 }
 
 /** Interprets the results of a lookup. A run that has both an `open/` and a `done/` entry counts as finished. */
 export function findRun(results: readonly OperationResult[]): Found {
-  const [open, done, atPlace] = results.map(foundIn);
+  const [open, done] = results.map(foundIn);
   const place = open === undefined || done !== undefined ? undefined : placeIn(open);
-  const placed = place === undefined ? undefined : atPlace;
+  const placed = place === undefined || results[2] === undefined ? undefined : placedIn(results[2]);
   const underId = done ?? open;
   const execution = placed === undefined ? underId && runIn(underId)?.value : decodePlaced(placed)?.value.execution;
   return { open, done, placed, execution, movedTo: placed?.modRevision === open?.modRevision ? undefined : place };

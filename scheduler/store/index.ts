@@ -24,4 +24,5 @@ export { isPaused, pausedInBackup, NEVER_MS, nextTickOf } from './schedule.js';
 export { attachInput, detachedBytesIn, detachedBytesOf, inputAmong, inputIn, readInput } from './inputs.js';
 export { headOf, packRun } from './packed-run.js';
 export { decodeRun, runIn, opaqueRunIn } from './stored-run.js';
+export { mergedEntries } from './workflow/updates.js';
 export * as keys from './keys.js';

@@ -74,7 +74,7 @@ export const KEYS = Object.freeze({
   sessions: 'scheduler/sessions/',
   /** Workflow runs that have not started, ordered by due time. */
   dueRuns: 'scheduler/workflows/due/',
-  /** Workflow runs in progress. */
+  /** Workflow runs in progress, each followed by its updates. */
   runs: 'scheduler/workflows/runs/',
   /** Events that report the end of a step or workflow. Each stays until the conductor has processed it. */
   workflowNews: 'scheduler/workflows/news/',
@@ -124,6 +124,14 @@ export const handlerKey = (namespace: string, name: string): string => `${KEYS.h
 export const rateKey = (limitKey: string): string => `${KEYS.rates}${limitKey}`;
 export const admissionKey = (namespace: string): string => `${KEYS.admissions}${namespace}`;
 export const runKey = (runId: string): string => `${KEYS.runs}${runId}`;
+/** Covers the updates of a running workflow. `!` sorts before every character of a run id. */
+export const updatesPrefix = (runId: string): string => `${runKey(runId)}!`;
+export const updateKey = (runId: string, afterRevision: number): string => `${updatesPrefix(runId)}${afterRevision}`;
+export const isUpdateKey = (key: string): boolean => key.startsWith(KEYS.runs) && key.includes('!');
+/** Sorts after the updates of the workflow at `place`, and before the next workflow. */
+export const endOfUpdates = (place: string): string => `${place}"`;
+/** The id of the workflow whose record or update has this key. */
+export const workflowIdOf = (key: string): string => key.slice(KEYS.runs.length).split('!', 1)[0]!;
 /** The key of a workflow event. `executionId` is the id of a step or of a workflow run. */
 export const workflowEventKey = (runId: string): string => `${KEYS.workflowNews}${runId}`;
 export const workPrefix = (worker: string): string => `${KEYS.work}${worker}/`;
@@ -173,7 +181,7 @@ export const WAITING_PLACES = Object.freeze([KEYS.due, KEYS.queued, KEYS.dueRuns
 const PLACES = Object.freeze([...WAITING_PLACES, KEYS.work, KEYS.runs]);
 
 export function isPlace(key: string): boolean {
-  return PLACES.some((place) => key.startsWith(place));
+  return PLACES.some((place) => key.startsWith(place)) && !isUpdateKey(key);
 }
 
 /** Times are zero-padded to this many digits, so that keys sort by time. */

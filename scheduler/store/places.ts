@@ -21,6 +21,7 @@ import {
   queuePrefix,
   retriesOfLimit,
   runKey,
+  updatesPrefix,
   workPrefix,
   type IdKeys,
 } from './keys.js';
@@ -170,8 +171,8 @@ export function moveOn(
   const keys = idKeys(run.executionId);
   const compare = [isUnchanged(keys.open, before.revision), ...further];
   const otherwise = readAt(keys);
-  const replaced = deleteReplacedInput(run, after);
-  // A running workflow is rewritten whenever a step changes. Its key stays the same, and `writes` is not incremented.
+  const replaced = [...deleteReplacedInput(run, after), ...deleteUpdates(run)];
+  // When a running workflow is rewritten, its key stays the same, and `writes` is not incremented.
   if (after.state === run.state) {
     return { compare, then: [...putInPlace(after, writes, position, keys.open), ...replaced], else: otherwise };
   }
@@ -180,6 +181,11 @@ export function moveOn(
     ? [...putEnded(after, keys), ...repayLoans(run)]
     : putInPlace(after, writes + 1, position, keys.open);
   return { compare, then: [leave, ...arrive, ...replaced], else: otherwise };
+}
+
+function deleteUpdates({ executionId, task, claim }: RunRecord): readonly Operation[] {
+  const mayHaveAny = task.executor.kind === 'workflow' && claim !== null;
+  return mayHaveAny ? [{ kind: 'delete-prefix', prefix: updatesPrefix(executionId) }] : [];
 }
 
 /** A durable run or a workflow can also have loans that its children or steps have passed on. */

@@ -5,7 +5,7 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { askForTime } from '../clock/cluster-time-user.js';
 import type { SchedulerOptions } from '../options.js';
 import { forgetAllDue, forgetDue, setDue } from '../../runtime/collections/timer-heap.js';
-import { KEYS, lastPartOf } from '../store/keys.js';
+import { isUpdateKey, KEYS, lastPartOf, workflowIdOf } from '../store/keys.js';
 import { rootRunIdOf } from '../model/run/ids.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
 import { onCancelResponse, removeEvent, addEvent } from './cleanup.js';
@@ -139,18 +139,18 @@ function isMarker({ key }: Change): boolean {
 /** After the clock goes back, the deadlines stored in runs may be too far in the future. */
 function onClockWentBack(context: ConductorContext, state: ConductorState): void {
   state.steadySinceMs = context.nowMs();
-  for (const key of entriesOf(state.store, MIRRORS.runs).keys()) state.runsToCheck.add(lastPartOf(key));
+  for (const key of entriesOf(state.store, MIRRORS.runs).keys()) state.runsToCheck.add(workflowIdOf(key));
 }
 
 function noteChange(state: ConductorState, mirror: string, { key, after }: Change): void {
-  const executionId = lastPartOf(key);
   if (mirror === MIRRORS.events) {
+    const executionId = lastPartOf(key);
     if (after === undefined) removeEvent(state, rootRunIdOf(executionId), executionId);
     else addEvent(state, rootRunIdOf(executionId), after);
-  } else if (mirror === MIRRORS.runs) {
+  } else if (mirror === MIRRORS.runs && (after !== undefined || !isUpdateKey(key))) {
+    const executionId = workflowIdOf(key);
     state.runsToCheck.add(executionId);
-    if (after === undefined) state.decoded.runs.delete(key);
-    const run = after === undefined ? undefined : decodeRun(state, after)?.value.execution;
+    const run = decodeRun(state, executionId)?.placed.value.execution;
     if (run === undefined) state.stopping.delete(executionId);
     if (run === undefined || run.undo !== undefined) forgetDue(state.deadlines, executionId);
     else setDue(state.deadlines, executionId, nextDeadlineMsOf(run));

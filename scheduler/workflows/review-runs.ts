@@ -35,13 +35,15 @@ import {
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
+import { isUndoId } from '../model/run/ids.js';
+import { graphIdOf, isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
 import { finishingMs } from '../model/executors/work.js';
 import type { RunRecord } from '../model/run/records.js';
 import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
 import { StoreRoom } from './store-room.js';
 import { listingEnd } from '../store/end-run.js';
+import { putUpdate, type Updated } from '../store/workflow/updates.js';
 
 /**
  * After a rejected transaction, wait this long before checking the workflow run again. The caches can then catch up.
@@ -123,8 +125,9 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   state.broadcasting.delete(runId);
   state.narrowed.delete(runId);
   if (entry === undefined) return cleanUpRun(context, state, runId, events);
-  const before = decodeRun(state, entry);
-  if (before === undefined) return;
+  const stored = decodeRun(state, runId);
+  if (stored === undefined) return;
+  const { placed: before } = stored;
   const run = withSchemaReports(before.value.execution, allEvents);
   cancelOpenSteps(context, state, run);
   const workers = liveWorkersFor(context, state, runId);
@@ -140,7 +143,7 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   }
   if (moved === undefined) return;
   const progress = withinCapacity(run, ends, moved, capacityOf(state.store), nowMs, random);
-  sendMove(context, state, run.executionId, room.counted(moveTransaction(state, before, progress, events)));
+  sendMove(context, state, run.executionId, room.counted(moveTransaction(state, before, progress, events, stored)));
 }
 
 function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
@@ -157,29 +160,45 @@ function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
  * events. It commits only if the conductor is still the leader and the workflow run is unchanged.
  */
 function moveTransaction(
-  { leadership: { guard }, clusterVersion = OLDEST_VERSION }: LeaderState,
+  state: LeaderState,
   before: StoredPlaced,
   { run, started }: Progress,
   events: readonly KeyValue[],
+  running?: Updated,
 ): Transaction {
   assert(run.executionId === before.value.execution.executionId, 'an update must not change the id of its run');
   assert(started.length === 0 || !isTerminal(run.state), 'a run that has ended must not start steps');
-  const isInSaga = started.length > 0 && isSaga(stepsIn(run.task));
-  const toStore = (step: RunRecord): RunRecord => {
-    if (clusterVersion > OLDEST_VERSION) return isInSaga ? { ...step, isInSaga } : step;
-    // An older member can read neither field.
-    const { graphId: _graphId, ...readable } = step;
-    return readable;
-  };
+  const { guard } = state.leadership;
+  // An older member can read neither an update nor the fields that a step gets from its graph.
+  const isUpgraded = (state.clusterVersion ?? OLDEST_VERSION) > OLDEST_VERSION;
+  const update = isUpgraded ? running && putUpdate(running, run) : undefined;
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
-      ...listingEnd(run, moveOn(before, run)).then,
-      ...started.flatMap((record) => putInPlace(toStore(record), 1, 0)),
+      ...(update ?? listingEnd(run, moveOn(before, run)).then),
+      ...(isUpgraded ? withGraph(state, run, started) : started).flatMap((record) => putInPlace(record, 1, 0)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],
   };
+}
+
+/** Marks the steps of a saga, and gives a library's steps the id of their graph. */
+function withGraph({ decoded }: ConductorState, run: RunRecord, started: readonly RunRecord[]): readonly RunRecord[] {
+  const definitions = stepsIn(run.task);
+  const isInSaga = started.length > 0 && isSaga(definitions);
+  const known: { graphId?: string } = decoded.runs.get(run.executionId) ?? {};
+  return started.map((step) => {
+    const { executor } = step.task;
+    const path = step.executionId.slice(run.executionId.length + 1);
+    // Only the library names its functions `workflow+step`, and only its workers know the graph.
+    const hasGraph = executor.kind === 'function' && executor.name.includes('+') && !isUndoId(path);
+    return {
+      ...step,
+      ...(hasGraph && { graphId: (known.graphId ??= graphIdOf(definitions)) }),
+      ...(isInSaga && { isInSaga }),
+    };
+  });
 }
 
 /** Handles the outcome of a run's transaction, whether or not it committed. */

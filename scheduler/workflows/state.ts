@@ -5,9 +5,10 @@ import {
   type StoreClient,
   type Transaction,
 } from '../../protocols/recipes/client/client.js';
-import { isFilled } from '../../protocols/recipes/client/mirror.js';
+import { entriesOf, isFilled } from '../../protocols/recipes/client/mirror.js';
 import { plainSizeBytes } from '../../protocols/store/index.js';
-import { decodePlaced, type StoredPlaced } from '../store/places.js';
+import { runKey } from '../store/keys.js';
+import { beforeUpdates, withUpdates, type Updated } from '../store/workflow/updates.js';
 import type { Context } from '../../runtime/actor/context.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { combineMessages, messages, t, type MessageOf } from '../../runtime/schema/schema.js';
@@ -52,6 +53,13 @@ export type MoveContinuation = { readonly kind: 'move'; readonly runId: string }
 
 export type ConductorContinuation = MoveContinuation | WakeContinuation | { readonly kind: 'measure' };
 
+/** A running workflow that was decoded from the record in `entry`, and from the updates after it. */
+interface DecodedRun {
+  readonly entry: KeyValue;
+  run: Updated | undefined;
+  graphId?: string;
+}
+
 export interface ConductorState extends KnowsTime {
   /** Set by `afterUpgrade`. */
   readonly clusterVersion?: number;
@@ -84,8 +92,8 @@ export interface ConductorState extends KnowsTime {
   readonly narrowed: Set<string>;
   /** When to measure the store again (monotonic), and its size when retention was last asked for room. */
   readonly roomPoll: { nextMs: number; requestedAtBytes: number };
-  /** The open runs that were decoded last, by key, and the size of all entries since the map was last emptied. */
-  readonly decoded: { readonly runs: Map<string, { entry: KeyValue; run: StoredPlaced | undefined }>; bytes: number };
+  /** The open runs that were decoded last, by id, and the size of their records since the map was last emptied. */
+  readonly decoded: { readonly runs: Map<string, DecodedRun>; bytes: number };
 }
 
 export function newConductorState(options: SchedulerOptions): ConductorState {
@@ -113,18 +121,23 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
 /** The conductor keeps the decoded records of runs up to this stored size. */
 const DECODED_BYTES = 4_000_000;
 
-/** Decodes an open run. The conductor reads each version about three times, so it keeps the recent ones. */
-export function decodeRun({ decoded }: ConductorState, entry: KeyValue): StoredPlaced | undefined {
-  const known = decoded.runs.get(entry.key);
-  if (known?.entry === entry) return known.run;
-  if (decoded.bytes > DECODED_BYTES) {
-    decoded.runs.clear();
-    decoded.bytes = 0;
+/** Decodes a running workflow from the watch cache. The recent ones are kept, so that only new updates are decoded. */
+export function decodeRun({ decoded, store }: ConductorState, runId: string): Updated | undefined {
+  const entries = entriesOf(store, MIRRORS.runs);
+  const entry = entries.get(runKey(runId));
+  if (entry === undefined) return void decoded.runs.delete(runId);
+  let known = decoded.runs.get(runId);
+  if (known?.entry !== entry) {
+    if (decoded.bytes > DECODED_BYTES) {
+      decoded.runs.clear();
+      decoded.bytes = 0;
+    }
+    known = { entry, run: beforeUpdates(entry) };
+    decoded.runs.set(runId, known);
+    decoded.bytes += plainSizeBytes(entry.value);
   }
-  const run = decodePlaced(entry);
-  decoded.runs.set(entry.key, { entry, run });
-  decoded.bytes += plainSizeBytes(entry.value);
-  return run;
+  known.run &&= withUpdates(known.run, entries);
+  return known.run;
 }
 
 export const MIRRORS = Object.freeze({ due: 'due', runs: 'runs', events: 'news' });

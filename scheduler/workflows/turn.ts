@@ -9,7 +9,6 @@ import { newRun } from '../model/run/run.js';
 import { stepTaskId } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import { typedResult } from '../model/values/value-types.js';
-import { graphIdOf, stepsIn } from '../model/workflow/sub-workflows.js';
 import { assert } from '../../runtime/assert.js';
 
 /**
@@ -112,11 +111,8 @@ export function runOfStep(
   const key = retryOf === undefined || hasOwnKey(definition) ? usedKey : retryOf + scope.id.slice(executionId.length);
   // The step's own `retryOf` says that an earlier run may have had an effect under this key.
   const earlierKey = key !== undefined && { idempotencyKey: key, ...(isUncertain === true && { retryOf: key }) };
-  // Only the library names its functions `workflow+step`, and only its workers know the graph.
-  const isOfLibrary = definition.executor.kind === 'function' && definition.executor.name.includes('+');
   return {
     ...runOf(scope, definition, nowMs),
-    ...(isOfLibrary && { graphId: graphIdOf(stepsIn(scope.run.task)) }),
     ...earlierKey,
     ...(definition.undo !== undefined && { canBeUndone: true }),
     deadlineMs: scope.deadlineMs,

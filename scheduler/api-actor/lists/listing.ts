@@ -2,13 +2,13 @@ import type { Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, type Completed, type Settled } from '../../../protocols/recipes/client/client.js';
 import { shorterPage } from '../../../protocols/recipes/client/page-size.js';
 import { withinNamespace } from '../../model/namespaces/names.js';
-import { isPlace, KEYS, openKey } from '../../store/keys.js';
+import { endOfUpdates, isPlace, KEYS, openKey } from '../../store/keys.js';
 import { startScan, isTooShort, nextPage, consumePage, withoutPages, type Reading } from '../../store/pages.js';
 import { LIST_LIMIT, type ListQuery } from '../../requests/messages.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { idPrefixesOf, nextPrefix, prefixesOf, readingAfter } from './scan-plan.js';
 import { responseOf, isTruncated, isSinceFirstPage, withRuns, withPage } from './partial-list.js';
-import { movedAmong, movedResults, readMoved } from './moved.js';
+import { cutWorkflow, movedAmong, movedResults, readMoved } from './moved.js';
 import {
   areAllNewerThanScan,
   isWaitingPlace,
@@ -69,7 +69,8 @@ function afterMovedRead(scan: ListingContinuation, settled: Settled): ListingCon
   if (settled.kind === 'failed') return undefined;
   const { found, left } = movedResults(scan.moved, settled.results);
   const partial = withRuns(scan.partial, 'open', found);
-  const moved = isTruncated(partial) ? [] : left;
+  // The scan of running workflows looks up a run that may belong among the first of a full list.
+  const moved = isTruncated(partial) && scan.reading?.prefixes[0] !== KEYS.runs ? [] : left;
   return moved.some(({ triesLeft }) => triesLeft === 0) ? undefined : { ...scan, partial, moved };
 }
 
@@ -95,13 +96,16 @@ function afterPage(scan: ListingContinuation, reading: Reading, { results, revis
   const before = { ...scan.partial, firstRevision: scan.partial.firstRevision ?? revision };
   const [prefix = ''] = reading.prefixes;
   const { entries, rest } = consumePage(reading, results);
-  const partial = withPage(before, prefix, entries);
+  const cut = cutWorkflow(entries, rest);
+  const partial = withPage(before, prefix, cut === undefined ? entries : entries.filter(({ key }) => key < cut.place));
   const next = { ...scan, partial, reading: readingAfter(partial, reading, entries, rest) ?? null };
   if (isPlace(prefix)) {
     const passed = passedAfter(next, entries.length);
     const walksOn = isWaitingPlace(prefix) && next.reading?.prefixes[0] === prefix && passed !== 'reads-index';
     const skipsNewerKeys = walksOn && areAllNewerThanScan(before, entries);
-    return { ...next, placesRevision: revision, passed, skipsNewerKeys };
+    const scanned = { ...next, placesRevision: revision, passed, skipsNewerKeys };
+    if (cut === undefined) return scanned;
+    return { ...scanned, moved: [cut], reading: { ...rest!, after: endOfUpdates(cut.place) } };
   }
   return isIdPrefix(reading) && scan.placesRevision !== null ? { ...next, moved: movedAmong(partial, entries) } : next;
 }

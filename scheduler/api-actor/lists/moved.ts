@@ -3,7 +3,8 @@ import { nextPageSize } from '../../../protocols/recipes/client/page-size.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { isIn } from '../../model/namespaces/names.js';
 import { findRun, LOOKUPS_PER_BATCH, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
-import { lastPartOf } from '../../store/keys.js';
+import { KEYS, lastPartOf, runKey, workflowIdOf } from '../../store/keys.js';
+import type { Reading } from '../../store/pages.js';
 import { rootRunIdOf } from '../../model/run/ids.js';
 import { placeIn } from '../../store/places.js';
 import type { RunRecord } from '../../model/run/records.js';
@@ -40,6 +41,14 @@ export function movedAmong(partial: PartialList, indexEntries: readonly KeyValue
     const isInOtherState = state === 'PENDING' && !isWaitingPlace(place);
     return isOfOtherTask || isInOtherState ? [] : [{ executionId, place, triesLeft: LOOKUPS_MAX }];
   });
+}
+
+/** The running workflow at the end of a page, if its updates may continue on the next page. */
+export function cutWorkflow(page: readonly KeyValue[], rest: Reading | undefined): Moved | undefined {
+  const lastKey = page.at(-1)?.key;
+  if (lastKey === undefined || rest?.prefixes[0] !== KEYS.runs || rest.after !== lastKey) return undefined;
+  const executionId = workflowIdOf(lastKey);
+  return { executionId, place: runKey(executionId), triesLeft: LOOKUPS_MAX };
 }
 
 /** Builds the store reads for the next batch of `moved`. The batch is smaller if the records so far were large. */

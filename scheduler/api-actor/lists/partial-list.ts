@@ -11,6 +11,7 @@ import type { ListQuery, SchedulerAnswer } from '../../requests/messages.js';
 import { comparePlaces, inOrder, placeInList } from '../../requests/list-order.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { attachInput, detachedBytesOf } from '../../store/inputs.js';
+import { mergedEntries } from '../../store/workflow/updates.js';
 
 /** A page ends after the run that takes it beyond this size. Parsed inputs take several times as much memory. */
 const PAGE_BYTES = 16_000_000;
@@ -45,7 +46,7 @@ export function withPage(partial: PartialList, prefix: string, entries: readonly
   if (prefix.startsWith(KEYS.schedules)) return withSchedules(partial, entries);
   if (prefix.startsWith(KEYS.doneRuns)) return withEnded(partial, entries);
   const found = isPlace(prefix)
-    ? entries.flatMap((entry) => decodePlaced(entry)?.value.execution ?? [])
+    ? mergedEntries(entries).flatMap((entry) => decodePlaced(entry)?.value.execution ?? [])
     : runsIn(entries);
   return withRuns(partial, 'open', found);
 }

@@ -161,11 +161,13 @@ export function openRunsOf(
     if (below !== undefined) return openRunsOf(id, below, wanted);
     return wanted === 'all' ? [id] : [];
   };
-  return steps.flatMap(
-    (step) =>
-      step.elements?.flatMap((element, index) => openIn(element, elementRunId(runId, step.id, index))) ??
-      openIn(step, stepRunId(runId, step.id)),
-  );
+  return steps
+    .filter(({ state, elements }) => state === 'RUNNING' || elements !== undefined)
+    .flatMap(
+      (step) =>
+        step.elements?.flatMap((element, index) => openIn(element, elementRunId(runId, step.id, index))) ??
+        openIn(step, stepRunId(runId, step.id)),
+    );
 }
 
 /** Element numbers in ids start at 1. */

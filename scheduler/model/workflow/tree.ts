@@ -5,9 +5,14 @@ import { elementRunId, type Branch, type ElementRun, type StepRun } from './step
 
 /** Every step and element of a workflow run, at any depth. */
 export function branchesOf(steps: readonly StepRun[]): readonly (StepRun | ElementRun)[] {
-  return steps
-    .flatMap((step) => [step, ...(step.elements ?? [])])
-    .flatMap((branch) => [branch, ...branchesOf(branch.steps ?? [])]);
+  const branches: (StepRun | ElementRun)[] = [];
+  const add = (branch: StepRun | ElementRun): void => {
+    branches.push(branch);
+    branch.steps?.forEach(add);
+    if ('elements' in branch) branch.elements?.forEach(add);
+  };
+  steps.forEach(add);
+  return branches;
 }
 
 /** Whether a step at any depth forbids the compensation of its workflow. */

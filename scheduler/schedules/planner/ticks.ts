@@ -41,6 +41,7 @@ import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js';
+import { placedIn, readPlace } from '../../store/workflow/updates.js';
 import { decodeCursor, type Cursor, type RunRecord, type Stored } from '../../model/run/records.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { withStableKeys } from '../../model/durable/durable-run.js';
@@ -344,7 +345,7 @@ export function planLost(
   const replaces = schedule !== undefined && isReplacing(cronOf(schedule));
   if (at !== undefined && (isWaiting || replaces)) {
     const wait: WaitingContinuation = { kind: 'last-waits', taskId: plan.taskId, ...(replaces && { replaces }) };
-    readStore(context, state.store, [{ kind: 'get', key: at }], wait);
+    readStore(context, state.store, [readPlace(at)], wait);
   }
   if (cursor !== undefined) planning.awaitedRevision = Math.max(planning.awaitedRevision, cursor.modRevision);
   assert(runs.length === 2 * plan.executionIds.length, 'a rejected plan must read two keys per run');
@@ -368,7 +369,7 @@ export function lastWaits(
   { taskId, replaces }: WaitingContinuation,
   results: readonly OperationResult[],
 ): void {
-  const [found] = results.map(foundIn);
+  const [found] = results.map(placedIn);
   const placed = found === undefined ? undefined : decodePlaced(found);
   const planning = planningOf(state, taskId);
   if (isEarly(placed, clusterMs(context, state))) planning.early = placed;
