@@ -3,7 +3,7 @@ import type { WatchEvent } from '../../protocols/coordinator/index.js';
 import type { ActorSpec, AnyActorDefinition } from '../../runtime/actor/actor.js';
 import type { Message } from '../../runtime/schema/data.js';
 import { DrivenRun, flowOf, wrote } from '../../service/node/driven-run.fixture.js';
-import { KEYS } from '../store/keys.js';
+import { KEYS, lastPartOf } from '../store/keys.js';
 import { taskOf } from '../single-node.fixture.js';
 import { WholeNode } from '../whole-node.fixture.js';
 
@@ -55,6 +55,42 @@ test('a run processes all its events even if the deletion of processed events is
   node.endAllWork();
   node.passMs(3_000, 10);
   expect(node.run).toMatchObject({ execution: { state: 'SUCCEEDED' } });
+});
+
+const TWO_STEPS = 'steps: [{ id: a, RUN }, { id: b, after: a, RUN }]';
+
+test('a step that starts alone goes straight to a worker', () => {
+  const dueKeys: string[] = [];
+  const node = new NodeWithRun(TWO_STEPS, 'dispatcher', (own) => ({
+    'watch-events'(context, state, message) {
+      for (const { entry } of (message as { readonly events: readonly WatchEvent[] }).events)
+        if (entry.key.startsWith(KEYS.due)) dueKeys.push(entry.key);
+      own['watch-events']?.(context, state, message);
+    },
+  }));
+  node.endAllWork();
+  node.passMs(50);
+  expect(node.node.works).toHaveLength(1);
+  expect(new Set(dueKeys.map(lastPartOf))).toEqual(new Set(['flow=1+a']));
+});
+
+test('the step of a paused workflow is stored, and starts when the workflow is resumed', () => {
+  const node = new NodeWithRun(TWO_STEPS, 'conductor', () => ({}));
+  node.request({ type: 'change-task', name: 'flow', change: 'pause' });
+  node.endAllWork();
+  node.passMs(500, 10);
+  expect(node.request({ type: 'show', executionId: 'flow=1+b' })).toMatchObject({ execution: { state: 'PENDING' } });
+  node.request({ type: 'change-task', name: 'flow', change: 'resume' });
+  node.passMs(500, 10);
+  expect(node.node.works).toHaveLength(1);
+});
+
+test('a compensation that must wait for an uncertain step gets no slot before it is due', () => {
+  const node = new NodeWithRun('steps: [{ id: a, retry: { maxAttempts: 1 }, RUN, UNDO }]', 'conductor', () => ({}));
+  node.node.node.workDone(node.node.works.pop()!.workId, { ok: false, error: 'reset', mayHaveHappened: true });
+  node.passMs(500, 10);
+  const undo = node.request({ type: 'show', executionId: 'flow=1+a+undo' });
+  expect(undo).toMatchObject({ execution: { state: 'PENDING' } });
 });
 
 const ALERT = '{ id: alert, after: a, when: failed, RUN }';

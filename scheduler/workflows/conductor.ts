@@ -10,6 +10,9 @@ import { rootRunIdOf } from '../model/run/ids.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
 import { onCancelResponse, removeEvent, addEvent } from './cleanup.js';
 import { moveSettled, reviewRuns } from './review-runs.js';
+import { askForSlots, slotsAnswered, slotsTimedOut } from '../dispatcher/reservation/api-side.js';
+import { followDispatcher, LEADER_RECORD_MIRROR } from '../dispatcher/reservation/protocol.js';
+import { moveSender, slotSettled } from './step-slots.js';
 import { nextDeadlineMsOf } from './progress.js';
 import {
   conductorMessages,
@@ -38,7 +41,7 @@ const REPEAT_DELAY_MS = 100;
 const election = leaderElection<ConductorState, ConductorContext>({
   key: KEYS.conductorElection,
   name: 'conductor',
-  mirrors: [...Object.values(MIRRORS), WORKERS_MIRROR, NEW_WORKERS_MIRROR],
+  mirrors: [...Object.values(MIRRORS), WORKERS_MIRROR, NEW_WORKERS_MIRROR, LEADER_RECORD_MIRROR],
   timers: ['review'],
   onElected,
   onStepDown,
@@ -70,6 +73,8 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
       // Resign while transactions may still be in flight.
       if (context.faultPoint('conductor.resign-early')) election.rejoin(context, state);
     },
+    'ask-for-slots': askForSlots,
+    'slots-reserved': (context, state, answer) => slotsAnswered(context, state, answer, moveSender(context, state)),
     cancelled: stepEnded,
     'not-cancelled': (context, state, { isOpen }) => (isOpen === true ? repeatLater : stepEnded)(context, state),
     accepted: (context, state) => void resubmitted(context, state, context.answerTag, 'accepted'),
@@ -84,6 +89,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
   },
   signals: {
     askTimedOut(context, state, question) {
+      if (typeof question.tag === 'number') return slotsTimedOut(context, state, question, moveSender(context, state));
       if (resubmitted(context, state, question.tag, 'unknown')) return;
       if (!onCancelResponse(context, state, question.tag, false)) storeTimedOut(context, state, question, onStore);
       else if (state.store.maySleep === true) reviewIfLeader(context, state);
@@ -98,6 +104,7 @@ function onElected(context: ConductorContext, state: ConductorState, leadership:
   openMirror(context, state.store, MIRRORS.runs, KEYS.runs);
   openMirror(context, state.store, MIRRORS.events, KEYS.workflowNews);
   openMirror(context, state.store, MIRRORS.due, KEYS.dueRuns, { firstKeys: Math.floor(state.options.dueInMemory / 4) });
+  followDispatcher(context, state.store);
   reviewRuns(context, state);
 }
 
@@ -122,6 +129,7 @@ function onStore(context: ConductorContext, state: ConductorState, event: StoreE
     const { continuation } = event.settled;
     if (continuation.kind === 'wake') return wakeSettled(context, state, continuation, event.settled);
     if (continuation.kind === 'measure') return reviewRuns(context, state);
+    slotSettled(context, state, continuation, event.settled);
     return moveSettled(context, state, continuation, event.settled);
   }
   if (event.mirror === NEW_WORKERS_MIRROR) return workersChanged(context, state, event.changes);

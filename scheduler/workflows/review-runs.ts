@@ -1,13 +1,13 @@
-import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { batchLimit, type Settled, type Transaction } from '../../protocols/recipes/client/client.js';
 import { firstEntries } from '../../protocols/recipes/client/first-keys.js';
 import { TRANSACTIONS_MAX } from '../../protocols/recipes/client/lanes.js';
 import { closeMirror, entriesOf } from '../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { nextDue, setDue, takeDue } from '../../runtime/collections/timer-heap.js';
-import { lastPartOf, openKey, runKey, waitsUntilMs } from '../store/keys.js';
+import { lastPartOf, openKey, runKey, waitsUntilMs, workflowEventKey } from '../store/keys.js';
 import { isUnchanged } from '../store/operations.js';
-import { decodePlaced, moveOn, putInPlace, type StoredPlaced } from '../store/places.js';
+import { decodePlaced, moveOn, type StoredPlaced } from '../store/places.js';
 import { decode } from '../model/run/records.js';
 import { cancelOpenSteps, cleanUpRun } from './cleanup.js';
 import { liveWorkersFor } from './fan-out/broadcasts.js';
@@ -35,12 +35,13 @@ import {
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { isUndoId } from '../model/run/ids.js';
+import { isUndoId, stepRunId } from '../model/run/ids.js';
 import { graphIdOf, isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
 import { finishingMs } from '../model/executors/work.js';
 import type { RunRecord } from '../model/run/records.js';
 import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
+import { awaitsSlot, withQueued } from './step-slots.js';
 import { StoreRoom } from './store-room.js';
 import { listingEnd } from '../store/end-run.js';
 import { putUpdate, type Updated } from '../store/workflow/updates.js';
@@ -113,7 +114,8 @@ function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: numb
     if (before === undefined) continue;
     if (!room.mayStartRun(() => [...state.moves.keys()].some((runId) => isMoving(context, state, runId)))) break;
     const progress = startWorkflowRun(before.value.execution, nowMs, context.random('retry-jitter'), room.isShort);
-    sendMove(context, state, progress.run.executionId, room.counted(moveTransaction(state, before, progress, [])));
+    const move = withQueued(moveTransaction(state, before, progress, []), stepsToStore(state, progress));
+    sendMove(context, state, progress.run.executionId, room.counted(move));
   }
   return Infinity;
 }
@@ -143,7 +145,18 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   }
   if (moved === undefined) return;
   const progress = withinCapacity(run, ends, moved, capacityOf(state.store), nowMs, random);
-  sendMove(context, state, run.executionId, room.counted(moveTransaction(state, before, progress, events, stored)));
+  const update = moveTransaction(state, before, progress, events, stored);
+  const isLate = run.undo === undefined && nowMs >= nextDeadlineMsOf(run);
+  const move = isLate ? { ...update, compare: [...update.compare, hasSeenEvents(state, runId)] } : update;
+  const steps = stepsToStore(state, progress);
+  const queuing = room.counted(withQueued(move, steps));
+  if (!awaitsSlot(context, state, runId, move, steps)) sendMove(context, state, runId, queuing);
+}
+
+/** Steps may have succeeded in time although the watch cache lacks their events. A deadline must not fail those. */
+function hasSeenEvents({ store }: ConductorState, runId: string): Compare {
+  const operand = store.mirrors.get(MIRRORS.events)!.revision + 1;
+  return { key: workflowEventKey(stepRunId(runId, '')), prefix: true, target: 'mod', operator: '<', operand };
 }
 
 function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
@@ -156,8 +169,8 @@ function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
 }
 
 /**
- * Builds one transaction that updates the workflow run, creates a run for each new step and deletes the processed
- * events. It commits only if the conductor is still the leader and the workflow run is unchanged.
+ * Builds the transaction that updates the workflow run and deletes the processed events. The caller adds the new steps.
+ * It commits only if the conductor is still the leader and the workflow run is unchanged.
  */
 function moveTransaction(
   state: LeaderState,
@@ -169,25 +182,28 @@ function moveTransaction(
   assert(run.executionId === before.value.execution.executionId, 'an update must not change the id of its run');
   assert(started.length === 0 || !isTerminal(run.state), 'a run that has ended must not start steps');
   const { guard } = state.leadership;
-  // An older member can read neither an update nor the fields that a step gets from its graph.
-  const isUpgraded = (state.clusterVersion ?? OLDEST_VERSION) > OLDEST_VERSION;
-  const update = isUpgraded ? running && putUpdate(running, run) : undefined;
+  const update = isUpgraded(state) ? running && putUpdate(running, run) : undefined;
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
       ...(update ?? listingEnd(run, moveOn(before, run)).then),
-      ...(isUpgraded ? withGraph(state, run, started) : started).flatMap((record) => putInPlace(record, 1, 0)),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],
   };
 }
 
+/** An older member can read neither an update nor the fields that a step gets from its graph. */
+function isUpgraded({ clusterVersion = OLDEST_VERSION }: ConductorState): boolean {
+  return clusterVersion > OLDEST_VERSION;
+}
+
 /** Marks the steps of a saga, and gives a library's steps the id of their graph. */
-function withGraph({ decoded }: ConductorState, run: RunRecord, started: readonly RunRecord[]): readonly RunRecord[] {
+function stepsToStore(state: ConductorState, { run, started }: Progress): readonly RunRecord[] {
+  if (started.length === 0 || !isUpgraded(state)) return started;
   const definitions = stepsIn(run.task);
-  const isInSaga = started.length > 0 && isSaga(definitions);
-  const known: { graphId?: string } = decoded.runs.get(run.executionId) ?? {};
+  const isInSaga = isSaga(definitions);
+  const known: { graphId?: string } = state.decoded.runs.get(run.executionId) ?? {};
   return started.map((step) => {
     const { executor } = step.task;
     const path = step.executionId.slice(run.executionId.length + 1);

@@ -18,6 +18,10 @@ import { newDueTimes, type DueTimes } from '../../runtime/collections/timer-heap
 import type { Leadership } from '../election/leadership.js';
 import { transactTogether } from '../../protocols/recipes/client/lanes.js';
 import { newWakes, type WakeContinuation, type Wakes } from '../durable/waker.js';
+import type { SlotLine } from '../dispatcher/reservation/api-side.js';
+import { slotAnswers } from '../dispatcher/reservation/protocol.js';
+import type { RunRecord } from '../model/run/records.js';
+import type { Assigns } from '../store/places.js';
 import { durableAnswers } from '../requests/durable.js';
 
 /** The API actor's responses to a request to cancel a step. See `schedulerAnswers`. */
@@ -32,7 +36,8 @@ const apiResponses = messages('cancel-answer', {
 
 export const conductorMessages = combineMessages(
   'conductor',
-  messages('conductor', { 'review-runs': {}, 'repeat-requests': {}, 'campaign-now': {} }),
+  messages('conductor', { 'review-runs': {}, 'repeat-requests': {}, 'campaign-now': {}, 'ask-for-slots': {} }),
+  slotAnswers,
   apiResponses,
   timeUpdates,
   storeTimers,
@@ -49,7 +54,18 @@ export interface Move {
   readonly untilMs: number;
 }
 
-export type MoveContinuation = { readonly kind: 'move'; readonly runId: string };
+/** An update that starts the step `execution`. `token` identifies the leadership in which it was built. */
+export type SlotMove = {
+  readonly runId: string;
+  readonly execution: RunRecord;
+  readonly move: Transaction;
+  readonly token: number;
+};
+
+/** A step that an update assigns to a reserved slot, and the dispatcher that has granted the slot. */
+type Assigned = { readonly execution: RunRecord; readonly slotFrom: { readonly node: string; readonly token: number } };
+
+export type MoveContinuation = { readonly kind: 'move'; readonly runId: string; readonly assigned?: Assigned };
 
 export type ConductorContinuation = MoveContinuation | WakeContinuation | { readonly kind: 'measure' };
 
@@ -60,7 +76,7 @@ interface DecodedRun {
   graphId?: string;
 }
 
-export interface ConductorState extends KnowsTime {
+export interface ConductorState extends KnowsTime, Assigns {
   /** Set by `afterUpgrade`. */
   readonly clusterVersion?: number;
   readonly options: SchedulerOptions;
@@ -86,6 +102,10 @@ export interface ConductorState extends KnowsTime {
   /** The ids of workflow runs with a broadcast. They must be checked again when a worker joins or leaves. */
   readonly broadcasting: Set<string>;
   readonly wakes: Wakes;
+  /** The updates that wait for a worker slot, by priority. */
+  readonly slotLines: Map<number, SlotLine<SlotMove>>;
+  /** See `countGiven`. */
+  readonly given: { count: number; token: number };
   /** The tags of the requests to the API actor that have failed, and will be repeated after a delay. */
   readonly failedRequests: Plain[];
   /** The ids of the workflow runs that may start more steps once the store has room. */
@@ -111,6 +131,9 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     stopping: new Map(),
     broadcasting: new Set(),
     wakes: newWakes(),
+    slotLines: new Map(),
+    given: { count: 0, token: 0 },
+    position: 0,
     failedRequests: [],
     narrowed: new Set(),
     roomPoll: { nextMs: 0, requestedAtBytes: 0 },
@@ -157,7 +180,13 @@ export function sendMove(
   state: ConductorState,
   runId: string,
   transaction: Transaction,
+  assigned?: Assigned,
 ): void {
-  state.moves.set(runId, { revision: Infinity, untilMs: Infinity });
-  transactTogether(context, state.store, 'runs', transaction, { kind: 'move', runId });
+  holdRun(state, runId);
+  transactTogether(context, state.store, 'runs', transaction, { kind: 'move', runId, ...(assigned && { assigned }) });
+}
+
+/** Stops checking a run until its next transaction has settled. */
+export function holdRun({ moves }: ConductorState, runId: string): void {
+  moves.set(runId, { revision: Infinity, untilMs: Infinity });
 }

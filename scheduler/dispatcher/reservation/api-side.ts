@@ -31,6 +31,7 @@ import {
 /*
  * The API actor's side of slot reservation; see `protocol.ts`. Submissions wait for worker slots in in-memory queues
  * (`SlotLine`). Each priority above the default has its own queue, so urgent submissions never wait behind others.
+ * The conductor uses this module for steps.
  */
 
 /** If the dispatcher's response is this much overdue, the dispatcher is considered down or overloaded. */
@@ -215,6 +216,11 @@ export function slotsTimedOut<S extends Submission>(
     ...(priority > DEFAULT_PRIORITY && { priority }),
   });
   queueAll(line, context.nowMs() + BACKOFF_MS, create);
+}
+
+/** Requests no slots for a while. */
+export function backOff(context: ApiContext, { slotLines }: ApiState): void {
+  for (const line of slotLines.values()) line.noneUntilMs = context.nowMs() + BACKOFF_MS;
 }
 
 function queueAll<S extends Submission>(line: SlotLine<S>, untilMs: number, create: Create<S>): void {
