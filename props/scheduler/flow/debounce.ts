@@ -94,6 +94,20 @@ function latestMsOf(creator: Submitted, log: RunLog): number {
   return dueMsAfter(creator, log) - debounceMs! + debounceMaxWaitMs;
 }
 
+/**
+ * Until when the run that `creator` created must accept submissions. If a delayed submission's run was moved behind
+ * another run, its due time does not show when it was created. Its maximum wait then counts from the submission.
+ */
+function acceptsUntilMs(creator: Submitted, all: readonly Submitted[], log: RunLog): number {
+  const { task, sentUs, executionId } = creator;
+  const isAhead = (other: Submitted): boolean =>
+    other.task.dedupeKey === task.dedupeKey &&
+    other.executionId !== executionId &&
+    dueMsAfter(other, log) + 1 === dueMsAfter(creator, log);
+  if (!all.some(isAhead)) return latestMsOf(creator, log);
+  return sentUs / 1000 + log.clockOffsetMs.min + (task.debounceMaxWaitMs ?? Infinity);
+}
+
 /** Each submission makes its run due `debounceMs` later, or exactly at the end of the maximum wait. */
 export const debounceDelayKept = ofEachStored((submission, all, log) => {
   const { submissionId, executionId, task, sentUs, acceptedUs } = submission;
@@ -114,7 +128,7 @@ export const waitingRunsAreReused = ofEachStored((submission, all, log) => {
   const waiting = all.find((other) => {
     if (other.task.dedupeKey !== task.dedupeKey || other.storedAt! >= storedAt || !createdItsRun(other)) return false;
     const start = log.get(other.executionId)?.states.find(({ state, version }) => state === 'RUNNING' && version === 2);
-    const mayWait = acceptedUs / 1000 + log.clockOffsetMs.max + CLOCK_SLACK_MS < latestMsOf(other, log);
+    const mayWait = acceptedUs / 1000 + log.clockOffsetMs.max + CLOCK_SLACK_MS < acceptsUntilMs(other, all, log);
     return mayWait && start !== undefined && start.revision > storedAt;
   });
   return waiting && `${submissionId} created a run, although ${waiting.executionId} was waiting with the same key`;
