@@ -10,3 +10,11 @@ export function usedCpuMs(): number {
 export function writesSoFar(counter: 'syscw' | 'wchar'): number {
   return Number(new RegExp(`^${counter}: (\\d+)`, 'm').exec(readFileSync('/proc/self/io', 'utf8'))?.[1]);
 }
+
+/** The CPU time of this process's children that have ended, in steps of 10 ms. Needs Linux. */
+export function childrenCpuMs(): number {
+  const fields = readFileSync('/proc/self/stat', 'utf8')
+    .replace(/^.*\) /s, '')
+    .split(' ');
+  return 10 * (Number(fields[13]) + Number(fields[14]));
+}

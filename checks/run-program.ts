@@ -13,6 +13,7 @@ const PROGRAMS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     debugger: 'bench/debugger/main',
     durable: 'bench/durable/main',
     exploration: 'bench/exploration',
+    features: 'bench/features/main',
     flow: 'bench/flow',
     growth: 'bench/growth/main',
     history: 'checks/day-of-history',
