@@ -21,11 +21,10 @@ import { endpoint } from './endpoint.js';
 import { ENDPOINT_FORM } from './endpoint-text.js';
 import { ENVIRONMENT } from './environment-source.js';
 import { EnvironmentSettings } from './environment.js';
-import { MAX_CONFIG_BYTES } from './node-location.js';
 import { httpServerSchema } from './http-config.js';
 import { isMember, MEMBERS_FILE, membersOf } from './topology.js';
 import { prefetchSchema, routingSchema, validateWorkerConfig } from './worker-config.js';
-import { DEFAULT_ABORT_GRACE_MS } from './defaults.js';
+import { DEFAULT_ABORT_GRACE_MS, MAX_CONFIG_BYTES } from './defaults.js';
 import { OLDEST_VERSION } from '../../scheduler/model/index.js';
 
 const nodeId = z.string().refine(isNodeId, {

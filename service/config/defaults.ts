@@ -7,3 +7,6 @@ export const HEAP_MEGABYTES = Object.freeze({ min: 16, max: 65_536, usual: 512 }
 export const DEFAULT_MAX_SESSIONS = 4_000;
 
 export const DEFAULT_MAX_METRIC_TASKS = 200;
+
+/** The size limit of a configuration file. */
+export const MAX_CONFIG_BYTES = 256 * 1024;

@@ -1,10 +1,9 @@
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { readSource, valueOf } from '../parsing/source-text.js';
 import type { NodeConfig } from './config.js';
+import { MAX_CONFIG_BYTES } from './defaults.js';
 import { parseEndpoint } from './endpoint-text.js';
 import { ENVIRONMENT } from './environment-source.js';
-
-export const MAX_CONFIG_BYTES = 256 * 1024;
 
 /** The settings that say where a node and its peers are. */
 export type NodeLocation = Pick<NodeConfig, 'dataDirectory' | 'node' | 'listen' | 'peers'>;
