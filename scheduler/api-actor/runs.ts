@@ -1,3 +1,4 @@
+import type { Operation } from '../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
@@ -6,7 +7,7 @@ import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-run.js';
 import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
 import { cancelRun, foundIn } from '../store/operations.js';
-import { decodePlaced } from '../store/places.js';
+import { decodePlaced, rewriteWaiting } from '../store/places.js';
 import type { RunRecord } from '../model/run/records.js';
 import { runIn } from '../store/stored-run.js';
 import type { ApiContext, ApiState } from './state.js';
@@ -14,7 +15,7 @@ import { progressIn, readProgress, withProgress } from '../store/progress.js';
 import { askToRetry, fail, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
 import type { RunContinuation } from './continuations.js';
-import { cancelsItself } from '../model/durable/durable-run.js';
+import { cancelsItself, markedAsDurable, mayBeDurable } from '../model/durable/durable-run.js';
 import { attachInput, inputAmong, readInput } from '../store/inputs.js';
 import { expandedRun } from '../model/values/opaque.js';
 import { requestIfSignalled } from '../store/inbox.js';
@@ -79,17 +80,33 @@ function cancelFound(context: ApiContext, state: ApiState, request: RunContinuat
     const [run, nowMs] = [force ? undefined : found.execution, clusterMs(context, state)];
     const { isRequested: _ofEarlierTry, ...next } = { ...request, kind: 'cancelled' } as const;
     const isRequested = run !== undefined && cancelsItself(run);
-    if (isRequested || run?.task.durable !== true || run.notBeforeMs > nowMs)
-      return transact(context, state.store, transaction, { ...next, isRequested });
-    // Only the function can compensate a signal, such as that of a payment.
-    const either = requestIfSignalled(executionId, nowMs, `${CANCELLED_BY_REQUEST} ${context.node}`, transaction);
-    return transact(context, state.store, either, next);
+    const handOver = isRequested || force ? undefined : handOverToFunction(found, nowMs);
+    if (handOver === undefined) return transact(context, state.store, transaction, { ...next, isRequested });
+    const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
+    return transact(context, state.store, requestIfSignalled(executionId, nowMs, reason, transaction, handOver), next);
   }
   const isOpen = found.open !== undefined && found.done === undefined;
   // One of the conflicts may have been with an earlier copy of the same transaction.
   if (isOpen && triesLeft <= 0) return fail(context, request, { error: 'unavailable', mayHaveHappened: true });
   const reason = whyNotCancellable(found);
   respond(context, request, { type: 'not-cancelled', executionId, reason, ...(isOpen ? { isOpen } : {}) });
+}
+
+/**
+ * Only a durable function can compensate a signal, such as that of a payment. Returns the writes that get an unstarted
+ * run to it now, and keep it from a plain handler. The producer may not have known that the function is durable.
+ */
+function handOverToFunction({ placed }: Found, nowMs: number): readonly Operation[] | undefined {
+  const before = placed && decodePlaced(placed);
+  if (before === undefined) return undefined;
+  const run = before.value.execution;
+  const { task, state, notBeforeMs } = run;
+  if (task.durable === true && notBeforeMs <= nowMs) return [];
+  if (state !== 'PENDING' || !mayBeDurable(run)) return undefined;
+  // It would overtake the runs with its order key.
+  if (notBeforeMs > nowMs && (task.orderKey ?? task.debounceMs) !== undefined) return undefined;
+  const due = { ...run, notBeforeMs: Math.min(notBeforeMs, nowMs) };
+  return rewriteWaiting(before, task.durable === true ? due : markedAsDurable(due)).then;
 }
 
 function whyNotCancellable({ open, done, execution }: Found): string {

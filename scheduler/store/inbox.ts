@@ -69,9 +69,15 @@ export function requestCancellation(runId: string, atMs: number, reason: string)
   return { compare: [isPresent(openKey(runId))], then: [once], else: [] };
 }
 
-/** Turns the transaction that cancels an unstarted durable run into a request, if the run has accepted a signal. */
-export function requestIfSignalled(runId: string, atMs: number, reason: string, cancel: Transaction): Transaction {
-  const { then: request } = requestCancellation(runId, atMs, reason);
+/** Turns the transaction that cancels an unstarted run into a request and `writes`, if the run has accepted a signal. */
+export function requestIfSignalled(
+  runId: string,
+  atMs: number,
+  reason: string,
+  cancel: Transaction,
+  writes: readonly Operation[],
+): Transaction {
+  const request = [...requestCancellation(runId, atMs, reason).then, ...writes];
   return { ...cancel, then: [{ kind: 'txn', compare: [isAllRead(runId, 0)], then: cancel.then, else: request }] };
 }
 

@@ -128,3 +128,27 @@ test('a second undoSignal for a name throws, so that no payment is refunded twic
   expect(await endOf(run)).toBe('FAILED refund');
   expect(await reasonOf(run)).toContain('already');
 });
+
+test.each([
+  ['before it is due', { delayMs: 86_400_000 }],
+  ['before a worker has registered its function', {}],
+])('a payment is refunded if the order is cancelled %s', async (_when, options) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const run = await scheduler.task('order').submit(null, options);
+  await run.signal('paid', 'e1').then(() => run.cancel());
+  scheduler.durable('order', async (_input: null, run) => {
+    await run.undoSignal('paid', act('refund'));
+    await run.step('ship', act('ship'));
+  });
+  await scheduler.advance('1m');
+  expect([await run.state(), await endOf(run)]).toEqual(['CANCELLED', 'CANCELLED refund']);
+});
+
+test('a plain handler does not get a cancelled run that has accepted a signal', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const run = await scheduler.task('order').submit(null);
+  await run.signal('paid', 'e1').then(() => run.cancel());
+  scheduler.handle('order', act('ship'));
+  await scheduler.advance('1m').then(() => run.cancel({ force: true }));
+  expect([await run.state(), ...ledger]).toEqual(['CANCELLED']);
+});

@@ -82,9 +82,18 @@ export function isUnstarted({ attempt, snooze }: RunRecord): boolean {
  * that. If the attempt is lost, the mark then shows that no plain handler has had the run.
  */
 export function markedIfDurable(run: RunRecord, offeredTypes: readonly string[] | undefined): RunRecord {
+  const { durable, executor } = run.task;
+  if (durable === true || executor.kind !== 'function') return run;
+  return offeredTypes?.includes(durableType(executor.name)) === true && mayBeDurable(run) ? markedAsDurable(run) : run;
+}
+
+/** Whether the run is durable, or can still turn out to be. */
+export function mayBeDurable(run: RunRecord): boolean {
   const { durable, executor, rollout } = run.task;
-  if (durable === true || executor.kind !== 'function' || rollout !== undefined) return run;
-  if (offeredTypes?.includes(durableType(executor.name)) !== true || hasCalledPlainHandler(run)) return run;
+  return durable === true || (executor.kind === 'function' && rollout === undefined && !hasCalledPlainHandler(run));
+}
+
+export function markedAsDurable(run: RunRecord): RunRecord {
   return withStableKeys({ ...run, task: { ...run.task, durable: true } });
 }
 
