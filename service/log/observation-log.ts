@@ -10,7 +10,7 @@ const REMEDIES = Object.freeze({
   'worker-unreachable':
     'this worker reaches the store but does not respond to this node; check the connection between the two',
   'signals-unread':
-    'the run ended before it waited for these signals; a retry that continues the run gets them, and any other run needs them sent again',
+    'the run ended before it waited for these signals; unless its undoSignal has reversed them, handle them by hand or retry the run',
   'schedule-not-understood': 'use the same Node version as the other members; until then, they plan this schedule',
 });
 

@@ -152,3 +152,25 @@ test('a plain handler does not get a cancelled run that has accepted a signal', 
   await scheduler.advance('1m').then(() => run.cancel({ force: true }));
   expect([await run.state(), ...ledger]).toEqual(['CANCELLED']);
 });
+
+test('a repeated webhook does not start a debounced order again', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const order = scheduler.durable(
+    'order',
+    (_input: null, run) => run.waitFor('paid').then(() => run.step('ship', act('ship'))),
+    { debounceMs: 5_000 },
+  );
+  for (const key of ['e1', 'e1', 'e2']) {
+    await order.submitWithSignal(null, { name: 'paid', payload: 1, key }, { key: 'o1' });
+    await scheduler.advance('10m');
+  }
+  expect(ledger).toEqual(['ship', 'ship']);
+});
+
+test('a run that is submitted with a signal waits for a durable function, which can read it', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  scheduler.handle('order', act('ship'));
+  const run = await scheduler.task('order').submitWithSignal(null, { name: 'paid', payload: 1 }, { key: 'o1' });
+  await scheduler.advance('1m');
+  expect([await run.state(), ...ledger]).toEqual(['PENDING']);
+});

@@ -15,7 +15,7 @@ import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/pla
 import type { CreateContinuation, DebounceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { accept, createQueued, scheduleAllowing } from './create.js';
-import { keysOf } from './reusable-keys.js';
+import { keysOf, receiptsToCheck } from './reusable-keys.js';
 
 /*
  * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If
@@ -27,7 +27,7 @@ import { keysOf } from './reusable-keys.js';
  * writes only its last input.
  */
 
-/** Each submission takes three reads, and a request allows 128 operations. */
+/** Each submission takes three reads, or six with a signal, and a request allows 128 operations. */
 const GROUP_MAX = 40;
 const READS_EACH = 3;
 
@@ -57,7 +57,8 @@ function nextGroup(context: ApiContext, state: ApiState, key: string, conflicted
   }
   if (line.length === 0) return void state.debounceLines.delete(key);
   // A resent request waits for the next group, because a transaction cannot write its record twice.
-  const ids = line.slice(0, batchLimit(context, GROUP_MAX)).map(({ submissionId }) => submissionId);
+  const size = line.slice(0, GROUP_MAX).some(({ signal }) => signal !== undefined) ? GROUP_MAX / 2 : GROUP_MAX;
+  const ids = line.slice(0, batchLimit(context, size)).map(({ submissionId }) => submissionId);
   const repeatedAt = ids.findIndex((id, index) => ids.indexOf(id) < index);
   const group = line.splice(0, repeatedAt < 0 ? ids.length : repeatedAt);
   read(context, state, { kind: 'debounce', step: 'read', key, group, lookupsLeft: LOOKUPS_MAX });
@@ -66,6 +67,7 @@ function nextGroup(context: ApiContext, state: ApiState, key: string, conflicted
 function read(context: ApiContext, { store }: ApiState, request: DebounceContinuation, place?: string): void {
   const { key, group, holderId } = request;
   const reads: Operation[] = [
+    ...group.flatMap(receiptsToCheck).map((receipt): Operation => ({ kind: 'get', key: receipt })),
     ...group.flatMap(({ execution: run }): Operation[] => [
       { kind: 'get', key: keysOf(run)[1] },
       { kind: 'get', key: openKey(run.executionId), keysOnly: true },
@@ -90,8 +92,9 @@ export function debounceSettled(context: ApiContext, state: ApiState, settled: S
 }
 
 function groupRead(context: ApiContext, state: ApiState, settled: Completed<DebounceContinuation>): void {
-  const { continuation: request, results } = settled;
+  const [request, results] = [settled.continuation, [...settled.results]];
   const { key, group, lookupsLeft } = request;
+  const receipts = group.map((one) => results.splice(0, receiptsToCheck(one).length).map(foundIn).find(Boolean));
   const ofKey = results.slice(READS_EACH * group.length);
   const [record, schedule] = ofKey.map(foundIn);
   const holderId = expiringKeyIn(record)?.executionId;
@@ -104,8 +107,10 @@ function groupRead(context: ApiContext, state: ApiState, settled: Completed<Debo
   const fresh = group.filter((submission, index) => {
     const [noted, open, done] = results.slice(READS_EACH * index, READS_EACH * (index + 1)).map(foundIn);
     const known = (open ?? done) ? submission.execution.executionId : expiringKeyIn(noted)?.executionId;
+    const signalled = expiringKeyIn(receipts[index])?.executionId;
     if (known !== undefined) accept(context, state, submission, known, true);
-    return known === undefined;
+    else if (signalled !== undefined) accept(context, state, { ...submission, hasSignalled: true }, signalled, true);
+    return (known ?? signalled) === undefined;
   });
   const [first, ...others] = fresh;
   if (first === undefined) return nextGroup(context, state, key);

@@ -57,7 +57,7 @@ function isCancellation(entry: KeyValue | undefined): boolean {
 }
 
 /** The conductor repeats a submission because no run has read its signal, so that is not a duplicate. */
-function receiptsToCheck({ submissionId, execution, signal }: CreateContinuation): readonly string[] {
+export function receiptsToCheck({ submissionId, execution, signal }: CreateContinuation): readonly string[] {
   const receipts = isResubmissionId(submissionId) ? [] : sharedReceiptsOf(execution.task, signal);
   if (signal === undefined || receipts.length === 0) return [];
   // A rejection also leads to the run that gave it, and is repeated there.

@@ -1,7 +1,7 @@
 import type { Settled } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { runIdOfSubmission, hasReusableKey, type TaskDefinition } from '../../model/task.js';
-import { withStableKeys } from '../../model/durable/durable-run.js';
+import { markedAsDurable, mayBeDurable, withStableKeys } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
 import { keysAreFull } from '../../retention/key-space.js';
 import { expiringKey, KEYS } from '../../store/keys.js';
@@ -109,7 +109,9 @@ function submitRun(
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : (task.debounceMs ?? 0);
   const notBeforeMs = createdMs + delayMs;
   const created = withStableKeys(newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs }));
-  const execution = trace === undefined ? created : { ...created, trace };
+  // A plain handler would succeed without reading the signal.
+  const run = submitter.signal !== undefined && mayBeDurable(created) ? markedAsDurable(created) : created;
+  const execution = trace === undefined ? run : { ...run, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
   createIfRoom(context, state, submission);
 }
