@@ -175,9 +175,21 @@ describe.skipIf(!hasMysql())('MySQL', () => {
     expect(await run('', [], mysql({ init, database: 'my shop' }))).toMatchObject({ sum: 22 });
   });
 
+  it('names the line on which the failing statement starts', async () => {
+    const init = `/*!40101 SET NAMES utf8mb4 */; select ';'; -- a comment;
+      create procedure p() begin select 1;
+        select 2; end;
+      call p();
+      /* the next one fails; */
+      insert into absent
+        values (1);
+      do 1;`;
+    await expect(run('', [], mysql({ init }))).rejects.toThrow(/init failed at line 6 of its SQL: .*absent/);
+  });
+
   it("refuses a failing script, a reserved setting and Oracle's server, and says why", async () => {
     await expect(run('', [], mysql({ init: 'do 1; grant all on *.* to app' }))).rejects.toThrow(
-      /init failed at statement 2 from line 1 of its SQL: .*remove the statements about users/,
+      /init failed at line 1 of its SQL: .*remove the statements about users/,
     );
     await expect(run('', [], mysql({ settings: { 'skip-networking': false } }))).rejects.toThrow(
       'controls skip_networking',

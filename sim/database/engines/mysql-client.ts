@@ -1,7 +1,7 @@
 // The client libraries are asynchronous, and a property is not. This client speaks just enough of MySQL's text protocol.
 import { Buffer } from 'node:buffer';
 import { COMMAND, PACKET_BYTES_MAX, ReplyReader, STATUS, valuesOf } from '../../races/access/wire/mysql-packets.js';
-import type { Column } from '../../races/access/wire/mysql-packets.js';
+import type { Column, Result } from '../../races/access/wire/mysql-packets.js';
 import { MYSQL_COMMENT, MYSQL_QUOTED } from '../../races/access/wire/sql-text.js';
 import { ServerError } from '../server/server.js';
 import type { Channel, Client } from './engine.js';
@@ -16,10 +16,10 @@ const PLACEHOLDER = new RegExp(`${MYSQL_QUOTED.source}|${MYSQL_COMMENT.source}|\
 
 /** An error that MariaDB has reported. */
 export class MysqlStatementError extends ServerError {
-  /** @param index How many statements of the query have succeeded. */
+  /** @param results What the query had returned before the error. */
   constructor(
     text: string,
-    readonly index: number,
+    readonly results: readonly Result[],
   ) {
     super(text);
   }
@@ -54,7 +54,7 @@ export function readerOf(received: Buffer): ReplyReader {
 
 /** Returns undefined until the server has finished its reply, and throws its error. */
 export function completed(reply: ReplyReader): ReplyReader | undefined {
-  if (reply.error !== undefined) throw new MysqlStatementError(reply.error.message, reply.results.length);
+  if (reply.error !== undefined) throw new MysqlStatementError(reply.error.message, reply.results);
   return reply.isCutOff ? undefined : reply;
 }
 

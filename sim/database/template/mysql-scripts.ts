@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { MYSQL_COMMENT, MYSQL_QUOTED } from '../../races/access/wire/sql-text.js';
 import { MysqlClient, MysqlStatementError } from '../engines/mysql-client.js';
 import type { Lockstep } from '../server/lockstep.js';
@@ -6,6 +7,12 @@ import type { Script } from './sql-file.js';
 
 /** The one command of the `mysql` program that dumps use. */
 const DELIMITER = /delimiter[ \t]+(['"`]?)(\S+)\1.*/iy;
+/** The statements that can return several result sets, and then end with a result that has no columns. */
+const RUNS_PROGRAM = /^(?:(?:call|begin|if|case|loop|while|repeat|for)\b|\w+\s*:)/i;
+/** Only these can have a semicolon in their body. */
+const MAY_HAVE_BODY = new RegExp(String.raw`^(?:create|alter|/\*)|${RUNS_PROGRAM.source}`, 'i');
+/** A syntax error at the end of the text. */
+const INCOMPLETE = /near '' at line \d+$/;
 const HINTS = [
   [/collation: 'utf8mb4_0900/, "this MariaDB lacks MySQL's collation, so use utf8mb4_unicode_ci"],
   [/skip-grant-tables/, 'the server accepts any login, so remove the statements about users and privileges'],
@@ -22,16 +29,43 @@ export function runMysqlScript(server: Lockstep, { name, sql }: Script): void {
       client.query(text);
     } catch (error) {
       if (!(error instanceof ServerError)) throw error;
-      const line = sql.slice(0, offset).split('\n').length;
-      const statement = error instanceof MysqlStatementError ? `statement ${error.index + 1} from ` : '';
+      const start = error instanceof MysqlStatementError ? startOfFailed(client, text, error) : 0;
+      const line = sql.slice(0, offset + start).split('\n').length;
       const hints = HINTS.filter(([pattern]) => pattern.test(error.message)).map(([, hint]) => hint);
-      throw new ServerError(
-        `init failed at ${statement}line ${line} of ${name}: ${[error.message, ...hints].join('; ')}`,
-      );
+      throw new ServerError(`init failed at line ${line} of ${name}: ${[error.message, ...hints].join('; ')}`);
     }
   }
   if (client.isInTransaction) throw new ServerError(`init: ${name} leaves a transaction open; end it with COMMIT`);
   server.disconnect();
+}
+
+/** The server does not say where the failed statement starts. So this passes over one statement for each result that came before. */
+function startOfFailed(client: MysqlClient, text: string, { results }: MysqlStatementError): number {
+  let start: number | undefined;
+  let next = 0;
+  for (const { 1: semicolon, 2: comment, index } of text.matchAll(tokensFor(';'))) {
+    if (comment !== undefined) continue;
+    start ??= index;
+    if (semicolon === undefined) continue;
+    const statement = text.slice(start, index);
+    if (RUNS_PROGRAM.test(statement)) while (results[next]?.columns.length) next++;
+    if (next >= results.length) break;
+    if (MAY_HAVE_BODY.test(statement) && isIncomplete(client, statement)) continue;
+    start = undefined;
+    next++;
+  }
+  return start ?? 0;
+}
+
+/** Lets the server parse a statement without running it. */
+function isIncomplete(client: MysqlClient, statement: string): boolean {
+  try {
+    client.query(`prepare orrery_init from x'${Buffer.from(statement).toString('hex')}'`);
+    return false;
+  } catch (error) {
+    if (!(error instanceof MysqlStatementError)) throw error;
+    return INCOMPLETE.test(error.message);
+  }
 }
 
 /**

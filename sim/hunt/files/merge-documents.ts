@@ -179,6 +179,13 @@ function confidenceOf(parts: readonly Part[], reached: Readonly<Record<string, n
 
 function shardFileOf({ file, document: one }: Part): ShardFile {
   const { scenario, shard, placement, seeds, build, sometimes, explore, failuresWanted } = one;
-  const settings = { placement, seeds, build, sometimes, explore, 'distinct failures': failuresWanted };
+  const settings = {
+    placement,
+    seeds,
+    'build and options': build,
+    sometimes,
+    explore,
+    'distinct failures': failuresWanted,
+  };
   return { file, name: scenario, shard, settings };
 }

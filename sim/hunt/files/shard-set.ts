@@ -12,6 +12,13 @@ export interface ShardFile {
   readonly settings: Readonly<Record<string, unknown>>;
 }
 
+/** The settings that are hashes, which mean nothing to a reader, and what it means if they differ. */
+const HASHED: Readonly<Record<string, string>> = Object.freeze({
+  sources: 'the source files of the test or its servers',
+  build: "Orrery's build",
+  'build and options': "Orrery's build, the time zone data or the hunt's options",
+});
+
 /** @throws BadInputError unless the files have each shard of one hunt exactly once. */
 export function requireWholeHunt(parts: readonly ShardFile[]): void {
   requireSameHunt(parts);
@@ -28,6 +35,11 @@ function requireSameHunt(parts: readonly ShardFile[]): void {
     for (const [name, value] of Object.entries(settingsOf(first))) {
       const [here, there] = [JSON.stringify(value), JSON.stringify(settingsOf(part)[name])];
       if (here === there) continue;
+      const changed = HASHED[name];
+      if (changed !== undefined)
+        throw new BadInputError(
+          `${part.name}: ${changed} changed between ${first.file} and ${part.file}; run all shards again`,
+        );
       throw new BadInputError(
         `${part.file}: ${part.name}: ${name} ${there}, but ${here} in ${first.file}; all shards must come from the same hunt`,
       );

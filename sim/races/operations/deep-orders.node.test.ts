@@ -82,6 +82,25 @@ describe.skipIf(!hasDatabases)('three requests', () => {
     expect(entriesIn(text), text).toEqual(['read + read + write: responses']);
   });
 
+  test('find a limit that only three different operations exceed, and name a triple that was left out', async () => {
+    const code = `async function handle(response) {
+      const who = response.req.url;
+      if (who === '/raise') return void ${NEXT_TURN};
+      if ((await turn('SELECT count(*)::int n FROM uses')) >= 2) response.statusCode = 410;
+      else await pool.query('INSERT INTO uses VALUES ($1) ON CONFLICT DO NOTHING', [who]);
+    }`;
+    const names = ['raise', 'ann', 'bob', 'cy'];
+    const files = {
+      'api.test.mjs': `import { simulateServers } from 'orrery/vitest';
+        simulateServers('api', { operations: { ${names.map((name) => `${name}: () => fetch('http://api/${name}')`).join()} } });`,
+    };
+    const db = postgres({ init: `${TURNS} CREATE TABLE uses (who text PRIMARY KEY)` });
+    const operations = Object.fromEntries(names.map((name) => [name, () => undefined]));
+    const text = await report(code, { db }, 1, { operations }, files);
+    expect(entriesIn(text), text).toContain('ann + bob + cy: uses');
+    expect(text).toMatch(/tried 5 of 11 conflicting triples.*\n.*--only '\w+ \+ \w+ \+ \w+'/);
+  });
+
   test('find a lock in memory that a conflict leaves taken', async () => {
     const text = await run(`let holders = 0;
       async function handle(response) {

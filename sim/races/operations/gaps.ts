@@ -1,7 +1,7 @@
 // Lists what a search could not check. Each gap fails the test until it is accepted, because a pass must mean that the code
 // was checked. What Orrery only guesses, and what cannot hide a bug, is a warning.
 import { basename } from 'node:path';
-import { firstOf, groupBy } from '../../../runtime/collections/lists.js';
+import { firstOf, groupBy, uniqueBy } from '../../../runtime/collections/lists.js';
 import { cutAtDifference } from '../../explanation/format/short-value.js';
 import { touchesOf } from '../search/io-calls.js';
 import type { Baseline } from './baseline.js';
@@ -9,7 +9,7 @@ import type { Operation } from './definition.js';
 import { resultsOf } from './report/finding.js';
 import type { FileChange } from './trials/file-watch.js';
 import { ROUNDS_MAX, stepsOf } from './trials/interruptions.js';
-import { describePlace, type Trial, type TrialRun } from './trials/trial.js';
+import { describePlace, type Polls, type Trial, type TrialRun } from './trials/trial.js';
 
 export interface Gap {
   /** The name of the operation or check. */
@@ -62,10 +62,19 @@ export function untestedGap(name: string, baseline: Baseline): Gap | undefined {
   });
   if (!baseline.succeeded.has(name)) {
     const advice = baseline.advice.get(name) ?? [];
-    return gap('always fails', [`it always failed: ${[status, reason].join(' ').trim()}`, ...advice].join('; '));
+    const why = [`it always failed: ${[status, reason].join(' ').trim()}`, ...advice].join('; ');
+    return { ...gap('always fails', why), details: databaseErrorLines(run, baseline.idle.polls) };
   }
   if (stepsOf(run, 0, baseline.idle.polls).length > 0) return undefined;
   return gap('reaches nothing', 'it never reached a database or another server.');
+}
+
+/** A service rarely puts the database's error in its response. */
+function databaseErrorLines({ accesses }: TrialRun, polls: Polls): readonly string[] {
+  const failed = accesses.filter(({ shape, reply }) => reply?.errorCode !== undefined && !polls.has(shape));
+  return uniqueBy(failed, ({ reply }) => reply?.text)
+    .slice(0, LINES_MAX)
+    .flatMap(({ database, text, reply }) => [`  ${database}: ${text}`, `    → ${reply?.text}`]);
 }
 
 /** The gap of an operation that does not await its response, which cannot arrive within a millisecond. */

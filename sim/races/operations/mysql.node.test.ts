@@ -63,6 +63,27 @@ describe.skipIf(!hasMysql())('operations on MySQL', { timeout: 600_000 }, () => 
     expect(entriesIn(text), text).toEqual(['send + send: unreleased connection']);
   });
 
+  test.each(['query', 'execute'])("an operation whose %s always fails shows the database's error", async (method) => {
+    const code = `const sessions = load('mysql2/promise').createPool('mysql://root@db/test');
+      const handle = (response) => sessions.${method}("select j->>'$.a' from t").catch(() => (response.statusCode = 500));`;
+    const text = await report(code, { db: mysql() });
+    expect(text).toMatch(/always failed: 500.*\n.*select j->>'\$.a' from t\n +→ ERROR 1064: .*MariaDB/);
+  });
+
+  test("a retry after the driver's timeout of a COMMIT is found", async () => {
+    const code = `async function credit() {
+        const db = await load('mysql2/promise').createConnection('mysql://root@db/test');
+        db.on('error', () => {});
+        try { for (const sql of ['begin', 'update turns set n = n + 50', 'commit']) await db.query({ sql, timeout: 1000 }); }
+        finally { db.destroy(); }
+      }
+      const handle = () => credit().catch((error) => /timeout/.test(error.message) ? credit() : repair());
+      const repair = async () => (await connectMysql()).query('update turns set n = 50');`;
+    const db = mysql({ init: 'create table turns as select 0 as n' });
+    const text = await report(code, { db }, 1, { faults: {} });
+    expect(text).toMatch(/send interrupted: [^]*\+ turns \(n: 100\)[^]*the reply to this was delayed.*\n.*commit/);
+  });
+
   test('a restore after TRUNCATE keeps new ids in their range', async () => {
     const code = `const sessions = mysqlPool();
       async function handle(response) {

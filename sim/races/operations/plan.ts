@@ -5,7 +5,7 @@ import { Budgets } from './budgets.js';
 import { briefCheck, effectCheck, pairCheck, type Check } from './checks.js';
 import type { Operation } from './definition.js';
 import { isTriple, operationsIn, spellingsOf } from './outcome/check-names.js';
-import { conflictingTriples, tripleCheck } from './triples.js';
+import { chooseTriples, tripleCheck } from './triples.js';
 
 interface PlanOptions {
   readonly hasFaults: boolean;
@@ -14,19 +14,27 @@ interface PlanOptions {
   readonly only: string | undefined;
 }
 
+interface Plan {
+  readonly checks: readonly Check[];
+  readonly conflictingTriples: number;
+  readonly untriedTriples: readonly string[];
+}
+
+/** A large test leaves out thousands of triples. */
+const UNTRIED_TRIPLES_MAX = 100;
+
 export function planChecks(
   operations: readonly Operation[],
   baseline: Baseline,
   { hasFaults, hasReplicas, only = '' }: PlanOptions,
-): { readonly checks: readonly Check[]; readonly conflictingTriples: number } {
+): Plan {
   const names = operations.map(({ name }) => name);
-  const conflicting = conflictingTriples(names, baseline);
-  const budgets = new Budgets(names.length, conflicting.length, hasReplicas, operationsIn(only).length > 1, baseline);
+  const choice = chooseTriples(names, baseline);
+  const { conflicting } = choice;
+  const budgets = new Budgets(names.length, choice, hasReplicas, operationsIn(only).length > 1, baseline);
   const pairs = names.flatMap((a, index) => names.slice(index).map((b) => pairCheck(a, b, baseline, budgets)));
   const selected = new Set(spellingsOf(only));
-  const triples = isTriple(only)
-    ? conflicting.filter((triple) => selected.has(triple.join(' + ')))
-    : conflicting.slice(0, budgets.triples);
+  const triples = isTriple(only) ? conflicting.filter((triple) => selected.has(triple.join(' + '))) : choice.chosen;
   const checks = [
     ...pairs,
     ...pairs.flatMap((pair) => briefCheck(pair, baseline) ?? []),
@@ -38,5 +46,11 @@ export function planChecks(
     // These come last, because they can make all later trials on fresh boots longer.
     ...(hasFaults ? operations.map((operation) => effectCheck(operation, 'delayed', baseline, hasReplicas)) : []),
   ];
-  return { checks, conflictingTriples: conflicting.length };
+  const planned = new Set(triples);
+  const untried = conflicting.filter((triple) => !planned.has(triple)).slice(0, UNTRIED_TRIPLES_MAX);
+  return {
+    checks,
+    conflictingTriples: conflicting.length,
+    untriedTriples: untried.map((triple) => triple.join(' + ')),
+  };
 }

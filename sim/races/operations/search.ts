@@ -117,6 +117,7 @@ export class OperationSearch {
       hasReplicas: this.hasReplicas,
       checks: this.checkNames,
       conflictingTriples: this.plan?.conflictingTriples ?? 0,
+      untriedTriples: this.plan?.untriedTriples ?? [],
       findings: this.findings,
       gaps: [...this.gaps.values()],
       warnings: [...this.warnings],

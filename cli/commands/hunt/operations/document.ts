@@ -34,6 +34,7 @@ const document = z.object({
   hasReplicas: z.boolean(),
   checks: texts,
   conflictingTriples: count,
+  untriedTriples: texts,
   findings: z.array(
     failure.extend({
       operations: texts,

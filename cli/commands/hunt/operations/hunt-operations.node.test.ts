@@ -50,8 +50,8 @@ it('hunts a module of options, and its shards and threads together report the sa
   const second = hunt('./races.js', '--shard', '2/2', '--json', '2.json');
   // The second shard lacks the only pair in which a refund succeeds, and the first lacks the accepted one.
   expect(failuresIn('2.json').gaps, second.out).toEqual([]);
-  // It also lacks the pair that fails, so only the merge can drop the triples that repeat its failure.
-  expect(failuresIn('2.json').names.map(([name]) => name)).toEqual(['pay + pay + pay', 'pay + pay + refund']);
+  // It also lacks the pair that fails, so only the merge can drop the triple that repeats its failure.
+  expect(failuresIn('2.json').names.map(([name]) => name)).toEqual(['pay + pay + pay']);
   expect([first.code, second.code]).toEqual([1, 1]);
   expect(first.out).not.toContain('matches no finding');
   expect(hunt('--merge', '2.json', '1.json', '--json', 'merged.json').code).toBe(1);
@@ -70,7 +70,13 @@ it('reruns one check by its name, and does not pass one that the test lacks', ()
 
 it("runs all checks of an operation by the operation's name", () => {
   expect(hunt('./races.js', '--only', 'pay', '--json', 'pay.json').code).toBe(1);
-  expect(failuresIn('pay.json').checks).toEqual(['pay + pay', 'pay + refund', 'pay + tip', 'pay + tip + tip']);
+  expect(failuresIn('pay.json').checks).toEqual([
+    'pay + pay',
+    'pay + refund',
+    'pay + tip',
+    'pay + tip + refund',
+    'pay + tip + tip',
+  ]);
 });
 
 it('does not pass shards that leave out a check', async () => {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decoderFor } from '../connection.js';
-import type { Exchange } from './exchange.js';
+import { valueText, type Exchange } from './exchange.js';
 
 const decode = (client: string, server: string) => decoderFor(client)?.decode(client, server);
 const int = (value: number, size = 4): string =>
@@ -60,7 +60,7 @@ test('pairs pipelined PostgreSQL statements with their results', () => {
 test('pairs Redis commands with their replies, and not with published messages', () => {
   expect(linesOf(decode(...REDIS))).toEqual([
     'AUTH (arguments hidden) → OK',
-    'LRANGE "a b" 0 -1 → ["message", (3 bytes)]',
+    'LRANGE "a b" 0 -1 → ["message", \\xff0d0a]',
     'GET k → nil',
     'SUBSCRIBE a b → ["subscribe", "b"]',
     'UNSUBSCRIBE → ["unsubscribe", "b"]',
@@ -85,4 +85,9 @@ test.each([
     return !exchanges.some(({ request, reply }) => request?.end > client.length || reply?.end > server.length);
   });
   await fc.assert(property, { numRuns: 1000 });
+});
+
+test('binary values are shown in hex, and long ones lose their middle', () => {
+  expect(valueText(`${'\xff'.repeat(15)}\x01`, "'")).toBe(`\\x${'ff'.repeat(15)}01`);
+  expect(valueText(`\0${'a'.repeat(98)}b`, "'")).toBe('\\x0061616161616161…6161616161616162 (100 bytes)');
 });

@@ -72,6 +72,8 @@ export const VALUES_MAX = 20;
 /** A long value keeps its start, and also its end, because that is where a list grows. */
 const VALUE_START_LENGTH = 80;
 const VALUE_END_LENGTH = 40;
+/** Binary data is shown whole up to the size of a SHA-256 hash. Longer data keeps a few bytes at each end. */
+const BINARY_BYTES = Object.freeze({ max: 32, atEachEnd: 8 });
 const CHARACTER_BYTES_MAX = 4;
 /** Control characters below the tab, and the character that replaces invalid UTF-8. */
 const LOOKS_BINARY = /[\0-\b\ufffd]/;
@@ -112,7 +114,7 @@ export function displayed(text: string, length = TEXT_LENGTH_MAX): string {
   );
 }
 
-/** Formats a value. Numbers are bare, strings are quoted, and binary data is shown by its length. */
+/** Formats a value. Numbers are bare, strings are quoted, and binary data is in hex. */
 export function valueText(bytes: string, quote: string): string {
   const lengthMax = VALUE_START_LENGTH + VALUE_END_LENGTH;
   // A value can be huge, so decode only enough bytes to tell whether it is too long.
@@ -121,6 +123,14 @@ export function valueText(bytes: string, quote: string): string {
     const lastCharacters = [...utf8(bytes.slice(-CHARACTER_BYTES_MAX * lengthMax))];
     text = cut(text, VALUE_START_LENGTH) + lastCharacters.slice(-VALUE_END_LENGTH).join('');
   }
-  if (LOOKS_BINARY.test(text)) return `(${bytes.length} bytes)`;
+  if (LOOKS_BINARY.test(text)) return hexText(bytes);
   return /^-?\d+(\.\d+)?$/.test(text) ? text : `${quote}${text}${quote}`;
+}
+
+function hexText(bytes: string): string {
+  const hex = (part: string): string =>
+    part.replaceAll(/[^]/g, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0'));
+  const { max, atEachEnd } = BINARY_BYTES;
+  if (bytes.length <= max) return `\\x${hex(bytes)}`;
+  return `\\x${hex(bytes.slice(0, atEachEnd))}…${hex(bytes.slice(-atEachEnd))} (${bytes.length} bytes)`;
 }

@@ -83,6 +83,7 @@ function tableLines(result: SearchResult): readonly string[] {
     ...names.map((other, column) => (column > row ? '' : cellOf(`${other} + ${name}`, result))),
     ...effectKinds.map((kind) => cellOf(`${name} ${kind}`, result)),
   ]);
+  if (cells.flat().every((cell) => cell === '' || cell === '-')) return [];
   const labelOf = (name: string): string =>
     tested.length === 0 || tested.includes(name) ? name : `${name} (tested nothing)`;
   const header = ['', '', ...names.map((_, index) => `#${index + 1}`), ...effectKinds];
@@ -97,7 +98,8 @@ function tableLines(result: SearchResult): readonly string[] {
 }
 
 /** Says how many of the deep orders were tried. */
-function depthLines({ coverage, conflictingTriples, checks, findings, gaps }: SearchResult): readonly string[] {
+function depthLines(result: SearchResult): readonly string[] {
+  const { coverage, conflictingTriples, untriedTriples, checks, findings, gaps } = result;
   const { pairs = [], triples = [] } = Object.groupBy(Object.entries(coverage), ([name]) =>
     isTriple(name) ? 'triples' : 'pairs',
   );
@@ -107,6 +109,7 @@ function depthLines({ coverage, conflictingTriples, checks, findings, gaps }: Se
   };
   const skipped = checks.filter((name) => hasFailedPair(name, [...findings, ...gaps])).length;
   const reason = skipped > 0 ? ` Skipped ${skipped} in which a pair has failed.` : '';
+  const next = untriedTriples.find((name) => !hasFailedPair(name, [...findings, ...gaps]));
   const ofTriples = `${triples.length} of ${counted(conflictingTriples, 'conflicting triple')}`;
   return [
     ...(pairs.some(([, { deep, untried }]) => deep + untried > 0)
@@ -115,6 +118,9 @@ function depthLines({ coverage, conflictingTriples, checks, findings, gaps }: Se
     ...(conflictingTriples > 0
       ? [`Three requests: tried ${ofTriples}${triples.length > 0 ? `, with ${share(triples)} orders` : ''}.${reason}`]
       : []),
+    ...(next === undefined
+      ? []
+      : [`  To try another one, run orrery hunt with --only '${next}'. --json lists more in untriedTriples.`]),
   ];
 }
 

@@ -23,6 +23,8 @@ export interface SearchResult {
   readonly checks: readonly string[];
   /** How many triples of operations conflict. Only some of them have a check. */
   readonly conflictingTriples: number;
+  /** The names of the most promising triples that have no check. */
+  readonly untriedTriples: readonly string[];
   /** Each finding and each gap fails the test. */
   readonly findings: readonly Finding[];
   readonly gaps: readonly Gap[];
