@@ -106,3 +106,14 @@ test('the retry of a parent does not give its durable child to a plain handler',
   await next.advance('1m');
   expect(charge).not.toHaveBeenCalled();
 });
+
+test('a durable run that was submitted by name survives a shutdown before its first step', async () => {
+  const { scheduler } = await startedScheduler();
+  const define = (on: typeof scheduler) =>
+    on.durable('order', (_input: null, run) => run.step('ship', () => 'shipped'));
+  define(scheduler);
+  const { id } = await scheduler.task('order').submit(null);
+  await scheduler.close({ graceMs: 0 });
+  const next = await deployed(scheduler, define);
+  expect(await next.run(id).result()).toBe('shipped');
+});

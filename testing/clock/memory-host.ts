@@ -6,7 +6,7 @@ import { retryOnce } from '../../service/client/retries.js';
 import { SchedulerClient, useRetries } from '../../service/client/scheduler-client.js';
 import type { DiskImage, SimulatedDisk } from '../../sim/disk/index.js';
 import type { NodeConfig } from '../../service/config/config.js';
-import type { TaskFunction } from '../../service/executors/function/function-executor.js';
+import { durableFunctions, type TaskFunction } from '../../service/executors/function/function-executor.js';
 import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
 import type { Log } from '../../service/log/log.js';
 import {
@@ -106,8 +106,11 @@ export class MemoryHost implements SchedulerHost {
     useRetries(retryOnce);
     const functions = new Map<string, TaskFunction>();
     const track = (): void => {
-      for (const [name, work] of options.functions ?? [])
-        functions.set(name, this.#noticingPauses(this.handlers.tracking(work)));
+      for (const [name, work] of options.functions ?? []) {
+        const tracked = this.#noticingPauses(this.handlers.tracking(work));
+        if (durableFunctions.has(work)) durableFunctions.add(tracked);
+        functions.set(name, tracked);
+      }
     };
     track();
     // Tests keep runs for a year. Delete a run when its dedupe key expires, or the key would last longer than in

@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { PermanentFailure } from '../../tasks/index.js';
 import { delay, fail } from '../durable/trial.fixture.js';
+import { deployed } from './deploys.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
 const decline = () => Promise.reject(new PermanentFailure('declined'));
@@ -158,4 +159,17 @@ test('a charge in doubt after the shipment keeps its key through two retries', a
   const second = await endOf(first).then(() => first.retry());
   expect(await endOf(second)).toBe('FAILED ship charge');
   expect(await endOf(await second.retry())).toBe('SUCCEEDED ship charge');
+});
+
+test('a run without the point of no return that a deploy has added pauses before its shipment', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  const register = (on: typeof scheduler, options: object) =>
+    on
+      .workflow('order')
+      .step('charge', [], act('charge'), { undo: act('refund') })
+      .step('ship', ['charge'], act('ship'), options)
+      .step('mail', ['ship'], decline);
+  await register(scheduler, {}).submit(null, { delayMs: 1_000 });
+  await (await deployed(scheduler, (on) => register(on, FINAL))).advance('1m');
+  expect(ledger).toEqual([]);
 });

@@ -33,7 +33,7 @@ export function isSaga(steps: readonly Step[]): boolean {
 }
 
 /**
- * Identifies which steps a workflow has, when each runs, and which have a compensation. Inputs, limits and the order of
+ * Identifies which steps a workflow has, when each runs, and which have an `undo`. Inputs, limits and the order of
  * declaration do not count. Applications name these ids in `acceptedGraphs`, so they must never change.
  */
 export function graphIdOf(steps: readonly Step[]): string {
@@ -51,6 +51,7 @@ function graphOf(steps: readonly Step[]): Plain {
       step.if?.of.map((one) => [one.step, one.path, one.operator, one.value]) ?? null,
       [step.forEach, step.shards, step.broadcast, step.plannedBy, step.undo].map((part) => part !== undefined),
       graphOf(stepsIn(step)),
+      ...(step.isFinal === true ? ['final'] : []),
     ]);
 }
 
