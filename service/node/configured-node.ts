@@ -5,7 +5,6 @@ import { explainFullDisk } from '../../runtime/node/directory/space.js';
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { ArchivePart } from '../archive/archive-part.js';
-import { HealingPart } from '../self-healing/healing-part.js';
 import type { ControlRequestBody, ControlReply } from '../control/control-protocol.js';
 import { ControlVerbs } from '../control/control-verbs.js';
 import { resultsPart } from '../control/run-results.js';
@@ -73,7 +72,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
   const disks = new DiskProblems(config, log);
   const quorum = quorumPart(config, membership, disks);
   const status = new StatusPart(config, findOutage, membership, disks);
-  const healing = new HealingPart(config, { ...options, recoveries: status.recoveries });
+  const healing = await healingPartsOf(config, options, status);
   // Creating the control server throws if the socket path is too long, so do that before anything else is created or
   // opened.
   const isControlled = options.isControlled ?? true;
@@ -109,7 +108,7 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
       },
     })),
     upgrade,
-    healing,
+    ...healing,
     fakeTimersPart(log),
     refusedWritesPart(log),
     ...control,
@@ -281,4 +280,15 @@ async function close(node: RunningNode, parts: readonly NodePart[]): Promise<voi
   for (const part of parts) await part.close?.();
   await node.stop();
   for (const part of parts) await part.stopped?.();
+}
+
+/** A controlled node has a configuration file, to which a reload may add rules. */
+async function healingPartsOf(
+  config: NodeConfig,
+  options: ConfiguredNodeOptions,
+  { recoveries }: StatusPart,
+): Promise<readonly NodePart[]> {
+  if (options.isControlled === false && config.healing.length === 0 && config.scaling === undefined) return [];
+  const { HealingPart } = await import('../self-healing/healing-part.js');
+  return [new HealingPart(config, { ...options, recoveries })];
 }
