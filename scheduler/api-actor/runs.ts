@@ -80,7 +80,7 @@ function cancelFound(context: ApiContext, state: ApiState, request: RunContinuat
     const [run, nowMs] = [force ? undefined : found.execution, clusterMs(context, state)];
     const { isRequested: _ofEarlierTry, ...next } = { ...request, kind: 'cancelled' } as const;
     const isRequested = run !== undefined && cancelsItself(run);
-    const handOver = isRequested || force ? undefined : handOverToFunction(found, nowMs);
+    const handOver = isRequested || force ? undefined : handOverToFunction(state, found, nowMs);
     if (handOver === undefined) return transact(context, state.store, transaction, { ...next, isRequested });
     const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
     return transact(context, state.store, requestIfSignalled(executionId, nowMs, reason, transaction, handOver), next);
@@ -96,16 +96,22 @@ function cancelFound(context: ApiContext, state: ApiState, request: RunContinuat
  * Only a durable function can compensate a signal, such as that of a payment. Returns the writes that get an unstarted
  * run to it now, and keep it from a plain handler. The producer may not have known that the function is durable.
  */
-function handOverToFunction({ placed }: Found, nowMs: number): readonly Operation[] | undefined {
+function handOverToFunction(
+  { clusterVersion }: ApiState,
+  { placed }: Found,
+  nowMs: number,
+): readonly Operation[] | undefined {
   const before = placed && decodePlaced(placed);
   if (before === undefined) return undefined;
   const run = before.value.execution;
   const { task, state, notBeforeMs } = run;
-  if (task.durable === true && notBeforeMs <= nowMs) return [];
+  // Version 14 cannot store `owesUndo`, and a workflow's step is not durable unless it says so.
+  if (clusterVersion === OLDEST_VERSION || run.stepsBefore !== undefined)
+    return task.durable === true && notBeforeMs <= nowMs ? [] : undefined;
   if (state !== 'PENDING' || !mayBeDurable(run)) return undefined;
   // It would overtake the runs with its order key.
   if (notBeforeMs > nowMs && (task.orderKey ?? task.debounceMs) !== undefined) return undefined;
-  const due = { ...run, notBeforeMs: Math.min(notBeforeMs, nowMs) };
+  const due = { ...run, notBeforeMs: Math.min(notBeforeMs, nowMs), owesUndo: true };
   return rewriteWaiting(before, task.durable === true ? due : markedAsDurable(due)).then;
 }
 

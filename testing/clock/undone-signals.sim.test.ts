@@ -174,3 +174,36 @@ test('a run that is submitted with a signal waits for a durable function, which 
   await scheduler.advance('1m');
   expect([await run.state(), ...ledger]).toEqual(['PENDING']);
 });
+
+test('a signal does not keep the step of a cancelled workflow alive', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler
+    .workflow('order')
+    .step('charge', [], act('charge', 1_000), { undo: act('refund') })
+    .step('ship', ['charge'], act('ship'));
+  const run = await order.submit(null);
+  await scheduler.advance(500).then(() => order.pause());
+  await scheduler.advance(1_000).then(() => scheduler.run(`${run.id}+ship`).signal('paid', 1));
+  await run.cancel().then(() => scheduler.advance(1_000).then(() => order.resume()));
+  expect(await endOf(run)).toBe('CANCELLED charge refund');
+});
+
+test('a debounced submission does not join a run that its function is about to cancel', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', (item: string, run) => run.step('ship', act(item)), { debounceMs: 5_000 });
+  await order.pause();
+  const first = await order.submitWithSignal('mug', { name: 'paid', payload: 1 }, { key: 'o1' });
+  await scheduler.advance('10s').then(() => first.cancel());
+  const second = await order.submit('pen', { key: 'o1' });
+  await order.resume();
+  expect(await endOf(second)).toBe('SUCCEEDED pen');
+});
+
+test('a debounced submission does not hand a signal to a plain handler', async () => {
+  const { scheduler, act, ledger } = await startedShop();
+  scheduler.handle('order', act('ship'), { debounceMs: 5_000 });
+  const [order, options] = [scheduler.task('order'), { key: 'o1' }];
+  await order.submitWithSignal(null, { name: 'paid', payload: 1 }, options).then(() => order.submit(null, options));
+  await scheduler.advance('1m');
+  expect(ledger).toEqual([]);
+});

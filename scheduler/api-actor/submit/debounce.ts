@@ -129,12 +129,14 @@ function behind({ value }: StoredPlaced, submission: CreateContinuation): Create
   return { ...submission, execution: { ...run, notBeforeMs } };
 }
 
-/** The waiting run with the definition of `latest`. Undefined if the run has started or reached its maximum wait. */
-function postponed({ value }: StoredPlaced, { task, trace }: RunRecord, nowMs: number): RunRecord | undefined {
+/** The waiting run with the definition of `latest`. Undefined if the run has started, was cancelled or has reached its maximum wait. */
+function postponed({ value }: StoredPlaced, { task: latest, trace }: RunRecord, nowMs: number): RunRecord | undefined {
   const { trace: _replaced, ...run } = value.execution;
+  // The run may hold a signal, which a plain handler would not read.
+  const task = run.task.durable === true ? { ...latest, durable: true } : latest;
   // Replacing stops at the maximum wait. Otherwise a stream of submissions could fail every assignment of the run.
   const latestMs = run.createdMs + (task.debounceMaxWaitMs ?? Infinity);
-  const hasStarted = value.writes > 1 || run.holdsOrderKey === true;
+  const hasStarted = value.writes > 1 || run.holdsOrderKey === true || run.owesUndo === true;
   if (hasStarted || run.task.debounceMs === undefined || nowMs >= latestMs) return undefined;
   return { ...run, task, notBeforeMs: Math.min(nowMs + task.debounceMs!, latestMs), ...(trace && { trace }) };
 }

@@ -154,9 +154,10 @@ export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): stri
 }
 
 export function durableWorkOf(run: RunRecord, startedMs: number): DurableWork {
-  const { attempt, snooze, resumes, retryOf, task, room } = run;
-  // A borrower must read its empty journal, because the reply says how little room it has.
-  const isFirstStart = attempt === 1 && snooze === undefined && (resumes ?? retryOf ?? room?.loan) === undefined;
+  const { attempt, snooze, resumes, retryOf, task, room, owesUndo } = run;
+  // A borrower must read its empty journal, because the reply says how little room it has. A cancelled run must read its
+  // inbox before its first step.
+  const isFirstStart = attempt === 1 && (snooze ?? resumes ?? retryOf ?? room?.loan ?? owesUndo) === undefined;
   const { orderKey } = task;
   return {
     scope: scopeOf(run),

@@ -180,7 +180,7 @@ export const runRecordType = t.object({
   journalBytes: t.optional(t.int),
   /** For a durable run: how the last step of its latest attempt ended. */
   lastStep: t.optional(t.oneOf('succeeded', 'failed')),
-  /** For a durable retry: the failed run was not compensated, so even an unstarted retry has steps to compensate. */
+  /** An unstarted durable run has something to compensate: a signal, or the steps of the run that it retries. */
   owesUndo: t.optional(t.bool),
   /** For a retry that continues a run, or its child: the run whose idempotency keys it uses. */
   retryOf: t.optional(t.string),
