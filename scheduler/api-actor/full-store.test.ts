@@ -124,7 +124,9 @@ it('counts the signal keys that outlast their runs as dedupe keys, and then stil
     ...schedulerActors(raftCoordinator.guarantees, history),
   );
   node.passMs(16_000, 100);
-  const task = { ...taskOf('hook'), dedupeKey: 'k', dedupeWhileOpen: true };
+  // A function would count as durable, and each signal that this worker does not read would start another run.
+  const executor = { kind: 'shell', command: 'true' };
+  const task = { ...taskOf('hook'), executor, dedupeKey: 'k', dedupeWhileOpen: true };
   let submissions = 0;
   const submit = (key: string) => {
     const submissionId = `s${++submissions}`;

@@ -61,7 +61,7 @@ const ASKED: readonly (readonly [operation: string, path: string, body?: string]
   ['post /api/v1/tasks/{id}/signal', 'tasks/later=s/signal?submission=one', '{"name":"go","payload":[1]}'],
   ['get /api/v1/tasks/{id}/steps', 'tasks/later=s/steps?after=0&limit=5'],
   ['get /api/v1/tasks/{id}/retry-preview', 'tasks/later=s/retry-preview'],
-  ['post /api/v1/tasks/{id}/cancel', 'tasks/later=s/cancel'],
+  ['post /api/v1/tasks/{id}/cancel', 'tasks/later=s/cancel?force=true'],
   ['post /api/v1/tasks/{name}/pause', 'tasks/later/pause'],
   ['get /api/v1/paused-tasks', 'paused-tasks?name=later'],
   ['post /api/v1/tasks/{name}/resume', 'tasks/later/resume'],

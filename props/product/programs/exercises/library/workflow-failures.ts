@@ -146,9 +146,8 @@ async function doubtfulStep(scheduler: Scheduler, doubt: 'timeout' | 'snooze'): 
     keys,
     ['', '', '+undo', '+undo'].map((end) => itemAt(keys, 0) + end),
   );
-  // The first attempt may still be running, so the compensation waits: 30 s after a timeout, and otherwise for its lease.
-  const waitMs = doubt === 'timeout' ? 30_000 : 1_500;
-  expectMs(`the wait for a compensation after a ${doubt}`, itemAt(timesMs, 2) - itemAt(timesMs, 1), waitMs, 1_000);
+  // The first attempt may still be running, or its request may still arrive, so the compensation waits.
+  expectMs(`the wait for a compensation after a ${doubt}`, itemAt(timesMs, 2) - itemAt(timesMs, 1), 30_000, 1_000);
 }
 
 /** A cancelled saga waits for its running step before it compensates, and cannot be cancelled again. */
