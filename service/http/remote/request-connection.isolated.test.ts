@@ -1,7 +1,7 @@
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { ScriptedNode } from '../../backup/scripted-node.fixture.js';
 import { resultsOf } from '../../control/run-results.js';
-import { MAX_LINE_BYTES } from '../../control/control-protocol.js';
+import { MAX_LINE_BYTES } from '../../control/endpoints.js';
 import { encodeLine } from '../../control/wire.js';
 import { ConcurrencyLimit, RateLimit } from '../access/client-limits.js';
 import { ConnectionPool } from './connection-pool.js';
