@@ -114,9 +114,13 @@ export class Launcher {
     return this.recordsOrigins && origin !== undefined ? { ...started, after: origin } : started;
   }
 
-  /** Called when a `started` record is durable. Returns true if that has started a step. */
-  startRecorded(operation: Operation, record: Started): boolean {
+  /**
+   * Called when a `started` record is durable. Returns true if that has started a step.
+   * @param mustWait A value or patch is not durable yet. The step then starts when it is launched again.
+   */
+  startRecorded(operation: Operation, record: Started, mustWait: boolean): boolean {
     const work = this.#starting.get(operation);
+    if (mustWait) return false;
     this.#starting.delete(operation);
     if (work === undefined || this.isStopping) return false;
     operation.apply(record);
@@ -163,6 +167,7 @@ export class Launcher {
   abandonAll(message: string): void {
     for (const attempt of this.#attempts.keys()) attempt.abandon(message);
     this.#attempts.clear();
+    this.#starting.clear();
   }
 
   /** Rounds up, so that a wait is never shorter than the function asked for. */
@@ -217,6 +222,7 @@ export class Launcher {
    * `OutcomeUnknown`.
    */
   #launchStep(operation: Operation, work: Work): void {
+    if (this.#starting.delete(operation)) return this.#attempt(operation, work);
     const { started, attempts, isBetweenAttempts } = operation;
     const { retry, timeoutMs } = work.policy;
     // With `never: ['handed-over']`, an interrupted attempt is not repeated. So each attempt needs a `started` record.

@@ -240,6 +240,19 @@ function expectAgreement(world: World, trial: Trial): void {
   }
 }
 
+const SLEEP = { type: 'sleep', name: 'a', ms: 0 };
+const STEP = { type: 'step', name: 'a', ms: 0, failures: 0, hasUndo: false };
+const inTurn = (...parts: object[]) => ({ type: 'sequence', parts });
+/** One append has the start of a step, and an outcome whose turn decides a patch. */
+const START_BEFORE_PATCH = {
+  type: 'allSettled',
+  parts: [
+    inTurn(SLEEP, { type: 'patch', name: 'a', parts: [STEP, SLEEP] }, inTurn(SLEEP, STEP)),
+    inTurn(SLEEP, inTurn(SLEEP, SLEEP)),
+    { type: 'allSettled', parts: [{ type: 'microtasks', count: 1, body: SLEEP }, inTurn(STEP, STEP)] },
+  ],
+};
+
 test('a replay after a crash at any point agrees with the journal', { timeout: 3_600_000 }, async () => {
   const signals = fc
     .array(fc.record({ name, atMs: ms }), { maxLength: 3 })
@@ -274,7 +287,7 @@ test('a replay after a crash at any point agrees with the journal', { timeout: 3
       }
     },
   );
-  await fc.assert(property, { numRuns: sized(25, 1_000) });
+  await fc.assert(property, { numRuns: sized(25, 1_000) + 1, examples: [[START_BEFORE_PATCH, [], {}, [0], 0, 0]] });
 });
 
 /** Gives each part of a program its own name, because a retry can take another path, where a shared name means another step. */

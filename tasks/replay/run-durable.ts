@@ -337,7 +337,8 @@ class Execution {
    */
   #applyTo(operation: Operation, record: Started | Retrying | Ended): Promise<void> | undefined {
     if (record.type === 'started' || this.#stopped === undefined) this.#compensations.callStarted(operation);
-    if (record.type === 'started' && this.#launcher.startRecorded(operation, record)) return undefined;
+    if (record.type === 'started' && this.#launcher.startRecorded(operation, record, this.#decisions.size > 0))
+      return undefined;
     this.#runnable.operations.delete(operation);
     this.#waits.remove(operation);
     this.#window.recorded(operation, record);
