@@ -188,7 +188,30 @@ export function planWorkflow(
       { ...again, action: 'repeat', obstacle: isAfterCut && mayHaveEffect && !keepOthers ? 'effect' : undefined },
     ];
   });
-  return { steps, start: { ...(!changesKeys && { retryOf }), steps: withUsedKeys(level.next, confirmed, repeat) } };
+  const next = withPassedPoints(withUsedKeys(level.next, confirmed, repeat), before, repeat);
+  return { steps, start: { ...(!changesKeys && { retryOf }), steps: next } };
+}
+
+/** A sub-workflow or fan-out that starts empty must still show that the old run has passed a point of no return in it. */
+function withPassedPoints(
+  steps: readonly StepRun[],
+  before: readonly StepRun[],
+  repeat: readonly string[],
+): readonly StepRun[] {
+  const passed: string[] = [];
+  mapBranches('', before, (branch, id) => {
+    if (branch.keepsEffects === true && hasNoParts(branch) && !isWithin(id.slice(1), repeat)) passed.push(id);
+    return branch;
+  });
+  return mapBranches('', steps, (branch, id) =>
+    branch.isUncertain === true && hasNoParts(branch) && passed.some((path) => isWithin(path, [id]))
+      ? { ...branch, keepsEffects: true }
+      : branch,
+  );
+}
+
+function hasNoParts(branch: Branch): boolean {
+  return branch.steps === undefined && !('elements' in branch);
 }
 
 /**
@@ -203,8 +226,8 @@ function withUsedKeys(
   return mapBranches('', steps, (branch, id) => {
     const { isUncertain: _isUncertain, usedKey: _usedKey, ...unused }: Branch & Pick<StepRun, 'usedKey'> = branch;
     if (isWithin(id.slice(1), repeat)) return unused as typeof branch;
-    const isEmpty = branch.steps === undefined && !('elements' in branch);
-    return isEmpty && paths.some((path) => isWithin(`+${path}`, [id])) ? { ...branch, isUncertain: true } : branch;
+    const isUsed = hasNoParts(branch) && paths.some((path) => isWithin(`+${path}`, [id]));
+    return isUsed ? { ...branch, isUncertain: true } : branch;
   });
 }
 

@@ -1,4 +1,4 @@
-import { hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
+import { hasFinalStep, hasUndo, stepsIn } from '../model/workflow/sub-workflows.js';
 import type { Step } from '../model/task.js';
 import { withinLength } from '../store/workflow-events.js';
 import { plannedSteps } from './plans.js';
@@ -43,11 +43,19 @@ export function startSubRun<B extends Branch>(
   return { ...branch, state: 'RUNNING', steps: branch.steps ?? withDoubtOf(branch, definition, fresh), deadlineMs };
 }
 
-/** If an earlier run may have used the keys of a sub-workflow, that is true for each step that shares them. */
-function withDoubtOf({ isUncertain }: Branch, definition: Step, steps: readonly StepRun[]): readonly StepRun[] {
-  if (isUncertain !== true) return steps;
+/**
+ * If an earlier run may have used the keys of a sub-workflow, that is true for each step that shares them. A point of no
+ * return is in doubt only if that run has passed one. Otherwise the retry would keep a charge without a shipment.
+ */
+function withDoubtOf(branch: Branch, definition: Step, steps: readonly StepRun[]): readonly StepRun[] {
+  if (branch.isUncertain !== true) return steps;
   const sharing = definitionsBelow(definition, steps).filter((one) => !hasOwnKey(one));
-  return steps.map((step) => (sharing.some(({ id }) => id === step.id) ? { ...step, isUncertain } : step));
+  return steps.map((step) => {
+    const own = sharing.find(({ id }) => id === step.id);
+    if (own === undefined) return step;
+    if (hasFinalStep(own) && branch.keepsEffects === true) return { ...step, isUncertain: true, keepsEffects: true };
+    return own.isFinal === true ? step : { ...step, isUncertain: true };
+  });
 }
 
 /**

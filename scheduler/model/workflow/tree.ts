@@ -41,7 +41,8 @@ export function withFinalSteps(definitions: readonly Step[], steps: readonly Ste
     const mark = <B extends Branch>(branch: B, isWork = true): B => {
       const { steps: below, state, isUncertain } = branch;
       if (below !== undefined) return { ...branch, steps: withFinalSteps(definitionsBelow(definition, below), below) };
-      const isPassed = isUncertain === true || (isWork && state === 'SUCCEEDED' && definition.isFinal === true);
+      // The doubt about a sub-workflow may concern only its other steps.
+      const isPassed = definition.isFinal === true && (isUncertain === true || (isWork && state === 'SUCCEEDED'));
       return isPassed ? { ...branch, keepsEffects: true } : branch;
     };
     // A fan-out that has ended has the marks of its elements, and may have had none.

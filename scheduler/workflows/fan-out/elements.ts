@@ -40,8 +40,9 @@ export function startElements(turn: Turn, scope: Scope, definition: Step, step: 
   const added = elements?.filter(({ node }) => !kept.some((other) => other.node === node));
   if (added === undefined || !turn.room.reserve(bytesOfElements(scope.id, added))) return step;
   // An earlier run may have used the key of any element.
-  const { isUncertain } = step;
-  const doubted = isUncertain === true ? added.map((element) => ({ ...element, isUncertain })) : added;
+  const { isUncertain, keepsEffects } = step;
+  const doubt = isUncertain === true && { isUncertain, ...(keepsEffects === true && { keepsEffects }) };
+  const doubted = doubt ? added.map((element) => ({ ...element, ...doubt })) : added;
   return { ...step, state: 'RUNNING', elements: [...kept, ...doubted] };
 }
 
