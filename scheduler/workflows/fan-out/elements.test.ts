@@ -97,3 +97,19 @@ test('cancelling a run cancels its running elements', () => {
     states: { sales: 'FAILED' },
   });
 });
+
+const calling = (step: Step, name: string): Step => ({ ...step, executor: { kind: 'function', name, input: null } });
+const nesting = (inner: Step): Step => ({ ...sales, executor: { kind: 'workflow', steps: [inner] } });
+const load: Step = { ...shops, id: 'load' };
+
+test.each([
+  ['a command', sales, true],
+  ['a function of a task file', calling(sales, 'sales'), true],
+  ['a sub-workflow of commands', nesting(load), true],
+  ['a handler of each', calling(sales, 'flow+sales'), false],
+  ['a step of eachWorkflow', nesting(calling(load, 'flow+sales+load')), false],
+])('%s gets a copy of the list only if it can read it', (_name, step, canRead) => {
+  const { last } = move(startWorkflowRun(runOf([shops, step]), 10, random).run, { shops: done(['Berlin', 'Wien']) });
+  expect(last!.element).toBe('Wien');
+  expect(last!.stepsBefore!['shops']).toEqual(done(canRead ? ['Berlin', 'Wien'] : { notKept: expect.any(String) }));
+});

@@ -5,16 +5,18 @@ import { stepRunId } from '../../model/run/ids.js';
 import { answerAt, answerIn, isObject, outputIn, parseOutput } from '../step-results.js';
 import { withElementOutcome, type Scope } from '../scope.js';
 import type { StepRun, StepOutcomes } from '../../model/workflow/steps.js';
+import { allSteps } from '../../model/workflow/sub-workflows.js';
 import { typesAt, whyNotKept } from '../../model/values/value-types.js';
 
 /** Returns a function that gives the scope (inputs and route) of a step's element by index. */
 export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun): (index: number) => Scope {
-  const { run, route, outcomes } = ofStep;
-  const values = elementsOf(definition, outcomes);
+  const { run, route } = ofStep;
+  const values = elementsOf(definition, ofStep.outcomes);
   const { step: source = '', path = '' } = definition.forEach ?? {};
-  const types = typesAt(outcomes.get(source)?.resultTypes, ...(path === '' ? [] : path.split('.')));
+  const types = typesAt(ofStep.outcomes.get(source)?.resultTypes, ...(path === '' ? [] : path.split('.')));
+  const outcomes = withoutUnreadList(ofStep.outcomes, source, definition);
   return (index) => {
-    const scope = { ...ofStep, id: stepRunId(ofStep.id, String(index + 1)) };
+    const scope = { ...ofStep, outcomes, id: stepRunId(ofStep.id, String(index + 1)) };
     const node = step.elements?.[index]?.node;
     if (node !== undefined) {
       // Drop the shard from a broadcast's route. Only one worker owns a shard at a time, so the others could not start.
@@ -36,6 +38,22 @@ export function scopesOfElements(ofStep: Scope, definition: Step, step: StepRun)
       outcomes: withElementOutcome(outcomes, step.planned?.use ?? step.id, element, elementTypes),
     };
   };
+}
+
+/**
+ * The library's `each` and `eachWorkflow` give a handler only its element. A copy of the list in each element's run
+ * would make the stored bytes quadratic. Any other work may read the list.
+ */
+function withoutUnreadList(outcomes: StepOutcomes, source: string, definition: Step): StepOutcomes {
+  const list = outcomes.get(source);
+  if (list === undefined || !allSteps([definition]).every(isFromLibrary)) return outcomes;
+  const result = { notKept: 'an element does not get the whole list' };
+  return new Map(outcomes).set(source, { state: list.state, result, reason: list.reason });
+}
+
+/** The library names the function of a step `workflow+step`. */
+function isFromLibrary({ id, executor }: Step): boolean {
+  return executor.kind === 'workflow' || (executor.kind === 'function' && executor.name.endsWith(`+${id}`));
 }
 
 /** Returns the list that a `forEach` step iterates over, or an error message. */
