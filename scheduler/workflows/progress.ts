@@ -4,7 +4,7 @@ import { stepsIn } from '../model/workflow/sub-workflows.js';
 import { attemptFailed, claimed, isTerminal, succeeded, startCompensation } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { moveSteps } from './step-transitions.js';
-import { Room, withinRecord } from './record-space.js';
+import { Room } from './record-space.js';
 import { deadlineMsOf, scopeOfRun } from './scope.js';
 import { Started, Timeouts, type LiveWorkers, type Progress, type Turn } from './turn.js';
 import {
@@ -85,7 +85,7 @@ export function moveRun(
   if (isOverdue(before, timeouts)) {
     const detail = `took longer than ${before.task.timeoutMs} ms; its steps were cancelled${describeSkippedHandlers(before.task, known)}`;
     const timedOut = notSucceeded({ ...before, steps: known }, 'timed-out', nowMs, detail, random);
-    return { run: withinRecord(timedOut), started: [] };
+    return { run: timedOut, started: [] };
   }
   const open = openRunsOf(before.executionId, known).length;
   const openMax = isNarrow && before.undo === undefined ? 1 : room.canGrow ? NESTED_OPEN_MAX : Infinity;
@@ -96,7 +96,7 @@ export function moveRun(
     steps: moveSteps(turn, scopeOfRun({ ...before, steps: known }), stepsIn(before.task), known),
   };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : advanceCompensation(turn, moved);
-  if (!plainEqual(run, before)) return { run: withinRecord(run), started: started.runs };
+  if (!plainEqual(run, before)) return { run, started: started.runs };
   // A step is waiting for space in the run's record, and no running step can free any. The run is stuck, so it fails.
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }
@@ -128,7 +128,7 @@ export function succeededInTime(
   const turn: Turn = { nowMs, timeouts, started, room, liveWorkers: () => undefined, moveSteps, awaitsWorkers: false };
   const steps = moveSteps(turn, scopeOfRun(before), stepsIn(before.task), withEnds(before, ends, room));
   if (!steps.every(succeededOrSkipped)) return undefined;
-  return { run: withinRecord(succeeded({ ...before, steps }, nowMs, null)), started: [] };
+  return { run: succeeded({ ...before, steps }, nowMs, null), started: [] };
 }
 
 /** Counts the results that are kept for compensations. Once they alone fill the store, the run starts no other step. */
@@ -150,7 +150,7 @@ export function withinCapacity(
     return { run: { ...run, room: { bytes } }, started };
   const detail = `the run can never fit in the store: its compensations need ${bytes} bytes of results, and the capacity is ${capacity}; return references to large data, or raise the heap limit or maxStateBytes`;
   const steps = withEnds(before, ends, new Room(before));
-  return { run: withinRecord(notSucceeded({ ...before, steps }, 'failed', nowMs, detail, random)), started: [] };
+  return { run: notSucceeded({ ...before, steps }, 'failed', nowMs, detail, random), started: [] };
 }
 
 /** Applies the results of finished steps and compensations, and returns the updated steps. */

@@ -42,6 +42,7 @@ import type { RunRecord } from '../model/run/records.js';
 import { isTerminal } from '../model/run/run.js';
 import { capacityOf } from '../capacity/gate.js';
 import { awaitsSlot, withQueued } from './step-slots.js';
+import { withinRecord } from './record-space.js';
 import { StoreRoom } from './store-room.js';
 import { listingEnd } from '../store/end-run.js';
 import { putUpdate, type Updated } from '../store/workflow/updates.js';
@@ -186,11 +187,15 @@ function moveTransaction(
   return {
     compare: [guard, isUnchanged(openKey(run.executionId), before.revision)],
     then: [
-      ...(update ?? listingEnd(run, moveOn(before, run)).then),
+      ...(update ?? putRecord(before, withinRecord(run))),
       ...events.map(({ key }): Operation => ({ kind: 'delete', key })),
     ],
     else: [],
   };
+}
+
+function putRecord(before: StoredPlaced, run: RunRecord): readonly Operation[] {
+  return listingEnd(run, moveOn(before, run)).then;
 }
 
 /** An older member can read neither an update nor the fields that a step gets from its graph. */

@@ -10,8 +10,8 @@ import { startSubRun, moveSubRun } from './sub-runs.js';
 type StepsById = ReadonlyMap<string, StepRun>;
 
 /**
- * Starts the steps that are ready and marks those that will never run. Repeats until nothing changes, because each
- * decision can affect other steps.
+ * Starts the steps that are ready and marks those that will never run. Repeats while steps end, because each end can
+ * affect other steps.
  */
 export function moveSteps(
   turn: Turn,
@@ -19,17 +19,20 @@ export function moveSteps(
   definitions: readonly Step[],
   before: readonly StepRun[],
 ): readonly StepRun[] {
-  const steps = new Map(before.map((step) => [step.id, step]));
-  // Once a step is running, changes to its siblings no longer affect it.
-  const undecided = new Set(definitions);
-  for (let size = Infinity; undecided.size < size;) {
-    size = undecided.size;
-    for (const definition of undecided) {
+  const steps = new Map<string, StepRun>();
+  for (const step of before) steps.set(step.id, step);
+  for (let undecided = definitions, hasEnded = true; hasEnded;) {
+    hasEnded = false;
+    undecided = undecided.filter((definition) => {
       const step = steps.get(definition.id);
+      if (step === undefined || !isOpen(step)) return false;
       const outer = scope.isDoomed && handlesFailure(definition, definitions) ? { ...scope, isDoomed: false } : scope;
-      if (step !== undefined && isOpen(step)) steps.set(step.id, moveStep(turn, outer, definition, step, steps));
-      if (steps.get(definition.id)?.state !== 'PENDING') undecided.delete(definition);
-    }
+      const moved = moveStep(turn, outer, definition, step, steps);
+      if (moved !== step) steps.set(step.id, moved);
+      hasEnded ||= !isOpen(moved);
+      // Once a step is running, changes to its siblings no longer affect it.
+      return moved.state === 'PENDING';
+    });
   }
   return [...steps.values()];
 }
@@ -97,13 +100,15 @@ function hasFailedDependency({ after }: Step, steps: StepsById): boolean {
 /** The next state of a pending step, or undefined while one of its dependencies is still open. */
 function nextStateOf(definition: Step, steps: StepsById): StepState | undefined {
   const { after, when } = definition;
-  const states = after.map((id) => steps.get(id)?.state);
-  if (states.some((state) => state === 'PENDING' || state === 'RUNNING')) return undefined;
+  for (const id of after) {
+    const earlier = steps.get(id);
+    if (earlier !== undefined && isOpen(earlier)) return undefined;
+  }
   const isBroken = hasFailedDependency(definition, steps);
   if (when === 'always') return 'RUNNING';
   if (when === 'failed') return isBroken ? 'RUNNING' : 'SKIPPED';
   if (isBroken) return 'UNREACHED';
-  return when === 'not-failed' || states.every((state) => state === 'SUCCEEDED') ? 'RUNNING' : 'SKIPPED';
+  return when === 'not-failed' || after.every((id) => steps.get(id)?.state === 'SUCCEEDED') ? 'RUNNING' : 'SKIPPED';
 }
 
 /** Explains why the step cannot run. Follows its dependencies back to the step that originally failed. */

@@ -10,6 +10,7 @@ import type { TaskDefinition } from '../../scheduler/model/task.js';
 import { isTerminal, newRun } from '../../scheduler/model/run/run.js';
 import { runRecordType, type RunRecord } from '../../scheduler/model/run/records.js';
 import { startWorkflowRun, moveRun, type EndedStep } from '../../scheduler/workflows/progress.js';
+import { withinRecord } from '../../scheduler/workflows/record-space.js';
 import type { Progress } from '../../scheduler/workflows/turn.js';
 import type { StepEnd } from '../../scheduler/model/workflow/steps.js';
 
@@ -87,8 +88,8 @@ export class DrivenRun {
     return rounds;
   }
 
-  #take({ run, started }: Progress): void {
-    this.run = run;
+  #take({ run: moved, started }: Progress): void {
+    const run = (this.run = withinRecord(moved));
     const fault = runRecordType.check(run, 'run');
     assert(
       fault === undefined && isPlain(run) && plainSizeBytes(run) < 1024 * 1024,

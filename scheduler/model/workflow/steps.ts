@@ -155,19 +155,19 @@ export function openRunsOf(
   steps: readonly StepRun[],
   which: 'all' | 'stopping' = 'all',
 ): readonly string[] {
-  const openIn = ({ state, stopping, steps: below }: Branch, id: string): readonly string[] => {
-    if (state !== 'RUNNING') return [];
+  const open: string[] = [];
+  const add = ({ stopping, steps: below }: Branch, id: string): void => {
     const wanted = stopping === undefined ? which : 'all';
-    if (below !== undefined) return openRunsOf(id, below, wanted);
-    return wanted === 'all' ? [id] : [];
+    if (below !== undefined) open.push(...openRunsOf(id, below, wanted));
+    else if (wanted === 'all') open.push(id);
   };
-  return steps
-    .filter(({ state, elements }) => state === 'RUNNING' || elements !== undefined)
-    .flatMap(
-      (step) =>
-        step.elements?.flatMap((element, index) => openIn(element, elementRunId(runId, step.id, index))) ??
-        openIn(step, stepRunId(runId, step.id)),
-    );
+  for (const step of steps) {
+    step.elements?.forEach((element, index) => {
+      if (element.state === 'RUNNING') add(element, elementRunId(runId, step.id, index));
+    });
+    if (step.state === 'RUNNING' && step.elements === undefined) add(step, stepRunId(runId, step.id));
+  }
+  return open;
 }
 
 /** Element numbers in ids start at 1. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Operation } from '../../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator.js';
+import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { flowOf } from '../../../service/node/driven-run.fixture.js';
 import { bytesPutBy } from '../../capacity/gate.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../../model/cluster-versions.js';
@@ -10,7 +11,8 @@ import type { SchedulerRequest } from '../../requests/messages.js';
 import { SingleNode, withCoordinatorHandlers } from '../../single-node.fixture.js';
 import { isUpdateKey, KEYS } from '../keys.js';
 import { put } from '../operations.js';
-import { mergedEntries } from './updates.js';
+import { packRun } from '../packed-run.js';
+import { beforeUpdates, mergedEntries, putUpdate } from './updates.js';
 
 class Chains extends SingleNode {
   constructor(newest = NEWEST_VERSION, onWrite = (_bytes: number): void => undefined) {
@@ -87,6 +89,37 @@ test('the record is rewritten before its updates outgrow it', () => {
   node.endSteps(50);
   expect(node.updateKeys.length).toBeLessThan(25);
   expect(node.show().steps![0]!.elements!.filter(({ state }) => state === 'SUCCEEDED')).toHaveLength(50);
+});
+
+test('the conductor shortens the reasons of a run that would outgrow its record', () => {
+  const node = new Chains();
+  const task = flowOf('shards: { count: 1000, atOnce: 16 }, retry: { maxAttempts: 1 }, RUN');
+  node.request({ type: 'submit', submissionId: '1', task });
+  node.passMs(20);
+  const failure = { ok: false, error: 'x'.repeat(500), mayHaveHappened: false } as const;
+  for (let round = 0; round < 200 && node.show().state === 'RUNNING'; round++) {
+    for (const { workId } of node.node.works.splice(0)) node.node.node.workDone(workId, failure);
+    node.passMs(10);
+    expect(plainSizeBytes(node.show())).toBeLessThanOrEqual(1_000_000);
+  }
+  expect(node.show().state).toBe('FAILED');
+});
+
+test('an update is refused if the decoded run could outgrow a record, however short its JSON is', () => {
+  const node = new Chains();
+  node.start(1);
+  const withDigits = (count: number): RunRecord => {
+    const run = node.show();
+    return { ...run, steps: [{ ...run.steps![0]!, result: Array.from({ length: count }, () => 0) }] };
+  };
+  const stored = beforeUpdates({ ...node.read(KEYS.runs)[0]!, value: packRun(withDigits(100_000), 1)! })!;
+  const run = stored.placed.value.execution;
+  const adding = (count: number): RunRecord => ({
+    ...run,
+    steps: [{ ...run.steps![0]!, resultTypes: withDigits(count).steps![0]!.result }],
+  });
+  expect(putUpdate(stored, adding(10_000))).toBeDefined();
+  expect(putUpdate(stored, adding(12_000))).toBeUndefined();
 });
 
 test('a cluster of the last release gets no updates', () => {

@@ -20,6 +20,8 @@ import { editsBetween, withEdit, type Edit } from './edits.js';
 const TOTAL_BYTES = 1_000_000;
 /** What an entry costs besides its key and value. */
 const ENTRY_BYTES = 64;
+/** Decoding makes JSON at most this many times larger. The worst case is a list of digits. */
+const DECODED_FACTOR = 2.25;
 
 /** A running workflow, with the updates that have been read so far. */
 export interface Updated {
@@ -32,8 +34,11 @@ export interface Updated {
 /** Decodes the record of a running workflow, without its updates. */
 export function beforeUpdates(record: KeyValue): Updated | undefined {
   const placed = decodePlaced(record);
+  if (placed === undefined) return undefined;
   const bytes = plainSizeBytes(record.value);
-  return placed && { placed, bytesLeft: Math.min(bytes, TOTAL_BYTES - bytes) };
+  // Any writer may store the updated run as a record, but only the conductor can shorten one that is too large.
+  const growthBytes = TOTAL_BYTES - plainSizeBytes(placed.value.execution);
+  return { placed, bytesLeft: Math.min(bytes, TOTAL_BYTES - bytes, Math.floor(growthBytes / DECODED_FACTOR)) };
 }
 
 /** Applies the updates among `entries` that follow `known`. Returns undefined if one of them is damaged. */
