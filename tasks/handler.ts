@@ -209,7 +209,7 @@ const DECLARE_TRIES = 100;
 /** Tells the cluster the options of this process's handlers, so that it adds them to the runs of any producer. */
 export class HandlerDeclarations {
   /** The declarations that are still to be sent, in their stored form. */
-  readonly #unsent: { readonly name: string; readonly options: HandlerOptions }[] = [];
+  readonly #unsent: { readonly name: string; readonly options: HandlerOptions; readonly isPlain?: boolean }[] = [];
   /** The options that each handler was registered with, by its name. */
   readonly #given = new Map<string, TaskOptions>();
   readonly #workflows = new Set<string>();
@@ -240,11 +240,15 @@ export class HandlerDeclarations {
     this.#unsentWorkflows.set(name, graphIds);
   }
 
-  add(name: string, options: TaskOptions): void {
+  add(name: string, options: TaskOptions, isDurable: boolean): void {
     this.#given.set(name, options);
     this.#unsentWorkflows.delete(name);
     try {
-      this.#unsent.push({ name, options: optionsOf(handlerOptionsOf(name, options), OF_OTHER_WORK) });
+      this.#unsent.push({
+        name,
+        options: optionsOf(handlerOptionsOf(name, options), OF_OTHER_WORK),
+        isPlain: !isDurable,
+      });
     } catch {
       // An option is invalid, so nothing is declared. The task's submissions and runs report the error.
     }

@@ -88,7 +88,7 @@ export interface Run<Result, Signals = AnySignals> {
   /**
    * Sends a signal to a durable run. The signal is buffered until the function calls `waitFor` with this name. Resolves
    * once the signal is stored. Its payload can be as large as an input; see `Stored`.
-   * @throws TaskRejected if the run has ended or does not exist, or has 1,000 buffered signals.
+   * @throws TaskRejected if the run has ended, does not exist or is not durable, or has 1,000 buffered signals.
    * @throws SchedulerUnavailable if the scheduler is not running or does not respond.
    */
   signal<Name extends SignalName<Signals>>(
@@ -175,9 +175,8 @@ export class Runs {
 
   /** Names the unread signals of a run that was ended without its function, which would have named them itself. */
   async #unreadNote(run: RunRecord): Promise<string> {
-    const { executionId, task, state, history } = run;
-    const mayHaveIgnored = state === 'CANCELLED' || (state === 'FAILED' && history.at(-1)?.outcome === 'lost');
-    if (task.durable !== true || !mayHaveIgnored || run.undo?.state === 'UNDONE' || hasLooseEnds(whyFailed(run)))
+    const { executionId, task, state } = run;
+    if (task.durable !== true || state === 'SUCCEEDED' || run.undo?.state === 'UNDONE' || hasLooseEnds(whyFailed(run)))
       return '';
     const page = unwrapReply(await this.client().ask({ type: 'read-inbox', executionId }));
     if (page.type !== 'inbox') return '';

@@ -377,7 +377,7 @@ export class Scheduler extends EventEmitter<SchedulerEvents> {
     };
     if (isDurable) durableFunctions.add(registered);
     this.#functions.set(name, registered);
-    if (declared !== undefined) this.#declarations.add(name, declared);
+    if (declared !== undefined) this.#declarations.add(name, declared, isDurable);
     this.#onNode(() => void this.#announce());
   }
 

@@ -15,6 +15,7 @@ import { admissionSettled } from './submit/admission.js';
 import { changeTask, listPausedTasks, pauseSettled } from './pauses.js';
 import { listQuotas, quotaSettled, setQuota } from './quotas.js';
 import { readBack, resultOfWrite, scheduleReadBack } from './schedules/read-back.js';
+import { offersRead } from './durable/signal-readers.js';
 import { declarationSettled, declareHandlers, followHandlers, listWorkers, workersSettled } from './workers.js';
 import { followDispatcher } from '../dispatcher/reservation/protocol.js';
 import { askForSlots, slotsAnswered, slotsTimedOut } from '../dispatcher/reservation/api-side.js';
@@ -48,8 +49,9 @@ import { askToRetry, callerOf, fail, type Caller } from '../requests/responses.j
 import { runCreator } from './submit/create.js';
 import { forgetOutboxRows, listOutboxRows, outboxSettled } from './submit/outbox.js';
 import { EMPTY_INBOX, EMPTY_JOURNAL, inboxListed, journalListed, listInbox, listJournal } from './durable/reads.js';
-import { NO_RUN_TO_SIGNAL, signalGroupSettled, signalRun, signalSettled } from './durable/signals.js';
+import { NO_RUN_TO_SIGNAL, signalGroupSettled, signalOffered, signalRun, signalSettled } from './durable/signals.js';
 import {
+  createIfRoom,
   admitWaiting,
   checkSpace,
   refusalSettled,
@@ -176,6 +178,11 @@ const CONTINUATIONS: { readonly [K in Kind]: Handler<SettledOf<K>> } = Object.fr
     const { submission, isDetaching } = settled.continuation;
     if (isDetaching === true) createUnlessKeyIsHeld(context, state, { ...submission!, triesLeft: LOOKUPS_MAX });
     else signalSettled(context, state, settled);
+  }),
+  offers: unlessFailed((context, state, settled) => {
+    const request = offersRead(context, settled);
+    if (request?.kind === 'signal') signalOffered(context, state, request);
+    else if (request !== undefined) createIfRoom(context, state, request);
   }),
   'signal-group': signalGroupSettled,
   'copy-journal': unlessFailed(journalCopied),

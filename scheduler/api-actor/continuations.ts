@@ -44,12 +44,24 @@ export type SignalContinuation = Caller & {
   readonly triesLeft: number;
   /** Set if the signal came with a submission. */
   readonly submission?: CreateContinuation;
+  /** Set once a worker is known to offer the run's function as durable. */
+  readonly isOffered?: true;
+  /** Set while the run is being marked as durable. */
+  readonly isMarking?: true;
   /** Set while the submission is being detached from a run that has ended. */
   readonly isDetaching?: true;
   /** Set while a transaction without writes finds out whether the store is still full. */
   readonly isMeasuring?: true;
   /** Set if the signal is large and the store is full. Only these runs and their descendants may then get it. */
   readonly reserveHolders?: readonly string[];
+};
+
+/** Reads whether a worker offers `workType`, the durable function of the run that a signal is for. */
+export type OffersContinuation = Caller & {
+  readonly kind: 'offers';
+  readonly executionId: string;
+  readonly workType: string;
+  readonly request: SignalContinuation | CreateContinuation;
 };
 
 /** The signals that one transaction adds to a run. */
@@ -262,6 +274,7 @@ export type ApiContinuation =
   | CreateContinuation
   | SignalContinuation
   | SignalGroupContinuation
+  | OffersContinuation
   | CopyContinuation
   | CopyKeysContinuation
   | RetryKeyContinuation

@@ -124,16 +124,17 @@ it('counts the signal keys that outlast their runs as dedupe keys, and then stil
     ...schedulerActors(raftCoordinator.guarantees, history),
   );
   node.passMs(16_000, 100);
-  // A function would count as durable, and each signal that this worker does not read would start another run.
-  const executor = { kind: 'shell', command: 'true' };
-  const task = { ...taskOf('hook'), executor, dedupeKey: 'k', dedupeWhileOpen: true };
+  const task = { ...taskOf('hook'), dedupeKey: 'k', dedupeWhileOpen: true };
   let submissions = 0;
   const submit = (key: string) => {
     const submissionId = `s${++submissions}`;
     const signal = { id: submissionId, name: 'paid', value: null, key };
     const answer = node.ask('n1/scheduler', { type: 'submit', submissionId, task, signal } as never);
-    node.passMs(100, 50);
-    for (const { workId } of node.node.works.splice(0)) node.node.node.workDone(workId, { ok: true, value: null });
+    // This worker does not read the signal, so it gets the run twice.
+    for (let count = 0; count < 2; count++) {
+      node.passMs(100, 50);
+      for (const { workId } of node.node.works.splice(0)) node.node.node.workDone(workId, { ok: true, value: null });
+    }
     for (const prepared of node.node.storage.prepared.values()) prepared.state = 'ready';
     node.passMs(100, 50);
     return answer;

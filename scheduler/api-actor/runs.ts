@@ -1,5 +1,4 @@
-import type { Operation } from '../../protocols/coordinator/index.js';
-import { readStore, transact, type Completed, type Transaction } from '../../protocols/recipes/client/client.js';
+import { readStore, transact, type Completed } from '../../protocols/recipes/client/client.js';
 import { clusterMs } from '../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { CANCELLED_BY_REQUEST, cancelled, KEPT_EFFECTS } from '../model/run/run.js';
@@ -7,7 +6,7 @@ import { expiringKeyIn, readSuccessor } from '../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations, type Found } from '../store/find-run.js';
 import { isOrderQueue, orderLockOf, queueOf } from '../store/keys.js';
 import { cancelRun, foundIn } from '../store/operations.js';
-import { decodePlaced, rewriteWaiting } from '../store/places.js';
+import { decodePlaced } from '../store/places.js';
 import type { RunRecord } from '../model/run/records.js';
 import { runIn } from '../store/stored-run.js';
 import type { ApiContext, ApiState } from './state.js';
@@ -15,11 +14,11 @@ import { progressIn, readProgress, withProgress } from '../store/progress.js';
 import { askToRetry, fail, respond } from '../requests/responses.js';
 import type { RequestOf } from '../requests/messages.js';
 import type { RunContinuation } from './continuations.js';
-import { cancelsItself, markedAsDurable, mayBeDurable } from '../model/durable/durable-run.js';
+import { cancelsItself } from '../model/durable/durable-run.js';
 import { attachInput, inputAmong, readInput } from '../store/inputs.js';
 import { expandedRun } from '../model/values/opaque.js';
-import { requestIfSignalled } from '../store/inbox.js';
-import { cancelPlaced } from '../store/end-run.js';
+import { hasMessage, probeInbox } from '../store/inbox.js';
+import { cancelPlaced, cancelWithSignals, type Cancellation } from '../store/end-run.js';
 
 export const NO_SUCH_RUN = 'there is no such execution';
 
@@ -38,18 +37,18 @@ function readRun(context: ApiContext, state: ApiState, request: RunContinuation,
     reads.push(readProgress(request.executionId));
     if (isOrderQueue(at)) reads.push({ kind: 'get', key: orderLockOf(queueOf(at)) });
   }
-  reads.unshift(request.kind === 'show' ? readInput(request.executionId) : readSuccessor(request.executionId));
+  if (request.kind === 'show') reads.unshift(readInput(request.executionId));
+  else reads.unshift(readSuccessor(request.executionId), probeInbox(request.executionId, 0));
   readStore(context, state.store, reads, request);
 }
 
 export function runSettled(context: ApiContext, state: ApiState, settled: Completed<RunContinuation>): void {
   const { kind, continuation: request } = settled;
-  const results = settled.results.slice(1);
+  const results = settled.results.slice(request.kind === 'show' ? 1 : 2);
   const { executionId, triesLeft } = request;
   const again: RunContinuation = { ...request, triesLeft: triesLeft - 1 };
   if (request.kind === 'cancelled') {
-    const [first] = settled.results;
-    const isRequested = request.isRequested ?? (first?.kind === 'txn' && !first.succeeded);
+    const { isRequested } = request;
     if (kind === 'done')
       return respond(context, request, {
         type: 'cancelled',
@@ -62,7 +61,8 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
   if (found.movedTo !== undefined && triesLeft > 0) return readRun(context, state, again, found.movedTo);
   const retry = request.kind === 'cancel' && found.open === undefined && expiringKeyIn(foundIn(settled.results[0]!));
   if (retry) return readRun(context, state, { ...request, executionId: retry.executionId });
-  if (request.kind === 'cancel') return cancelFound(context, state, request, found);
+  if (request.kind === 'cancel')
+    return cancelFound(context, state, request, found, hasMessage(executionId, settled.results));
   const keepsMoving = found.execution === undefined && found.movedTo !== undefined;
   if (keepsMoving) return askToRetry(context, request);
   const [, , , progress, lock] = results.map(foundIn);
@@ -73,46 +73,24 @@ export function runSettled(context: ApiContext, state: ApiState, settled: Comple
 }
 
 /** Cancels the `found` run, or responds with the reason why it cannot be cancelled. */
-function cancelFound(context: ApiContext, state: ApiState, request: RunContinuation, found: Found): void {
+function cancelFound(
+  context: ApiContext,
+  state: ApiState,
+  request: RunContinuation,
+  found: Found,
+  isSignalled: boolean,
+): void {
   const { executionId, triesLeft, force = false } = request;
-  const transaction = triesLeft > 0 ? cancellation(context, state, found, force) : undefined;
-  if (transaction !== undefined) {
-    const [run, nowMs] = [force ? undefined : found.execution, clusterMs(context, state)];
-    const { isRequested: _ofEarlierTry, ...next } = { ...request, kind: 'cancelled' } as const;
-    const isRequested = run !== undefined && cancelsItself(run);
-    const handOver = isRequested || force ? undefined : handOverToFunction(state, found, nowMs);
-    if (handOver === undefined) return transact(context, state.store, transaction, { ...next, isRequested });
-    const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
-    return transact(context, state.store, requestIfSignalled(executionId, nowMs, reason, transaction, handOver), next);
+  const planned = triesLeft > 0 ? cancellation(context, state, found, { force, isSignalled }) : undefined;
+  if (planned !== undefined) {
+    const { transaction, isRequested } = planned;
+    return transact(context, state.store, transaction, { ...request, kind: 'cancelled', isRequested });
   }
   const isOpen = found.open !== undefined && found.done === undefined;
   // One of the conflicts may have been with an earlier copy of the same transaction.
   if (isOpen && triesLeft <= 0) return fail(context, request, { error: 'unavailable', mayHaveHappened: true });
   const reason = whyNotCancellable(found);
   respond(context, request, { type: 'not-cancelled', executionId, reason, ...(isOpen ? { isOpen } : {}) });
-}
-
-/**
- * Only a durable function can compensate a signal, such as that of a payment. Returns the writes that get an unstarted
- * run to it now, and keep it from a plain handler. The producer may not have known that the function is durable.
- */
-function handOverToFunction(
-  { clusterVersion }: ApiState,
-  { placed }: Found,
-  nowMs: number,
-): readonly Operation[] | undefined {
-  const before = placed && decodePlaced(placed);
-  if (before === undefined) return undefined;
-  const run = before.value.execution;
-  const { task, state, notBeforeMs } = run;
-  // Version 14 cannot store `owesUndo`, and a workflow's step is not durable unless it says so.
-  if (clusterVersion === OLDEST_VERSION || run.stepsBefore !== undefined)
-    return task.durable === true && notBeforeMs <= nowMs ? [] : undefined;
-  if (state !== 'PENDING' || !mayBeDurable(run)) return undefined;
-  // It would overtake the runs with its order key.
-  if (notBeforeMs > nowMs && (task.orderKey ?? task.debounceMs) !== undefined) return undefined;
-  const due = { ...run, notBeforeMs: Math.min(notBeforeMs, nowMs), owesUndo: true };
-  return rewriteWaiting(before, task.durable === true ? due : markedAsDurable(due)).then;
 }
 
 function whyNotCancellable({ open, done, execution }: Found): string {
@@ -127,22 +105,22 @@ function whyNotCancellable({ open, done, execution }: Found): string {
 export function cancellation(
   context: ApiContext,
   state: ApiState,
-  found: Found,
-  force = false,
-): Transaction | undefined {
-  const { open, done, placed } = found;
+  { open, done, placed }: Found,
+  { force = false, isSignalled }: { readonly force?: boolean; readonly isSignalled: boolean },
+): Cancellation | undefined {
   if (open === undefined || done !== undefined) return undefined;
   const reason = `${CANCELLED_BY_REQUEST} ${context.node}`;
-  const after = (before: RunRecord): RunRecord => {
-    const run = cancelled(before, clusterMs(context, state), reason);
-    // Only its function could say whether the run is past a point of no return.
-    const isKept = force && cancelsItself(before) && state.clusterVersion !== OLDEST_VERSION;
-    return isKept ? { ...run, leftEffects: { ...KEPT_EFFECTS, wasForced: true } } : run;
-  };
-  const inPlace = placed === undefined ? undefined : decodePlaced(placed);
-  const { undo, resumes } = inPlace?.value.execution ?? {};
-  if (undo !== undefined || (resumes !== undefined && !force)) return undefined;
-  if (inPlace !== undefined) return cancelPlaced(state, inPlace, after(inPlace.value.execution), { reason, force });
-  const claimable = runIn(open);
-  return claimable === undefined ? undefined : cancelRun(claimable, after(claimable.value));
+  const after = (run: RunRecord): RunRecord => cancelled(run, clusterMs(context, state), reason);
+  const before = placed && decodePlaced(placed);
+  if (before === undefined) {
+    const claimable = runIn(open);
+    return claimable && { transaction: cancelRun(claimable, after(claimable.value)), isRequested: false };
+  }
+  const run = before.value.execution;
+  if (run.undo !== undefined || (run.resumes !== undefined && !force)) return undefined;
+  if (!force) return cancelWithSignals(state, before, after(run), reason, isSignalled);
+  // Only its function could say whether the run is past a point of no return.
+  const isKept = cancelsItself(run) && state.clusterVersion !== OLDEST_VERSION;
+  const ended = isKept ? { ...after(run), leftEffects: { ...KEPT_EFFECTS, wasForced: true } } : after(run);
+  return { transaction: cancelPlaced(state, before, ended, { reason, force }), isRequested: false };
 }

@@ -70,7 +70,6 @@ interface Intake {
 /** The signals for one run that wait for the group in flight. See `durable/signal-lines.ts`. */
 export interface SignalLine {
   readonly waiting: SignalContinuation[];
-  readonly isDurable: boolean;
   readonly createdMs: number;
   /** See `closeInbox`. */
   isClosed: boolean;

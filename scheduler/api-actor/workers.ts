@@ -53,6 +53,8 @@ export function workersSettled(context: ApiContext, _state: ApiState, settled: C
 const MIRROR = 'handlers';
 const RESYNC_MS = 30_000;
 const OPTIONS_LENGTH = 16_384;
+/** A key with this after the handler's name says that the handler is not a durable function. */
+const PLAIN_SUFFIX = '+plain';
 
 export function followHandlers(context: ApiContext, { store }: ApiState): void {
   openMirror(context, store, MIRROR, KEYS.handlers, { resyncMs: RESYNC_MS });
@@ -68,6 +70,12 @@ function declaredFor({ store }: ApiState, namespace: string, executor: Executor)
   if (declared.size === 0 || executor.kind !== 'function') return undefined;
   const entry = declared.get(handlerKey(namespace, executor.name)) ?? declared.get(handlerKey('', executor.name));
   return entry && decode(handlerOptionsType, entry)?.value;
+}
+
+/** Whether the latest worker with the task's function has registered it as a plain handler. */
+export function isDeclaredPlain(state: ApiState, { id, executor }: TaskDefinition): boolean {
+  if (executor.kind !== 'function') return false;
+  return declaredFor(state, namespaceOf(id), { ...executor, name: executor.name + PLAIN_SUFFIX }) !== undefined;
 }
 
 /** Adds the options of the task's handler. A schedule is stored as it was given, so its runs are amended instead. */
@@ -130,11 +138,11 @@ export function declareHandlers(context: ApiContext, state: ApiState, request: R
     return reject(context, caller, `handlers: give at most ${DECLARED_MAX}, with shorter names and options`);
   const stored = entriesOf(state.store, MIRROR);
   const byKey = new Map<string, HandlerOptions | null>();
-  for (const { name, options: given } of handlers) {
+  for (const { name, options: given, isPlain } of handlers) {
     const [key, options] = [handlerKey(namespace, name), optionsOf(given, [...OF_OTHER_WORK, 'outerLimit'])];
     const isWorkflow = name.endsWith(WORKFLOW_SUFFIX);
     byKey.set(key, isWorkflow || Object.keys(options).length > 0 ? options : null);
-    if (!isWorkflow) byKey.set(key + WORKFLOW_SUFFIX, null);
+    if (!isWorkflow) byKey.set(key + WORKFLOW_SUFFIX, null).set(key + PLAIN_SUFFIX, isPlain === true ? {} : null);
   }
   const then = [...byKey].flatMap(([key, options]): Operation[] => {
     if (knowsHandlers(state) && plainEqual(options, stored.get(key)?.value ?? null)) return [];

@@ -16,9 +16,3 @@ test.each([
   } as unknown as RunRecord;
   expect(accountOf(afterMessages(run, false, true))).toBe(account);
 });
-
-test('a run that was submitted by name and lost its first attempt leaves the retries when it gets a signal', () => {
-  const run = { task: { executor: { kind: 'function' } }, room: { awaits: 'retry' } } as unknown as RunRecord;
-  const accounts = [false, true].map((isSignalled) => accountOf(afterMessages(run, false, isSignalled)));
-  expect(accounts).toEqual(['retry', 'signalled-task']);
-});

@@ -39,7 +39,7 @@ export function levelOf(run: RunRecord): Level | undefined {
   if (run.room?.isStopping === true || run.resumes !== undefined || isUndoId(run.executionId)) return undefined;
   const account = accountOf(run);
   if (account === 'new' || run.task.executor.kind === 'workflow') return 'start';
-  return account === 'task' || account === 'retry' || account === 'signalled-task' ? 'task' : 'step';
+  return account === 'task' || account === 'retry' ? 'task' : 'step';
 }
 
 /** Adds `changes` to the run's `room`, and removes the fields that belonged to its last wait or attempt. */
@@ -52,10 +52,7 @@ export function withRoom(run: RunRecord, changes?: Room): RunRecord {
 
 /** Moves a run that waits for room to the account that its messages entitle it to. */
 export function afterMessages(run: RunRecord, isCancelled: boolean, isSignalled: boolean): RunRecord {
-  if (run.task.durable !== true)
-    return isSignalled && ['task', 'retry'].includes(accountOf(run))
-      ? withRoom(run, { awaits: 'signalled-task' })
-      : run;
+  if (run.task.durable !== true) return run;
   if (isCancelled) return withRoom(run, { isStopping: true });
   const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
   const awaits = heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';

@@ -4,7 +4,9 @@ import { MAIL } from '../api-actor/member.fixture.js';
 import { childRunId, scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { workerLost } from '../model/run/run.js';
-import { KEYS } from '../store/keys.js';
+import { messageIdOf, putMessage } from '../store/inbox.js';
+import { KEYS, signalKey } from '../store/keys.js';
+import { put } from '../store/operations.js';
 import { randomStream } from '../../runtime/random.js';
 import { afterDurableEnd, withHints } from './attempt-end.js';
 import { DurableMember, ORDER } from './durable-member.fixture.js';
@@ -267,9 +269,14 @@ it('retention deletes the journal and the inbox with the run, and the inbox of a
   member.start('a');
   member.start('b', { ...ORDER, dedupeKey: 'k' });
   member.start('plain', { ...MAIL, id: 'order' });
+  // Release 0.5.0 accepted a signal for a plain run.
+  member.write([
+    ...putMessage('order=plain', messageIdOf(0, 's'), { atMs: 0, body: { kind: 'signal', name: 'review', value: 1 } }),
+    put(signalKey('order=plain', ''), { executionId: 'order=plain', untilMs: 0, whileOpen: true, hasInbox: true }),
+  ]);
   for (const id of ids) {
     member.call(member.attemptOf(id)!, { kind: 'append', at: 0, records: [1] });
-    member.signal(id, 's');
+    if (id !== 'order=plain') member.signal(id, 's');
     member.call(member.attemptOf(id)!, { kind: 'inbox', after: 0, wait: false });
     member.finish(member.attemptOf(id)!, { ok: true, value: null });
   }

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { waitOf } from '../model/durable/durable-run.js';
+import { durableType, functionType } from '../model/routing/offer.js';
 import { messageIdOf, putMessage } from '../store/inbox.js';
 import { KEYS, signalDedupeKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
@@ -144,4 +145,19 @@ it('a worker that never reads its inbox gets a signalled run only once more', ()
     return member.show('order=a').state;
   };
   expect([succeed(), succeed()]).toEqual(['RUNNING', 'SUCCEEDED']);
+});
+
+it.each([
+  [[functionType('noop')], 'not-signalled', 'not-signalled'],
+  [[functionType('noop'), durableType('noop')], 'signalled', 'accepted'],
+])('a declared plain handler refuses signals unless a worker offers it as durable: %j', (types, ...expected) => {
+  const member = new DurableMember();
+  const task = { ...ORDER, durable: false, schedule: { kind: 'delay', delayMs: 60_000 } } as const;
+  member.start('a', task);
+  member.request({ type: 'declare-handlers', handlers: [{ name: 'noop', options: {}, isPlain: true }] });
+  member.ask('n1/runner', { type: 'offer-work', offer: { types } });
+  member.passMs(100, 10);
+  const signal = { id: 'b', name: 'paid', value: 1 };
+  const answers = [member.signal('order=a', 's'), member.request({ type: 'submit', submissionId: 'b', task, signal })];
+  expect(answers.map(({ type }) => type)).toEqual(expected);
 });

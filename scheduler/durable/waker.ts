@@ -20,7 +20,15 @@ import type { SchedulerObservation } from '../observations.js';
 import type { SchedulerOptions } from '../options.js';
 import { SCHEDULER_ACTOR, type SchedulerRequest } from '../requests/messages.js';
 import { findRun, lookupOperations, type Found } from '../store/find-run.js';
-import { messageIn, CANCEL_CHILD, CANCEL_MESSAGE, putMarker, RUN_ENDED } from '../store/inbox.js';
+import {
+  hasMessage,
+  messageIn,
+  CANCEL_CHILD,
+  CANCEL_MESSAGE,
+  probeInbox,
+  putMarker,
+  RUN_ENDED,
+} from '../store/inbox.js';
 import { deleteJournalAndInbox } from '../store/journal.js';
 import { inboxPrefix, childrenPrefix, doneKey, inboxKey, KEYS, lastPartOf, openKey, wakeKey } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged } from '../store/operations.js';
@@ -29,7 +37,7 @@ import { closeMirror, openMirror, type Change } from '../../protocols/recipes/cl
 import { announcementType, decode, type Announcement, type RunRecord } from '../model/run/records.js';
 import { entriesIn, nextAction, readUnread } from './unread-signals.js';
 import { afterMessages } from '../capacity/runs.js';
-import { cancelPlaced } from '../store/end-run.js';
+import { cancelWithSignals } from '../store/end-run.js';
 
 /*
  * The conductor's part in durable runs: it processes the wake markers (see `store/inbox.ts`). For each marked run it
@@ -156,6 +164,7 @@ function isFor({ executionId, keys }: WakeContinuation, marker: string): boolean
 function furtherReads(wake: WakeContinuation): readonly Operation[] {
   const { executionId, after = 0 } = wake;
   if (isFor(wake, RUN_ENDED)) return readUnread(executionId, after);
+  if (isFor(wake, CANCEL_CHILD)) return [probeInbox(executionId, 0)];
   const sort = { by: 'create', order: 'descending' } as const;
   if (wake.readsInbox === true) {
     const newest: Operation = { kind: 'range', prefix: inboxPrefix(executionId), limit: 1, sort };
@@ -277,7 +286,8 @@ function changeOf(
   const nowMs = clusterMs(context, state);
   if (isFor(wake, CANCEL_CHILD)) {
     const reason = 'cancelled by its parent';
-    return cancelPlaced(state, before, cancelled(run, nowMs, reason), { reason });
+    const isSignalled = hasMessage(executionId, further);
+    return cancelWithSignals(state, before, cancelled(run, nowMs, reason), reason, isSignalled).transaction;
   }
   if (isFor(wake, CANCEL_MESSAGE) && isSnoozing(run))
     return rewriteWaiting(before, urgent(woken(run, Math.min(nowMs, run.notBeforeMs))));

@@ -51,7 +51,7 @@ export const durableAnswers = {
   signalled: { executionId: t.string, isDuplicate: t.bool },
   'not-signalled': {
     executionId: t.string,
-    code: t.oneOf('unknown-run', 'ended', 'succeeded', 'uncompensated', 'inbox-full'),
+    code: t.oneOf('unknown-run', 'ended', 'succeeded', 'uncompensated', 'inbox-full', 'taken', 'not-durable'),
     reason: t.string,
   },
   /** If `next` is set, pass it as `cursor` to get the next page. A run that is not durable has no records. */

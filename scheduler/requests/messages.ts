@@ -63,7 +63,7 @@ export type KnownSchedule = Infer<typeof knownScheduleType>;
 /** Maximum number of items of each kind in one list response. */
 export const LIST_LIMIT = 1_000;
 /** The handlers in one `declare-handlers`. */
-export const DECLARED_MAX = 50;
+export const DECLARED_MAX = 40;
 export const LAST_TICKS_MAX = 100;
 /** Maximum number of rows in one `forget-rows` request. */
 export const FORGET_MAX = 100;
@@ -138,10 +138,11 @@ export const schedulerRequests = messages('scheduler-request', {
   ticks: { taskId: t.string, limit: t.int },
   /**
    * Stores the options of up to `DECLARED_MAX` handlers, for the runs that are submitted without them. With `namespace`,
-   * they apply only there. Response: `handlers-declared`, `rejected` or `scheduler-failed`.
+   * they apply only there. With `isPlain`, the handler is not a durable function, so its runs refuse signals.
+   * Response: `handlers-declared`, `rejected` or `scheduler-failed`.
    */
   'declare-handlers': {
-    handlers: t.array(t.object({ name: t.string, options: handlerOptionsType })),
+    handlers: t.array(t.object({ name: t.string, options: handlerOptionsType, isPlain: t.optional(t.bool) })),
     namespace: t.optional(t.string),
   },
   /** Replaces a namespace's quota. `{}` removes it. Response: `quota-set`, `rejected` or `scheduler-failed`. */

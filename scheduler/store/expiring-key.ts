@@ -14,7 +14,7 @@ const expiringKeyType = t.object({
   whileOpen: t.optional(t.bool),
   /** The dedupe key is free from `untilMs`, but the record stays while the run is open, so that signals find the run. */
   isAddress: t.optional(t.bool),
-  /** The run was signalled before it was known to be durable. Its inbox is deleted together with this record. */
+  /** Written by release 0.5.0, for a run that was not known to be durable. Its inbox is deleted together with this record. */
   hasInbox: t.optional(t.bool),
   /** In a run's signal record: the run that was created at this time accepts no more signals. */
   closedRunMs: t.optional(t.int),

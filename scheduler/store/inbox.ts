@@ -69,18 +69,6 @@ export function requestCancellation(runId: string, atMs: number, reason: string)
   return { compare: [isPresent(openKey(runId))], then: [once], else: [] };
 }
 
-/** Turns the transaction that cancels an unstarted run into a request and `writes`, if the run has accepted a signal. */
-export function requestIfSignalled(
-  runId: string,
-  atMs: number,
-  reason: string,
-  cancel: Transaction,
-  writes: readonly Operation[],
-): Transaction {
-  const request = [...requestCancellation(runId, atMs, reason).then, ...writes];
-  return { ...cancel, then: [{ kind: 'txn', compare: [isAllRead(runId, 0)], then: cancel.then, else: request }] };
-}
-
 /** The message that reports the end of a child to its parent. Undefined for other runs. */
 export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const { executionId, parent, state, history, result, resultTypes, finishedMs, undo } = after;

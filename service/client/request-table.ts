@@ -255,7 +255,7 @@ export const REQUESTS = Object.freeze({
     kind: 'idempotent',
     scope: { namespace: 'filter' },
     fields: ({ z, shortText, handlerOptions, namespaceName }) => ({
-      handlers: z.array(z.strictObject({ name: shortText, options: handlerOptions })),
+      handlers: z.array(z.strictObject({ name: shortText, options: handlerOptions, isPlain: z.boolean().optional() })),
       namespace: namespaceName.optional(),
     }),
   },

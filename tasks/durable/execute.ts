@@ -22,10 +22,11 @@ import { formatFailure } from '../../service/executors/executor.js';
 import { CLOSING, DURABLE } from '../../service/executors/function/context-keys.js';
 import type { DurableAttempt, FunctionContext } from '../../service/executors/function/function-executor.js';
 import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
+import { readUnstartedRun, type UnstartedRun } from '../../service/executors/function/unstarted-run.js';
 import type { Ended, Retrying } from '../../service/journal/records.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';
-import { TaskRejected } from '../errors.js';
+import { PermanentFailure, TaskRejected } from '../errors.js';
 import type { AttemptEvent } from '../events.js';
 import { inputOfWork } from '../input.js';
 import { definitionOf } from '../task-options.js';
@@ -138,7 +139,7 @@ async function outcomeOf(
       input = stable.input;
     }
   } catch (error) {
-    return outcomeWithoutExecution(error, journal);
+    return outcomeWithoutExecution(error, journal, () => readUnstartedRun(attempt, port.signal));
   }
 
   const options = executionOptionsOf(handler, attempt);
@@ -153,14 +154,22 @@ async function outcomeOf(
 
 /**
  * The outcome of an attempt that could not load its journal or parse its input. If the schema rejects the input of a
- * run that has no records yet, this throws that error, which fails the run.
+ * run that has no records yet, the run fails with that error. It names its signals, because nothing compensates them.
  */
-function outcomeWithoutExecution(error: unknown, journal: AttemptJournal): Outcome {
+async function outcomeWithoutExecution(
+  error: unknown,
+  journal: AttemptJournal,
+  readRun: () => Promise<UnstartedRun | undefined>,
+): Promise<Outcome> {
   if (error instanceof CallRefused) return { type: 'interrupted', error };
   if (error instanceof InputConflict) return { type: 'failed', reason: error.message };
-  if (journal.records.length === 0) throw error;
   // The schema has changed since the run started. Failing now would skip the compensations.
-  return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
+  if (journal.records.length > 0)
+    return { type: 'paused', reason: `the schema no longer accepts the ${thrownText(error)}`, seen: journal.seen };
+  if (!(error instanceof PermanentFailure)) throw error;
+  const note = (await readRun())?.note;
+  if (!note) throw error;
+  return { type: 'failed', reason: error.message, note };
 }
 
 function executionOptionsOf(handler: DurableHandler, attempt: TestedAttempt): ExecutionOptions {

@@ -124,11 +124,11 @@ describe('a signal', () => {
     expect(warnings).toEqual([...(end === 'ends' ? ['attempt-failed'] : []), 'signals-unread']);
   });
 
-  test('is reported if its run has a plain handler', async () => {
-    const { scheduler, warnings } = await startedScheduler();
-    await (await scheduler.handle('plain', () => delay(1_000)).submit(null)).signal('go');
-    await scheduler.advance('1h');
-    expect(warnings).toEqual(['signals-unread']);
+  test('is refused if its run has a plain handler', async () => {
+    const { scheduler } = await startedScheduler();
+    const run = await scheduler.handle('plain', () => delay(1_000)).submit(null);
+    await expect(run.signal('go')).rejects.toMatchObject({ code: 'not-durable' });
+    await run.result();
   });
 
   test.each([

@@ -89,7 +89,7 @@ test('not even keepOthers gives a retry the refunded payment that came with the 
   down.clear();
   await expect(run.retry({ keepOthers: true })).rejects.toThrow('unread:paid');
   const retry = await run.retry({ repeat: ['unread:paid'] });
-  await expect(pay('e1')).rejects.toThrow('another key');
+  await expect(pay('e1')).rejects.toMatchObject({ code: 'taken', message: expect.stringContaining('another key') });
   await scheduler.advance('1m');
   expect([await retry.state(), ledger.includes('ship')]).toEqual(['PENDING', false]);
 });
@@ -149,7 +149,7 @@ test('a plain handler does not get a cancelled run that has accepted a signal', 
   const run = await scheduler.task('order').submit(null);
   await run.signal('paid', 'e1').then(() => run.cancel());
   scheduler.handle('order', act('ship'));
-  await scheduler.advance('1m').then(() => run.cancel({ force: true }));
+  await scheduler.advance('1m');
   expect([await run.state(), ...ledger]).toEqual(['CANCELLED']);
 });
 
@@ -183,7 +183,8 @@ test('a signal does not keep the step of a cancelled workflow alive', async () =
     .step('ship', ['charge'], act('ship'));
   const run = await order.submit(null);
   await scheduler.advance(500).then(() => order.pause());
-  await scheduler.advance(1_000).then(() => scheduler.run(`${run.id}+ship`).signal('paid', 1));
+  await scheduler.advance(1_000);
+  await expect(scheduler.run(`${run.id}+ship`).signal('paid', 1)).rejects.toMatchObject({ code: 'not-durable' });
   await run.cancel().then(() => scheduler.advance(1_000).then(() => order.resume()));
   expect(await endOf(run)).toBe('CANCELLED charge refund');
 });

@@ -55,9 +55,9 @@ export type ProductObservation =
 
 /**
  * How a call failed. `rejected` and `unavailable` promise that it had no effect, and `unknown` does not. `unexpected`
- * is an undocumented error.
+ * is an undocumented error. `not-durable` is the rejection of a signal with that code.
  */
-export type Failure = 'rejected' | 'unavailable' | 'unknown' | 'unexpected';
+export type Failure = 'rejected' | 'not-durable' | 'unavailable' | 'unknown' | 'unexpected';
 
 /** The `failure` of a call that succeeded. Replies and observations are JSON, which has no undefined. */
 export const NO_FAILURE = '';

@@ -5,10 +5,11 @@ import type { Excuses } from '../../exemptions.js';
 /** A node warns of a full store within this time, because it checks the size every second. */
 const WARNING_MS = 2_000;
 
-/** A valid call is rejected only if the store is full, or its run has left the history. */
+/** A valid call is rejected only if the store is full, its run has left the history, or its handler is plain. */
 export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
   const warnedMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
   for (const { call, path, failure, value, atMs } of history.all('called')) {
+    if (failure === 'not-durable' && !history.hasPlainRelease) yield `${call} of ${path} was refused: ${String(value)}`;
     // A run that has ended rejects signals. `onlyEndedRunsRefuse` checks those.
     if (call === 'signal') continue;
     const addsData = ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call);

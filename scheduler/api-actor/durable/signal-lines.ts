@@ -207,11 +207,10 @@ export function signalWrites(
   // Without a run key, nothing refuses the submission when the space for keys is full.
   const keyUntilMs = task.dedupeKey === '' ? 0 : atMs + state.options.dedupeKeyMs;
   const request = { executionId, addressedTo: executionId, signal, keyUntilMs };
-  const writes = [
+  return [
     ...messageWrites(state, request, atMs, 0, REQUIRED_SIGNAL),
     ...sharedReceiptWrites(state, request, task, atMs),
   ];
-  return task.durable === true ? writes : [...writes, putSignalRecord(executionId, false, atMs)];
 }
 
 /** The messages of one transaction are ordered by their ids, so an id includes the index in the group. */
@@ -244,10 +243,8 @@ function messageWrites(
   return [...putMessage(executionId, idOf(state, request, atMs, index, mark), { atMs, body }), ...receipts];
 }
 
-/** The run may never turn out to be durable. Its inbox is then deleted when this record expires. */
-function putSignalRecord(executionId: string, isDurable: boolean, untilMs: number): Operation {
-  const record: ExpiringKey = { executionId, untilMs, ...(!isDurable && { whileOpen: true, hasInbox: true }) };
-  return put(signalKey(executionId, ''), record);
+function putSignalRecord(executionId: string, untilMs: number): Operation {
+  return put(signalKey(executionId, ''), { executionId, untilMs } satisfies ExpiringKey);
 }
 
 /** Whether the signal came with a submission that can start the next run if this one ends first. */
@@ -328,13 +325,13 @@ function refuseIfNeeded(context: ApiContext, state: ApiState, line: SignalLine, 
 
 function writeGroup(context: ApiContext, state: ApiState, executionId: string): void {
   const line = state.signalLines.get(executionId)!;
-  const { waiting, count, revision, isDurable, isClosed, createdMs } = line;
+  const { waiting, count, revision, isClosed, createdMs } = line;
   while (waiting[0] !== undefined && refuseIfNeeded(context, state, line, waiting[0])) waiting.shift();
   if (waiting.length === 0) return void state.signalLines.delete(executionId);
   const room = DURABLE_LIMITS.bufferedMessages - count;
   const atMs = clusterMs(context, state);
   const receipts: string[] = [];
-  const then = [isClosed ? closeInbox({ executionId, createdMs }) : putSignalRecord(executionId, isDurable, atMs)];
+  const then = [isClosed ? closeInbox({ executionId, createdMs }) : putSignalRecord(executionId, atMs)];
   let bytes = 0;
   let size = 0;
   for (const [index, request] of waiting.slice(0, Math.min(room, batchLimit(context, GROUP_MAX))).entries()) {

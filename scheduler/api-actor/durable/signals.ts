@@ -8,8 +8,9 @@ import {
 } from '../../../protocols/recipes/client/client.js';
 import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
-import { ancestryOf, ownerOf } from '../../capacity/runs.js';
+import { ancestryOf, ownerOf, withRoom } from '../../capacity/runs.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
+import { markedAsDurable } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
@@ -36,6 +37,7 @@ import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js'
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { expiringKey, KEYS, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
+import { decodePlaced, rewriteWaiting } from '../../store/places.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
 import {
   confirm,
@@ -50,8 +52,10 @@ import {
   rejectionsOf,
   respondAsLate,
 } from './signal-lines.js';
+import { mayHaveReader } from './signal-readers.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { needsDispatcher } from '../needs-dispatcher.js';
+import { knowsHandlers } from '../workers.js';
 
 export const NO_RUN_TO_SIGNAL = Object.freeze({
   type: 'not-signalled',
@@ -117,6 +121,16 @@ export function isSignalRefused(
   return reason !== undefined;
 }
 
+/** Marks a run whose producer did not know its function, and then looks it up again. */
+function markAsDurable(context: ApiContext, state: ApiState, request: SignalContinuation, placed?: KeyValue): void {
+  const before = placed && decodePlaced(placed);
+  // The worker of a running attempt marks the run itself, or calls a plain handler.
+  if (before?.value.execution.state !== 'PENDING' || !knowsHandlers(state)) return askToRetry(context, request);
+  // A run that waits for room must leave the account of the plain tasks.
+  const transaction = rewriteWaiting(before, withRoom(markedAsDurable(before.value.execution)));
+  transact(context, state.store, transaction, { ...request, isMarking: true });
+}
+
 function refuse(context: ApiContext, caller: Caller | Submitter, reason: string): void {
   if ('submissionId' in caller) rejectSubmission(context, caller, reason);
   else reject(context, caller, reason);
@@ -142,6 +156,11 @@ function keysToRead(request: SignalContinuation): readonly string[] {
   return receipts.length > 1 ? [...receipts, KEYS.keysFull, ...rejectionsOf(request)] : receipts;
 }
 
+/** Goes on with a signal whose durable function a worker has turned out to offer. */
+export function signalOffered(context: ApiContext, state: ApiState, request: SignalContinuation): void {
+  lookUp(context, state, { ...request, isOffered: true });
+}
+
 function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinuation, place?: string): void {
   const { executionId, submission, triesLeft } = request;
   if (triesLeft === 0) return askToRetry(context, request);
@@ -157,8 +176,9 @@ function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinu
 }
 
 export function signalSettled(context: ApiContext, state: ApiState, settled: Completed<SignalContinuation>): void {
-  const { isMeasuring, lateReason, ...request } = settled.continuation;
-  if (isMeasuring) {
+  const { isMeasuring, isMarking, lateReason, ...request } = settled.continuation;
+  if (isMarking) lookUp(context, state, request);
+  else if (isMeasuring) {
     const holders = foundIn(settled.results[0]!)?.value;
     const reserveHolders = Array.isArray(holders) ? (holders as readonly string[]) : [];
     lookUp(context, state, state.store.isFull ? { ...request, reserveHolders } : request);
@@ -179,7 +199,7 @@ function lookedUp(
   const [requestReceipt, anyNameReceipt, keyReceipt, keysFull, ...rejections] = entries;
   const [ofRequest, ofKey] = [requestReceipt, anyNameReceipt ?? keyReceipt].map(expiringKeyIn);
   const [holder, successor, signalRecord] = results.slice(0, 3).map((result) => expiringKeyIn(foundIn(result)));
-  const { open, done, execution: run, movedTo } = findRun(results.slice(5));
+  const { open, done, placed, execution: run, movedTo } = findRun(results.slice(5));
   const receipt = ofRequest ?? (open && ofKey);
   if (receipt !== undefined) return confirm(context, given, receipt.executionId, true);
   if (rejections.some(Boolean)) return respondAsLate(context, given, WAS_REJECTED);
@@ -192,12 +212,14 @@ function lookedUp(
   };
   if (done === undefined && run !== undefined) {
     if (rejectionsOf(request).length > rejections.length) return lookUp(context, state, request);
-    if (request.duplicateOf !== undefined) return refuse(context, submission ?? request, WAS_TAKEN);
+    if (request.duplicateOf !== undefined)
+      return respond(context, request, { type: 'not-signalled', executionId, code: 'taken', reason: WAS_TAKEN });
+    if (!mayHaveReader(context, state, request, run)) return;
+    if (run.task.durable !== true) return markAsDurable(context, state, request, placed);
     const addressed = addressedTo(run, request, clusterMs(context, state) + state.options.dedupeKeyMs);
     if (keysFull !== undefined && addsLongKey(addressed))
       return refuse(context, submission ?? request, keysAreFull(keysFull));
     return storeSignal(context, state, addressed, {
-      isDurable: run.task.durable === true,
       ancestors: [ownerOf(run) ?? executionId, ancestryOf(run).root],
       createdMs: run.createdMs,
       isClosed: signalRecord?.closedRunMs === run.createdMs,

@@ -29,6 +29,7 @@ import { scheduleToStore, validateSubmissionId } from '../submit/create.js';
 import type { ChangeContinuation, RunNowContinuation, WaitingRun, Reply, SweepContinuation } from '../continuations.js';
 import { hasStarted } from '../../model/run/attempt-effect.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
+import { hasMessage, probeInbox } from '../../store/inbox.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../../store/pages.js';
 import { placeIn } from '../../store/places.js';
 import { cancellation } from '../runs.js';
@@ -136,12 +137,13 @@ export function sweepSettled(context: ApiContext, state: ApiState, settled: Sett
   const next = { ...sweep, runs: runs.slice(1), checkedCount: sweep.checkedCount + 1, triesLeft: LOOKUPS_MAX };
   const retry = triesLeft === 0 ? next : { ...sweep, triesLeft: triesLeft - 1 };
   if (step === 'cancel') return proceed(context, state, settled.kind === 'done' ? next : retry);
-  const found = findRun(settled.results);
+  const found = findRun(settled.results.slice(1));
   if (found.movedTo !== undefined && triesLeft > 0) {
     return proceed(context, state, { ...retry, runs: runs.with(0, { ...runs[0]!, at: found.movedTo }) });
   }
   const isUnstarted = found.execution?.state === 'PENDING' && !hasStarted(found.execution);
-  const transaction = isUnstarted ? cancellation(context, state, found) : undefined;
+  const isSignalled = hasMessage(runs[0]!.executionId, settled.results);
+  const transaction = isUnstarted ? cancellation(context, state, found, { isSignalled })?.transaction : undefined;
   if (transaction === undefined) proceed(context, state, next);
   else transact(context, state.store, transaction, { ...sweep, step: 'cancel' });
 }
@@ -166,6 +168,9 @@ function proceed(context: ApiContext, { store }: ApiState, sweep: SweepContinuat
   if (mayReply && reply !== null) respond(context, reply, reply.message);
   const next = mayReply ? { ...sweep, reply: null } : sweep;
   if (run !== undefined)
-    readStore(context, store, lookupOperations(run.executionId, run.at), { ...next, step: 'read' });
+    readStore(context, store, [probeInbox(run.executionId, 0), ...lookupOperations(run.executionId, run.at)], {
+      ...next,
+      step: 'read',
+    });
   else if (reading !== null) readStore(context, store, nextPage(reading), { ...next, step: 'page' });
 }

@@ -15,7 +15,7 @@ import { decodePlaced, rewriteWaiting, type StoredPlaced } from '../../store/pla
 import type { CreateContinuation, DebounceContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { accept, createQueued, scheduleAllowing } from './create.js';
-import { keysOf, receiptsToCheck } from './reusable-keys.js';
+import { acceptIfRepeated, keysOf, receiptsToCheck } from './reusable-keys.js';
 
 /*
  * A debounced submission replaces the definition of the waiting run that holds its key, and postpones that run. If
@@ -94,7 +94,7 @@ export function debounceSettled(context: ApiContext, state: ApiState, settled: S
 function groupRead(context: ApiContext, state: ApiState, settled: Completed<DebounceContinuation>): void {
   const [request, results] = [settled.continuation, [...settled.results]];
   const { key, group, lookupsLeft } = request;
-  const receipts = group.map((one) => results.splice(0, receiptsToCheck(one).length).map(foundIn).find(Boolean));
+  const receipts = group.map((one) => results.splice(0, receiptsToCheck(one).length).map(foundIn));
   const ofKey = results.slice(READS_EACH * group.length);
   const [record, schedule] = ofKey.map(foundIn);
   const holderId = expiringKeyIn(record)?.executionId;
@@ -107,10 +107,7 @@ function groupRead(context: ApiContext, state: ApiState, settled: Completed<Debo
   const fresh = group.filter((submission, index) => {
     const [noted, open, done] = results.slice(READS_EACH * index, READS_EACH * (index + 1)).map(foundIn);
     const known = (open ?? done) ? submission.execution.executionId : expiringKeyIn(noted)?.executionId;
-    const signalled = expiringKeyIn(receipts[index])?.executionId;
-    if (known !== undefined) accept(context, state, submission, known, true);
-    else if (signalled !== undefined) accept(context, state, { ...submission, hasSignalled: true }, signalled, true);
-    return (known ?? signalled) === undefined;
+    return !acceptIfRepeated(context, state, submission, known, receipts[index]!);
   });
   const [first, ...others] = fresh;
   if (first === undefined) return nextGroup(context, state, key);

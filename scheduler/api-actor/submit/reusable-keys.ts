@@ -64,6 +64,25 @@ export function receiptsToCheck({ submissionId, execution, signal }: CreateConti
   return [...receipts, ...rejectionsOf({ signal, addressedTo: familyIdOf(execution) })];
 }
 
+/**
+ * Responds and returns true if the submission is a resent request, or repeats a signal.
+ * @param knownId The run that the first copy of the request has created or joined.
+ * @param receipts The entries under `receiptsToCheck`.
+ */
+export function acceptIfRepeated(
+  context: ApiContext,
+  state: ApiState,
+  submission: CreateContinuation,
+  knownId: string | undefined,
+  receipts: readonly (KeyValue | undefined)[],
+): boolean {
+  const signalledId = expiringKeyIn(receipts.find(Boolean))?.executionId;
+  // A resent request gets the response of its first copy, even if the signal has moved on to another run.
+  if (knownId !== undefined) accept(context, state, submission, knownId, true);
+  else if (signalledId !== undefined) accept(context, state, { ...submission, hasSignalled: true }, signalledId, true);
+  return (knownId ?? signalledId) !== undefined;
+}
+
 export function keysOf({ executionId, task }: RunRecord): readonly [ofKey: string, ofSubmission: string] {
   return [expiringKey(dedupedRunId(task.id, task.dedupeKey)), expiringKey(executionId)];
 }
@@ -73,16 +92,13 @@ export function keySettled(context: ApiContext, state: ApiState, settled: Comple
   const { submission, duplicateOf } = continuation;
   if (settled.kind !== 'done') return createUnlessKeyIsHeld(context, state, submission);
   const entries = results.map(foundIn);
-  const receipt = expiringKeyIn(entries.splice(0, receiptsToCheck(submission).length).find(Boolean));
+  const receipts = entries.splice(0, receiptsToCheck(submission).length);
   const [key, noted, open, done, schedule, plainOpen, plainDone, plainRetry, openHolder, cancellation] = entries;
   const { executionId, task, createdMs } = submission.execution;
   const isReusable = hasReusableKey(task);
   const own = (open ?? done) && executionId;
   const known = duplicateOf ?? own ?? expiringKeyIn(isReusable ? noted : undefined)?.executionId;
-  // A resent request gets the response of its first copy, even if the signal has moved on to another run.
-  if (known !== undefined) return accept(context, state, submission, known, true);
-  if (receipt !== undefined)
-    return accept(context, state, { ...submission, hasSignalled: true }, receipt.executionId, true);
+  if (acceptIfRepeated(context, state, submission, known, receipts)) return;
   const last = expiringKeyIn(key ?? plainRetry);
   if (last?.whileOpen === true && last.executionId !== continuation.holderId) {
     return createUnlessKeyIsHeld(context, state, submission, last.executionId);

@@ -1,7 +1,7 @@
 import type { Settled } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { runIdOfSubmission, hasReusableKey, type TaskDefinition } from '../../model/task.js';
-import { markedAsDurable, mayBeDurable, withStableKeys } from '../../model/durable/durable-run.js';
+import { markedAsDurable, withStableKeys } from '../../model/durable/durable-run.js';
 import { newRun } from '../../model/run/run.js';
 import { keysAreFull } from '../../retention/key-space.js';
 import { expiringKey, KEYS } from '../../store/keys.js';
@@ -30,6 +30,7 @@ import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../.
 import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
 import { register } from '../schedules/register.js';
 import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
+import { mayHaveReader } from '../durable/signal-readers.js';
 import { isSignalRefused } from '../durable/signals.js';
 import { createIfRoom } from './capacity.js';
 import { withExpandedInput, withOpaqueInput } from '../../model/values/opaque.js';
@@ -109,11 +110,11 @@ function submitRun(
   const delayMs = task.schedule.kind === 'delay' ? task.schedule.delayMs : (task.debounceMs ?? 0);
   const notBeforeMs = createdMs + delayMs;
   const created = withStableKeys(newRun({ executionId, task, generation: 0, nominalMs: 0, createdMs, notBeforeMs }));
-  // A plain handler would succeed without reading the signal.
-  const run = submitter.signal !== undefined && mayBeDurable(created) ? markedAsDurable(created) : created;
+  const hasSignal = submitter.signal !== undefined;
+  const run = hasSignal ? markedAsDurable(created) : created;
   const execution = trace === undefined ? run : { ...run, trace };
   const submission: CreateContinuation = { kind: 'create', execution, triesLeft: 10, slotFrom: null, ...submitter };
-  createIfRoom(context, state, submission);
+  if (!hasSignal || mayHaveReader(context, state, submission, created)) createIfRoom(context, state, submission);
 }
 
 /** Handles the result of a submission's write. */

@@ -9,7 +9,6 @@ import { t, type Infer } from '../../../runtime/schema/schema.js';
  * - `timer`: a durable run whose sleep, backoff or timeout has ended.
  * - `signalled`, `signalled-large`: a durable run with an unread signal. A large run frees more when it finishes.
  * - `task`, `retry`: the first and the later attempts of any other run.
- * - `signalled-task`: a `task` or `retry` run with an unread signal. It may be a durable run that was submitted by name.
  */
 export const ACCOUNTS = [
   'new',
@@ -20,7 +19,6 @@ export const ACCOUNTS = [
   'signalled-large',
   'task',
   'retry',
-  'signalled-task',
 ] as const;
 export const accountType = t.oneOf(...ACCOUNTS);
 export type Account = Infer<typeof accountType>;

@@ -195,17 +195,19 @@ it.each([true, false])('a signalled run does not wait behind a plain task in bac
   expect(member.running).toEqual(['order=named']);
 });
 
-it('signalled plain tasks in backoff do not block a new durable run', () => {
+it('plain tasks in backoff refuse signals, and do not block a new durable run', () => {
   const member = memberWithBacklog();
   member.request({ type: 'cancel', executionId: 'order=named' });
-  for (const id of ['a', 'b', 'c', 'd', 'e']) member.signal(`mail=${id}`, 'mistaken');
   failPlainTasks(member);
+  member.request({ type: 'declare-handlers', handlers: [{ name: 'noop', options: {}, isPlain: true }] });
+  for (const id of ['a', 'b', 'c', 'd', 'e'])
+    expect(member.signal(`mail=${id}`, 'mistaken')).toMatchObject({ code: 'not-durable' });
   member.write([put('ballast', 'x'.repeat(72_000))]);
   member.passMs(1_000, 20);
   member.start('durable', { ...ORDER, timeoutMs: 60_000 });
-  member.passMs(5_000, 20);
+  // The older tasks get the only slot first, but their backoff lasts a minute.
+  member.passMs(20_000, 20);
   expect(member.running).toContain('order=durable');
-  expect(member.show('mail=e').attempt).toBeGreaterThan(0);
 });
 
 it('a resent large signal is confirmed although the store has filled up since', () => {

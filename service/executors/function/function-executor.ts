@@ -14,12 +14,13 @@ import {
   type StepEnd,
   type WorkInput,
 } from '../../../scheduler/model/index.js';
-import type { DurableWork } from '../../../scheduler/durable/index.js';
+import type { DurableEnd, DurableWork } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
 import { CLOSING, DURABLE, HANDLER, STRIPPED, WORK } from './context-keys.js';
 import { ClassifiedFailure, failure, resultOfError, resultOfReturnValue, withinShortLimit } from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
+import { readUnstartedRun } from './unstarted-run.js';
 import type { StallTotal } from '../attempt-timer.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
@@ -98,17 +99,26 @@ export function typesOfFunctions(functions: ReadonlyMap<string, TaskFunction>): 
   );
 }
 
-/** Wraps a plain handler, which would start a durable run from the top with other idempotency keys. The run pauses. */
+/**
+ * Wraps a plain handler, which would start a durable run from the top with other idempotency keys. The run pauses. If it
+ * was cancelled before any function started it, it ends instead, and names its signals.
+ */
 export function pausingDurableRuns(name: string, work: TaskFunction): TaskFunction {
   return (input, context) => {
     const attempt = context[DURABLE];
-    if (attempt === undefined) return work(input, context);
-    const error = `the run is durable, but "${name}" is a plain handler in this worker; deploy the durable function, or cancel the run with force`;
-    attempt.host.warn('run-paused', attempt.work, error);
-    // No message can help, so none that has arrived wakes the run.
-    const durable = { kind: 'paused', seen: Number.MAX_SAFE_INTEGER - 1 } as const;
-    throw new ClassifiedFailure({ ok: false, error, mayHaveHappened: false, durable });
+    return attempt === undefined ? work(input, context) : declineDurableRun(name, attempt, context.signal);
   };
+}
+
+async function declineDurableRun(name: string, attempt: DurableAttempt, signal: AbortSignal): Promise<never> {
+  const end = (error: string, durable: DurableEnd): ClassifiedFailure =>
+    new ClassifiedFailure({ ok: false, error, mayHaveHappened: false, durable });
+  const unstarted = await readUnstartedRun(attempt, signal);
+  if (unstarted?.cancelReason !== undefined) throw end(unstarted.cancelReason + unstarted.note, { kind: 'cancelled' });
+  const error = `the run is durable, but "${name}" is a plain handler in this worker; deploy the durable function, or cancel the run${unstarted === undefined ? ' with force' : ''}`;
+  attempt.host.warn('run-paused', attempt.work, error);
+  // A message that has arrived cannot help, so it does not wake the run.
+  throw end(error, { kind: 'paused', seen: Number.MAX_SAFE_INTEGER - 1 });
 }
 
 /** An aborted function gets this long to return. Then its thread is terminated, or the node's shutdown continues. */

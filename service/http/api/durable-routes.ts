@@ -98,7 +98,15 @@ const signalBody = z.strictObject({
     .describe('A task definition. Starts the run unless its key exists. The id in the path is then the task id.'),
 });
 
-const REFUSAL_STATUSES = { 'unknown-run': 404, ended: 409, succeeded: 409, uncompensated: 409, 'inbox-full': 429 };
+const REFUSAL_STATUSES = {
+  'unknown-run': 404,
+  ended: 409,
+  succeeded: 409,
+  uncompensated: 409,
+  taken: 409,
+  'not-durable': 409,
+  'inbox-full': 429,
+};
 
 export function durableRoutes(
   client: () => SchedulerClient,

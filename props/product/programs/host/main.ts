@@ -55,7 +55,7 @@ const administration = {
 
 function failureOf(error: unknown): Failure {
   if (error instanceof SchedulerUnavailable) return error.mayHaveHappened ? 'unknown' : 'unavailable';
-  if (error instanceof TaskRejected) return 'rejected';
+  if (error instanceof TaskRejected) return error.code === 'not-durable' ? error.code : 'rejected';
   return error instanceof DatabaseFailure || error instanceof PartlySubmitted ? 'unknown' : 'unexpected';
 }
 

@@ -105,7 +105,7 @@ async function sendSignals(job: Job, user: Customer, runId: string): Promise<voi
     // A signal with an odd delay is delivered twice, as a webhook may be. A run that has ended rejects the signal.
     const deliveries = 1 + (afterMs % 2);
     for (let count = 0; count < deliveries; count++) {
-      const accepted = await user.retrying(TRANSIENT, 'signal', runId, job, index);
+      const accepted = await user.retrying([...TRANSIENT, 'not-durable'], 'signal', runId, job, index);
       if (accepted === undefined) await user.insist('state', runId);
     }
   }
