@@ -66,14 +66,21 @@ it('a candidate does not take the leadership once the reports are outdated', () 
   expect(member.state.role).toBe('candidate');
 });
 
-it.each([CAMPAIGN, { ...CAMPAIGN, type: 'request-vote', transfer: false }])(
-  'a $type of release 0.5.0 ends the wait, because only this member may have a long enough log',
-  (request) => {
-    const member = oldMember();
+it.each([
+  [{ ...CAMPAIGN, term: 5, lastIndex: 1, lastTerm: 1 }, 'pre-vote'],
+  [{ ...CAMPAIGN, term: 5, lastIndex: 1, lastTerm: 1, type: 'request-vote', transfer: true }, 'vote'],
+])('a candidate of release 0.5.0 gets a vote only after a leader has proved the upgrade: %#', (request, reply) => {
+  const member = oldMember();
+  const isGranted = () => {
+    member.advance(200);
     member.from('n2', request);
-    expect(commandsOf(member.lead())).toEqual([null]);
-  },
-);
+    member.sync();
+    return member.taken('n2', reply).some(({ granted }) => granted);
+  };
+  expect([isGranted(), isGranted(), member.state.role]).toEqual([false, false, 'follower']);
+  member.from('n3', HEARTBEAT);
+  expect(isGranted()).toBe(true);
+});
 
 it('a peer that has seen release 0.5.0 ends the wait, because its own log may be too short', () => {
   const [peer, member] = [oldMember(), oldMember()];

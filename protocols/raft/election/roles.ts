@@ -165,13 +165,13 @@ function openingCommand(turn: RaftTurn, assumesAllNew = false): Plain | undefine
 
 /**
  * Data of release 0.5.0 may be a restored backup, which must not serve without the opening entry. So a member that cannot
- * append that entry leads only if a running member has seen that release at work, which proves an upgrade.
+ * append that entry leads only if a running member has followed a leader of that release, which proves an upgrade.
  */
 export function waitsForPeers(turn: RaftTurn): boolean {
   if (turn.state.identity.watermarks.hasSeenOldMember) return false;
   if (openingCommand(turn) !== undefined || openingCommand(turn, true) === undefined) return false;
   const missing = unreportedPeers(turn).join(', ');
-  const warning = `this store has data of release 0.5.0, which may be a backup, so it waits for ${missing} before it issues fencing tokens; start all members, or set the Raft parameter allMembersUpgraded if none will run 0.5.0 again`;
+  const warning = `this store has data of release 0.5.0, which may be a backup, so it waits for ${missing} before it issues fencing tokens; start all members on this release, or set the Raft parameter allMembersUpgraded if none will run 0.5.0 again`;
   warn(turn.context, 'upgrade-waits', warning);
   return true;
 }

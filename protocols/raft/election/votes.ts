@@ -1,13 +1,14 @@
 import { onGroupExists } from '../identity/first-start.js';
-import { noteIfOld } from '../identity/watermarks.js';
+import { unreportedPeers } from '../identity/watermarks.js';
 import { saveHardState } from '../log/durability.js';
 import { isUpToDate } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
+import { isDeployed } from '../parameters.js';
 import { answeringPeer, memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
 import { countVote } from './election.js';
 import { postponeElection } from './election-timer.js';
-import { observeTerm } from './roles.js';
+import { observeTerm, waitsForPeers } from './roles.js';
 
 /**
  * Grants one vote per term, to a candidate whose log is at least as up to date (§5.2, §5.4.1). The candidate's
@@ -18,7 +19,7 @@ export function onRequestVote(turn: RaftTurn, message: RaftMessageOf<'request-vo
   const candidate = sendingMember(context, state);
   if (candidate === '') return;
   if (!state.identity.isKnown) return onGroupExists(turn);
-  noteIfOld(turn, candidate);
+  if (mayLeadFromBackup(turn, candidate)) return;
   if (!message.transfer && hasRecentLeader(turn)) return;
   observeTerm(turn, message.term);
   const granted = mayVoteFor(state, candidate, message);
@@ -29,6 +30,11 @@ export function onRequestVote(turn: RaftTurn, message: RaftMessageOf<'request-vo
   }
   if (granted) postponeElection(turn);
   context.send(memberAddress(state, candidate), { type: 'vote', term: state.term, granted });
+}
+
+/** A candidate of release 0.5.0 would not wait for the opening entry, so its voters wait instead. */
+function mayLeadFromBackup(turn: RaftTurn, candidate: string): boolean {
+  return isDeployed(turn.state.parameters) && unreportedPeers(turn).includes(candidate) && waitsForPeers(turn);
 }
 
 /**
@@ -73,7 +79,7 @@ export function onRequestPreVote(turn: RaftTurn, message: RaftMessageOf<'request
   const candidate = sendingMember(context, state);
   if (candidate === '') return;
   if (!state.identity.isKnown) return onGroupExists(turn);
-  noteIfOld(turn, candidate);
+  if (mayLeadFromBackup(turn, candidate)) return;
   const { term, lastIndex, lastTerm } = message;
   const granted = term > state.term && !hasRecentLeader(turn) && isUpToDate(state.log, lastIndex, lastTerm);
   const answer = { type: 'pre-vote', term: granted ? term : state.term, granted } as const;

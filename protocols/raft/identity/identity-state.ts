@@ -46,7 +46,7 @@ interface Watermarks {
   readonly ofPeers: Map<NodeId, readonly Watermark[]>;
   /** When each peer's last report arrived. */
   readonly heardMs: Map<NodeId, number>;
-  /** Whether this member or a peer has seen a member lead or campaign without a report, as only release 0.5.0 does. */
+  /** Whether this member or a peer has seen a member lead without a report, as only release 0.5.0 does. */
   hasSeenOldMember: boolean;
   /** When the next report is due. */
   nextAtMs: number;

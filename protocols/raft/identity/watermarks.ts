@@ -51,7 +51,7 @@ export function unreportedPeers({ context, state }: RaftTurn): NodeId[] {
   return state.peers.filter((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) < sinceMs);
 }
 
-/** Call it for a peer that leads or campaigns. */
+/** Call it for a peer that leads. */
 export function noteIfOld(turn: RaftTurn, peer: NodeId): void {
   const { parameters, identity } = turn.state;
   if (isDeployed(parameters)) identity.watermarks.hasSeenOldMember ||= unreportedPeers(turn).includes(peer);
