@@ -84,7 +84,10 @@ test('restarted ids are renamed together with their references', () => {
   expect(comparison.differences(outcome(2, 1, 1), outcome(1, 2, 1))).not.toEqual([]);
 });
 
-test('an id of another table is not renamed because it equals a restarted one', () => {
+test.each([
+  ['user_id', { kind: 'table', name: 'winners' }],
+  ['id', { kind: 'result', name: 'draw' }],
+])('an unrelated %s is not renamed because it equals a restarted id', (key, holder) => {
   const comparison = new Comparison(new Noise(), new AcceptList([]));
   const outcome = (names: string[], userId: number) => [
     ...names.map((name, n) => ({
@@ -94,7 +97,7 @@ test('an id of another table is not renamed because it equals a restarted one', 
       count: 1,
       restartedId: `${n + 1}`,
     })),
-    { kind: 'table', name: 'winners', value: { user_id: userId }, count: 1 },
+    { ...holder, value: { [key]: userId }, count: 1 },
   ];
   expect.soft(comparison.differences(outcome(['a', 'a'], 1), outcome(['a', 'a'], 2))).not.toEqual([]);
   expect.soft(comparison.differences(outcome(['a', 'b'], 1), outcome(['b', 'a'], 2))).not.toEqual([]);

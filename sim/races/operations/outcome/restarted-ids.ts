@@ -20,11 +20,11 @@ export function restartedIdsIn(rows: readonly Row[]): RestartedIds | undefined {
   };
 }
 
-/** A row of `items` is referred to by `item_id` or `itemIds` anywhere, and by `id` in the row itself or in a result. */
+/** A row of `items` is referred to by `item_id` or `itemIds` anywhere, and by `id` only in the row itself. */
 function refersTo(row: Row, key: string, owner: Row): boolean {
   const noun = /^(.*)(id|pk)s?$/.exec(plain(key))?.[1];
   if (noun === undefined) return false;
-  if (noun === '') return row === owner || row.kind === 'result';
+  if (noun === '') return row === owner;
   return [noun, `${noun}s`, `${noun}es`, noun.replace(/y$/, 'ies')].includes(plain(owner.name));
 }
 
