@@ -44,6 +44,7 @@ const properties: Scenario['properties'] = {
       watches: ['write-ended'],
       observe: ({ observation }) => observation.outcome === 'unknown',
     }),
+    repeatedElsewhere: () => ({ watches: ['repeated-elsewhere'], observe: () => true }),
     allWritten: () => ({ watches: ['write-applied'], observe: ({ observation }) => observation.value === 'last' }),
   },
 };
@@ -71,6 +72,6 @@ describe.each(['raft', 'lease', 'replicated lease'])('%s', (backend) => {
       { calendar: createCalendar() },
     );
     expect(violations).toEqual([]);
-    expect(reached).toEqual({ lateRetryRefused: 1, allWritten: 1 });
+    expect(reached).toEqual({ lateRetryRefused: 1, repeatedElsewhere: 1, allWritten: 1 });
   });
 });

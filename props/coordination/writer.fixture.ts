@@ -1,5 +1,5 @@
 // A simulated process. n3 writes unique values, and is cut off in the middle. n2 then makes more requests than the store
-// remembers. n1 reports each write that takes effect.
+// remembers, and repeats one of n3's. n1 reports each write that takes effect.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RequestError } from '../../runtime/node/index.js';
 import { observe } from '../../sim/process/observe.js';
@@ -27,10 +27,16 @@ function putWithClient(key: string, value: string): Promise<string> {
   );
 }
 
+/** The id that `context.uniqueId()` could have returned on n3. It follows from the value, so that n2 can send it too. */
+function idOf(value: string): string {
+  const [writer = 0, n = 0] = value.split('.').map(Number);
+  return `n3-1-${writer * WRITES_EACH + n}`;
+}
+
 /** Retries a `txn` message, as an actor would. */
 async function putWithMessage(key: string, value: string): Promise<string> {
   const then = [{ kind: 'put', key, value, leaseId: '' }];
-  const txn = { type: 'txn', requestId: value, compare: [], then, else: [] };
+  const txn = { type: 'txn', requestId: idOf(value), compare: [], then, else: [] };
   for (; ; await sleep(100)) {
     const reply = (await node.ask(COORDINATOR_ACTOR, txn).catch(() => undefined)) as CoordinatorAnswer | undefined;
     if (reply?.type === 'txn-done') return 'acknowledged';
@@ -57,9 +63,11 @@ async function report(): Promise<void> {
 
 /** Deleting a missing key takes a request id but no revision, so the watch of n1 keeps its history. */
 async function flood(): Promise<void> {
-  for await (const _ of store.watch('written/', { fromRevision: 1 })) break;
+  const key = `written/${WRITERS}`;
+  for await (const _ of store.watch(key, { fromRevision: 1 })) break;
   await sleep(1000);
   await Promise.all(Array.from({ length: REQUEST_WINDOW }, () => store.delete('missing', PATIENT)));
+  observe({ type: 'repeated-elsewhere', outcome: await putWithMessage(key, `${WRITERS}.0`) });
 }
 
 if (node.node === 'n1') await report();

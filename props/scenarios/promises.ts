@@ -38,7 +38,8 @@ export interface Backing {
  * Raft replicas recognise a repeated request without a session only among the most recent transactions. This text
  * states that limit.
  */
-const WITHIN_WINDOW = 'as long as fewer than 10,000 other transactions have been applied since';
+const WITHIN_WINDOW =
+  'as long as fewer than 10,000 other transactions have been applied since; under `startNode`, a later retry is refused';
 
 export interface StatedCoordinator {
   readonly name: string;
@@ -68,7 +69,8 @@ export const GUARANTEES: Readonly<Record<keyof Guarantees, { readonly title: str
       title: 'a transaction with the same requestId',
       words: {
         true: 'takes effect once',
-        false: 'may take effect twice: only the node that received it detects a duplicate, and only until it restarts',
+        false:
+          'may take effect twice: only the node that received it detects a duplicate, and only until it restarts; under `startNode`, any other retry is refused',
       },
     },
     safetyRestsOn: { title: 'safety depends on' },

@@ -14,6 +14,7 @@ export {
   coordinatorRequests,
   isLate,
   LATE_REQUEST,
+  NEVER_LATE,
   positionIn,
   requestIdAfter,
   storeUsageType,
@@ -42,9 +43,11 @@ export {
   type Sort,
 } from './operations.js';
 export {
+  doubtAbout,
   mayHaveApplied,
   noSentTransactions,
   recordAttempt,
   recordRefusal,
+  validateRequestId,
   type SentTransactions,
 } from './sent-transactions.js';

@@ -30,10 +30,9 @@ export const coordinatorRequests = messages('coordinator-request', {
    * A transaction. `requestId` must never be reused, and makes retries safe: a coordinator with `transactionsOnce`
    * applies the transaction once and returns the first result for a duplicate.
    *
-   * Raft remembers the last 10,000 requests across all clients. Under `startNode`, a later retry from the same node fails
-   * with `unknown` and `isFinal`. Take the id from `context.uniqueId()`, so that this holds until the node restarts.
-   * In the single-node lease store, an id of the form `<client>#<number>` declares that the client's numbers increase.
-   * A duplicate that is too old to recognise then fails in the same way, from any node.
+   * Take the id from `context.uniqueId()`. Under `startNode`, any other id fails with `invalid`, and async code calls
+   * `coordinatorClient(node).txn()` instead. A store remembers only its recent requests, so a retry that could be older
+   * fails with `unknown` and `isFinal`. So does an unknown id from another node, or from before this node restarted.
    */
   txn: {
     requestId: t.string,
@@ -128,6 +127,9 @@ export type CoordinatorAnswer = MessageOf<typeof coordinatorAnswers>;
 
 /** A position that every store refuses. The refusal tells a remote client the current position. */
 export const UNKNOWN_POSITION = -1;
+
+/** A position that no store refuses, for a write that is harmless to repeat. */
+export const NEVER_LATE = 999_999_999_999_999;
 
 /** The `detail` of the refusal. Clients compare it, and release 0.5.0 sends it too, so do not reword it. */
 export const LATE_REQUEST = '10000 commands came after this one was first sent, so it could be a duplicate';

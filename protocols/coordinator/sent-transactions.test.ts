@@ -3,15 +3,22 @@ import { actor } from '../../runtime/actor/actor.js';
 import { HandDrivenNode } from '../../runtime/actor/hand-driven-node.fixture.js';
 import { messages } from '../../runtime/schema/schema.js';
 import { requestIdAfter, UNKNOWN_POSITION } from './messages.js';
-import { mayHaveApplied, noSentTransactions, recordAttempt, recordRefusal } from './sent-transactions.js';
+import {
+  mayHaveApplied,
+  noSentTransactions,
+  recordAttempt,
+  recordRefusal,
+  validateRequestId,
+} from './sent-transactions.js';
 
-/** Runs the test in a turn, so that it gets the runtime's own `uniqueId`. */
+/** Runs the test in a turn of node n1, so that it gets the runtime's own `uniqueId`. */
 function inTurn(test) {
   const results = [];
   const start = (context) => {
     const table = noSentTransactions();
     const attempt = (id, position) => recordAttempt(context, table, id, position);
-    results.push(test({ table, attempt, newId: () => context.uniqueId() }));
+    const isInDoubt = (id) => mayHaveApplied(context, table, id);
+    results.push(test({ table, attempt, isInDoubt, newId: () => context.uniqueId() }));
   };
   const definition = actor(messages('test', {}), { init: () => null, start, on: {} });
   void new HandDrivenNode([{ name: 'a', definition, params: null }]);
@@ -19,28 +26,36 @@ function inTurn(test) {
 }
 
 it('a retry keeps the first position while any attempt may have taken effect', () => {
-  const positions = inTurn(({ table, attempt }) => {
-    const [first, second] = [attempt('a', 1), attempt('a', 2)];
-    recordRefusal(table, 'a');
-    const third = attempt('a', 3);
-    for (let n = 0; n < 2; n++) recordRefusal(table, 'a');
-    return [first, second, third, attempt('a', 4), attempt(requestIdAfter(1, 'a'), 5)];
+  const positions = inTurn(({ table, attempt, newId }) => {
+    const id = newId();
+    const [first, second] = [attempt(id, 1), attempt(id, 2)];
+    recordRefusal(table, id);
+    const third = attempt(id, 3);
+    for (let n = 0; n < 2; n++) recordRefusal(table, id);
+    return [first, second, third, attempt(id, 4), attempt(requestIdAfter(1, id), 5)];
   });
   expect(positions).toEqual([1, 1, 1, 4, undefined]);
 });
 
-it('an id of uniqueId() is recognised after its record is dropped, and any id for 10,000 others', () => {
-  const found = inTurn(({ table, attempt, newId }) => {
-    const fill = (count) => Array.from({ length: count }, () => attempt(newId(), 2));
-    const unique = newId();
-    for (const id of [unique, 'chosen']) attempt(id, 1);
-    fill(10_000);
-    const chosen = attempt('chosen', 3);
-    const fresh = new Set(fill(30_000));
-    const dropped = attempt(unique, 4);
-    recordRefusal(table, unique);
+it.each(['', '#1'])('an id of uniqueId() with the suffix "%s" is recognised after its record is dropped', (suffix) => {
+  const found = inTurn(({ table, attempt, isInDoubt, newId }) => {
+    const [client, id] = [newId(), newId() + suffix];
+    attempt(id, 1);
+    const fresh = new Set(Array.from({ length: 30_000 }, () => attempt(newId(), 2)));
+    fresh.add(attempt(`${client}#1`, 2));
+    const dropped = attempt(id, 4);
+    recordRefusal(table, id);
     const isBounded = table.recent.size + table.older.size <= 20_000;
-    return { chosen, fresh: [...fresh], dropped, isInDoubt: mayHaveApplied(table, unique), isBounded };
+    return { fresh: [...fresh], dropped, isInDoubt: isInDoubt(id), isBounded };
   });
-  expect(found).toEqual({ chosen: 1, fresh: [2], dropped: UNKNOWN_POSITION, isInDoubt: true, isBounded: true });
+  expect(found).toEqual({ fresh: [2], dropped: UNKNOWN_POSITION, isInDoubt: true, isBounded: true });
+});
+
+it.each(['n2-1-1', 'n1-2-1', 'n1-1-1-1', 'n2-1-1#1'])('%s is of another incarnation, so it may be old', (id) => {
+  expect(validateRequestId({}, id)).toBeUndefined();
+  expect(inTurn(({ attempt, isInDoubt }) => [isInDoubt(id), attempt(id, 5)])).toEqual([true, UNKNOWN_POSITION]);
+});
+
+it.each(['', 'order-7', 'client#7', 'n1-1-7x'])('the chosen id "%s" is refused', (id) => {
+  expect(validateRequestId({}, id)).toContain('context.uniqueId()');
 });

@@ -1,17 +1,18 @@
 import type { Context } from '../../runtime/actor/context.js';
-import { positionIn, UNKNOWN_POSITION } from './messages.js';
+import { warnOfBug } from '../../runtime/actor/turn.js';
+import { positionIn, UNKNOWN_POSITION, type CoordinatorAnswer } from './messages.js';
 
 /**
- * The `txn` messages without a position that a node's clients have sent. The store cannot tell a late retry of one from a
- * first attempt, but the node's coordinator can. It gives every attempt the position of the first. See `isLate`.
+ * The `txn` messages without a position that a node's actors have sent. The store cannot tell a late retry of one from a
+ * first attempt. The node's coordinator can, but only for the ids that `context.uniqueId()` has returned on this node
+ * since it started. It gives every attempt the position of the first. Any other id may be old. See `isLate`.
  */
 export interface SentTransactions {
   /** By request id. When `recent` is full, it replaces `older`. */
   recent: Map<string, Sent>;
   older: Map<string, Sent>;
-  /** The ids of `context.uniqueId()` are a prefix and a growing number, so one number covers all the dropped ones. */
-  uniquePrefix: string;
-  droppedNumberMax: number;
+  /** An id is a stem and a growing number, so one number covers all the dropped ids of a stem. */
+  readonly droppedNumberMax: Map<string, number>;
 }
 
 interface Sent {
@@ -21,25 +22,39 @@ interface Sent {
   attempts: number;
 }
 
+type Incarnation = Pick<Context<never>, 'node' | 'incarnation'>;
+
 const RECENT_MAX = 10_000;
+/** A result of `context.uniqueId()`, which a store client extends with a number of its own. */
+const UNIQUE_ID = /^(.+-\d{1,16}-)(\d{1,15}#)?(\d{1,15})$/;
 
 export function noSentTransactions(): SentTransactions {
-  return { recent: new Map(), older: new Map(), uniquePrefix: '', droppedNumberMax: 0 };
+  return { recent: new Map(), older: new Map(), droppedNumberMax: new Map() };
+}
+
+/** No bounded table can tell whether an id that the caller chose is new, so such an id is refused from its first use. */
+export function validateRequestId(context: object, requestId: string): string | undefined {
+  if (positionIn(requestId) !== undefined || UNIQUE_ID.test(requestId)) return undefined;
+  const problem = `requestId ${JSON.stringify(requestId)} is not from context.uniqueId(), so a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
+  // The sender may not read the reply.
+  warnOfBug(context, 'chosen-request-id', `a txn was refused: ${problem}`);
+  return problem;
 }
 
 /** Records an attempt, and returns the position to send with it. Returns undefined if the id has a position of its own. */
 export function recordAttempt(
-  context: Pick<Context<never>, 'uniqueId'>,
+  own: Incarnation,
   table: SentTransactions,
   requestId: string,
   position: number,
 ): number | undefined {
   if (positionIn(requestId) !== undefined) return undefined;
-  const sent = find(table, requestId) ?? firstRecord(table, requestId, position);
+  if (isForgotten(own, table, requestId)) return UNKNOWN_POSITION;
+  const sent = find(table, requestId) ?? { after: position, attempts: 0 };
   sent.attempts += 1;
   table.older.delete(requestId);
   table.recent.set(requestId, sent);
-  if (table.recent.size >= RECENT_MAX) dropOlder(context, table);
+  if (table.recent.size >= RECENT_MAX) dropOlder(table);
   return sent.after;
 }
 
@@ -52,31 +67,45 @@ export function recordRefusal(table: SentTransactions, requestId: string): void 
 }
 
 /** Whether an attempt is in flight, or may have taken effect. */
-export function mayHaveApplied(table: SentTransactions, requestId: string): boolean {
-  return find(table, requestId) !== undefined || mayBeDropped(table, requestId);
+export function mayHaveApplied(own: Incarnation, table: SentTransactions, requestId: string): boolean {
+  if (positionIn(requestId) !== undefined) return false;
+  return find(table, requestId) !== undefined || isForgotten(own, table, requestId);
+}
+
+/** The reply to an actor whose transaction the store has refused as late, after an attempt that may have applied. */
+export function doubtAbout(own: Incarnation, requestId: string): Extract<CoordinatorAnswer, { type: 'failed' }> {
+  const reason = isOwn(own, requestId)
+    ? 'too many other transactions have come since'
+    : 'it is from another node, or from before this node restarted';
+  const detail = `the store does not remember requestId ${JSON.stringify(requestId)}, and cannot tell whether it is new, because ${reason}; read the keys to find out, and use a new id`;
+  return { type: 'failed', requestId, error: 'unknown', detail, isFinal: true };
 }
 
 function find({ recent, older }: SentTransactions, requestId: string): Sent | undefined {
   return recent.get(requestId) ?? older.get(requestId);
 }
 
-function firstRecord(table: SentTransactions, requestId: string, position: number): Sent {
-  return mayBeDropped(table, requestId) ? { after: UNKNOWN_POSITION, attempts: 1 } : { after: position, attempts: 0 };
+/** Whether the id may have been sent although the table has no record of it. */
+function isForgotten(own: Incarnation, table: SentTransactions, requestId: string): boolean {
+  if (find(table, requestId) !== undefined) return false;
+  const { stem, number } = partsOf(requestId);
+  return !isOwn(own, requestId) || number <= (table.droppedNumberMax.get(stem) ?? 0);
 }
 
-function mayBeDropped(table: SentTransactions, requestId: string): boolean {
-  return table.droppedNumberMax > 0 && (numberOf(table, requestId) ?? Infinity) <= table.droppedNumberMax;
+function isOwn({ node, incarnation }: Incarnation, requestId: string): boolean {
+  return UNIQUE_ID.exec(requestId)?.[1] === `${node}-${incarnation}-`;
 }
 
-function dropOlder(context: Pick<Context<never>, 'uniqueId'>, table: SentTransactions): void {
-  table.uniquePrefix ||= context.uniqueId().replace(/\d+$/, '');
-  for (const requestId of table.older.keys())
-    table.droppedNumberMax = Math.max(table.droppedNumberMax, numberOf(table, requestId) ?? 0);
+function dropOlder(table: SentTransactions): void {
+  for (const requestId of table.older.keys()) {
+    const { stem, number } = partsOf(requestId);
+    table.droppedNumberMax.set(stem, Math.max(number, table.droppedNumberMax.get(stem) ?? 0));
+  }
   table.older = table.recent;
   table.recent = new Map();
 }
 
-function numberOf({ uniquePrefix }: SentTransactions, requestId: string): number | undefined {
-  const rest = requestId.startsWith(uniquePrefix) ? requestId.slice(uniquePrefix.length) : '';
-  return /^\d+$/.test(rest) ? Number(rest) : undefined;
+function partsOf(requestId: string): { readonly stem: string; readonly number: number } {
+  const digits = UNIQUE_ID.exec(requestId)?.[3] ?? '';
+  return { stem: requestId.slice(0, requestId.length - digits.length), number: Number(digits) };
 }

@@ -37,6 +37,7 @@ export const gossipCoordinator: Coordinator = Object.freeze({
         name: COORDINATOR_ACTOR,
         definition: gossipCoordinatorActor,
         params: { node, members: cluster.members, options },
+        deployedParams: () => ({ isDeployed: true }),
       },
     ];
   },

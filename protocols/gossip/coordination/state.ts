@@ -2,7 +2,13 @@ import type { AnyAddress, NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Context } from '../../../runtime/actor/context.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import type { CoordinatorAnswer, KeyValue, WatchEvent } from '../../coordinator/index.js';
+import {
+  noSentTransactions,
+  type CoordinatorAnswer,
+  type KeyValue,
+  type SentTransactions,
+  type WatchEvent,
+} from '../../coordinator/index.js';
 import { newDissemination } from '../dissemination.js';
 import type { View } from '../membership/messages.js';
 import { isLive as isIn, type Status } from '../membership/table.js';
@@ -17,6 +23,8 @@ export type CoordinatorParams = {
   readonly node: NodeId;
   readonly members: readonly NodeId[];
   readonly options: GossipOptions;
+  /** `startNode` sets it. The coordinator then refuses an actor's late retries. */
+  readonly isDeployed?: boolean;
 };
 
 export interface Watch {
@@ -54,6 +62,8 @@ export interface CoordinatorState extends Exchange {
   readonly answered: Map<string, CoordinatorAnswer>;
   /** Transactions up to and including this revision may be missing from `answered`. */
   forgottenRevision: number;
+  /** Only under `startNode`. */
+  readonly sent?: SentTransactions;
 }
 
 export type CoordinatorContext = Context<GossipCoordinatorMessage>;
@@ -78,6 +88,7 @@ export function newCoordinator(params: CoordinatorParams, cells: ReadonlyMap<str
     stands: new Map(),
     answered: new Map(),
     forgottenRevision: replica.revision,
+    ...(params.isDeployed === true && { sent: noSentTransactions() }),
   };
 }
 

@@ -1,10 +1,13 @@
 import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import {
+  doubtAbout,
   findMultiVersionField,
   isLate,
   LATE_REQUEST,
   positionIn,
+  recordAttempt,
+  validateRequestId,
   type Compare,
   type CoordinatorAnswer,
   type Operation,
@@ -30,7 +33,7 @@ type Failure = Extract<CoordinatorAnswer, { type: 'failed' }>;
 export function onTxn(context: CoordinatorContext, state: CoordinatorState, txn: Received<'txn'>): Change[] {
   const { requestId } = txn;
   if (replyIfDuplicate(context, state, requestId, 'txn-done')) return [];
-  const problem = validateRequest(state, txn);
+  const problem = refuseIfLate(context, state, requestId) ?? validateRequest(state, txn);
   if (problem !== undefined) {
     reply(context, problem);
     return [];
@@ -110,14 +113,23 @@ export function onRead(context: CoordinatorContext, state: CoordinatorState, { o
   reply(context, { type: 'read-done', revision: state.replica.revision, results });
 }
 
+/** A revision serves as the position: a forgotten request that made no revision had no effect. */
+function refuseIfLate(context: CoordinatorContext, state: CoordinatorState, requestId: string): Failure | undefined {
+  const { sent, replica, forgottenRevision } = state;
+  if (isLate(positionIn(requestId), forgottenRevision))
+    return { type: 'failed', requestId, error: 'unavailable', detail: LATE_REQUEST };
+  if (sent === undefined) return undefined;
+  const problem = validateRequestId(context, requestId);
+  if (problem !== undefined) return { type: 'failed', requestId, error: 'invalid', detail: problem };
+  const after = recordAttempt(context, sent, requestId, replica.revision);
+  return isLate(after, forgottenRevision) ? doubtAbout(context, requestId) : undefined;
+}
+
 function validateRequest(
   state: CoordinatorState,
   { requestId, compare, then, else: otherwise }: Received<'txn'>,
 ): Failure | undefined {
   const invalid = (detail: string): Failure => ({ type: 'failed', requestId, error: 'invalid', detail });
-  // A revision serves as the position: a forgotten request that made no revision had no effect.
-  if (isLate(positionIn(requestId), state.forgottenRevision))
-    return { type: 'failed', requestId, error: 'unavailable', detail: LATE_REQUEST };
   if (compare.length + then.length + otherwise.length > OPERATIONS_MAX) {
     return invalid(`txn: more than ${OPERATIONS_MAX} compares and operations; split it`);
   }

@@ -1,5 +1,6 @@
 import type { AnyAddress } from '../../../runtime/actor/address.js';
 import {
+  validateRequestId,
   watchClient,
   type CoordinatorAnswer,
   type CoordinatorError,
@@ -28,7 +29,10 @@ export function executeForClient(
   const { requestId } = command;
   const reply = context.replyTo();
   const under = member.pending.get(requestId);
-  if (requestId === '') {
+  const problem = verb === 'txn' && member.probing !== 'off' ? validateRequestId(context, requestId) : undefined;
+  if (problem !== undefined) {
+    failAll(context, [reply], requestId, 'invalid', problem);
+  } else if (requestId === '') {
     failAll(context, [reply], '', 'invalid', `${verb}: requestId is empty; give each request a unique id`);
   } else if (under !== undefined) {
     if (under.continuation.for === 'client' && under.continuation.verb === verb) under.continuation.replies.push(reply);

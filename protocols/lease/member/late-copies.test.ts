@@ -3,8 +3,9 @@ import { execute, put, single } from '../replicated/stores.fixture.js';
 import { IsolatedServer } from '../replicated/isolated-server.fixture.js';
 import { IsolatedMember } from './isolated-member.fixture.js';
 
-const write = { type: 'txn', requestId: 'mine', compare: [], then: put('', 'k').then, else: [] };
-const copiesOf = (member) => member.sentToStore('store-execute').filter(({ command }) => command.requestId === 'mine');
+const write = { type: 'txn', requestId: 'n1-1-7', compare: [], then: put('', 'k').then, else: [] };
+const copiesOf = (member) =>
+  member.sentToStore('store-execute').filter(({ command }) => command.requestId === write.requestId);
 const probesOf = (member) => member.commands().filter(({ requestId }) => requestId.startsWith('after/'));
 
 /** Passes a request to the store, and returns the reply. */

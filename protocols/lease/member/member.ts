@@ -259,7 +259,7 @@ function handleExecuted(
       if (!handleProclaimOutcome(context, continuation, outcome))
         handleChangeOutcome(context, member, continuation, {
           ...executed,
-          outcome: settleCopies(member, pending, outcome),
+          outcome: settleCopies(context, member, pending, outcome),
         });
       return;
     case 'session':

@@ -1,5 +1,6 @@
 import { assert } from '../../../runtime/assert.js';
 import {
+  doubtAbout,
   LATE_REQUEST,
   mayHaveApplied,
   recordAttempt,
@@ -114,7 +115,7 @@ export function sendAgain(context: MemberContext, member: Member): void {
 function sendCopy(context: MemberContext, member: Member, pending: Pending): void {
   const { id, request: message, attempts } = pending;
   const position = member.probing === 'on' ? member.storePosition : null;
-  const isRetry = position !== null && mayHaveApplied(member.sent, id);
+  const isRetry = position !== null && mayHaveApplied(context, member.sent, id);
   if (position !== null && attempts === 0 && isClientTransaction(pending))
     pending.after = recordAttempt(context, member.sent, id, position);
   const { after } = pending;
@@ -159,6 +160,7 @@ export function handleProbed(context: MemberContext, member: Member, position: n
  * late and there were other copies, one of them may have taken effect.
  */
 export function settleCopies(
+  context: MemberContext,
   { sent }: Member,
   { id, after, attempts, wasRedirected }: Pending,
   outcome: Outcome,
@@ -167,8 +169,10 @@ export function settleCopies(
   const isOnlyCopy = attempts <= 1 && wasRedirected !== true;
   const isRefused = outcome.error === 'unavailable' || outcome.error === 'invalid';
   if (isOnlyCopy && isRefused && after !== undefined) recordRefusal(sent, id);
-  const isInDoubt = outcome.detail === LATE_REQUEST && (!isOnlyCopy || mayHaveApplied(sent, id));
-  return isInDoubt ? { ...outcome, error: 'unknown' } : outcome;
+  if (outcome.detail !== LATE_REQUEST) return outcome;
+  if (mayHaveApplied(context, sent, id))
+    return { ...outcome, error: 'unknown', detail: doubtAbout(context, id).detail };
+  return isOnlyCopy ? outcome : { ...outcome, error: 'unknown' };
 }
 
 function armRetry(context: MemberContext, member: Member, atMs: number): void {

@@ -37,8 +37,7 @@ describe('a client', () => {
 
   async function write(prefix: string, events: number): Promise<void> {
     const then = Array.from({ length: 100 }, (_, n) => ({ kind: 'put', key: prefix + n, value: 0, leaseId: '' }));
-    const txn = () => ({ type: 'txn', requestId: crypto.randomUUID(), compare: [], then, else: [] });
-    await Promise.all(Array.from({ length: events / 100 }, () => node.ask('coordinator', txn())));
+    await Promise.all(Array.from({ length: events / 100 }, () => client.txn({ then })));
   }
   const watchCount = () =>
     node.stateOf('coordinator', ({ watches }: { watches: Map<string, { filter: { prefix: string } }> }) =>
@@ -206,7 +205,7 @@ describe('a client', () => {
       const then = keys
         .slice(first, first + 100)
         .map((key) => ({ kind: 'put', key, value: key.repeat(120), leaseId: '' }));
-      await node.ask('coordinator', { type: 'txn', requestId: `t${first}`, compare: [], then, else: [] });
+      await client.txn({ then });
     }
     let reads = 0;
     intercept(async (type, reply) => {

@@ -3,6 +3,7 @@ import {
   type Compare,
   type KeyValue,
   type Operation,
+  type OperationResult,
   type WatchEvent,
 } from '../../coordinator/index.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
@@ -27,6 +28,23 @@ import { eventsFrom, type WatchOptions } from './watch.js';
 export interface WriteOptions extends RequestOptions {
   /** Comparisons that must all hold, such as a lock's `guard`. Otherwise the write fails with `guard-failed`. */
   readonly guard?: readonly Compare[] | undefined;
+}
+
+/** If all comparisons hold, the operations in `then` run, and otherwise those in `else`. Each list is empty by default. */
+export interface Transaction {
+  readonly compare?: readonly Compare[] | undefined;
+  readonly then?: readonly Operation[] | undefined;
+  readonly else?: readonly Operation[] | undefined;
+}
+
+/** The outcome of `txn`. */
+export interface TransactionResult {
+  /** Whether all comparisons held. */
+  readonly succeeded: boolean;
+  /** The store's revision after the transaction. */
+  readonly revision: number;
+  /** One result for each operation that ran. */
+  readonly results: readonly OperationResult[];
 }
 
 /** Locks, elections, keys and watches for async code. Its methods reject with `RequestError` or `CoordinationError`. */
@@ -61,6 +79,8 @@ export interface CoordinatorClient {
   put<T>(key: string, value: PlainInput<T>, options?: WriteOptions): Promise<number>;
   /** Deletes a key if it exists, and returns the store's revision after that. */
   delete(key: string, options?: WriteOptions): Promise<number>;
+  /** Runs several operations atomically, at most once. */
+  txn(transaction: Transaction, options?: RequestOptions): Promise<TransactionResult>;
 }
 
 /** The queues of locks and elections are under this prefix. */
@@ -163,15 +183,29 @@ class Client implements CoordinatorClient {
 
   readonly delete: CoordinatorClient['delete'] = (key, options = {}) => this.#write({ kind: 'delete', key }, options);
 
+  readonly txn: CoordinatorClient['txn'] = async (transaction, options = {}) => {
+    checkOptions('txn', transaction, ['compare', 'then', 'else']);
+    checkOptions('txn', options, REQUEST_OPTIONS);
+    const copy = toPlain(transaction, 'transaction');
+    if (!copy.ok) throw new RequestError('invalid', `txn was not sent: ${copy.reason}`, false);
+    return this.#transact('txn', copy.value as Transaction, options);
+  };
+
   /** Sends one operation as a transaction whose comparisons are the guard. Returns the revision after the write. */
   async #write(operation: Extract<Operation, { kind: 'put' | 'delete' }>, options: WriteOptions): Promise<number> {
     checkString('key', operation.key);
     const what = `${operation.kind} ${JSON.stringify(operation.key)}`;
     checkOptions(what, options, ['guard', ...REQUEST_OPTIONS]);
-    const { guard: compare = [] } = options;
-    const txn = { type: 'txn', compare, then: [operation], else: [] } as const;
+    const { succeeded, revision } = await this.#transact(what, { compare: options.guard, then: [operation] }, options);
+    if (succeeded) return revision;
+    throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, false);
+  }
+
+  #transact(what: string, transaction: Transaction, options: RequestOptions): Promise<TransactionResult> {
+    const { compare = [], then = [], else: otherwise = [] } = transaction;
+    const txn = { type: 'txn', compare, then, else: otherwise } as const;
     const earlierWatches = new Set(this.#watchStarts);
-    const write: Write<string, { readonly succeeded: boolean; readonly revision: number }> = {
+    const write: Write<string, TransactionResult> = {
       prepare: (attempt) => {
         // A write could overtake the read that starts a watch, and the watch would miss it.
         const isWatchStarting = !earlierWatches.isDisjointFrom(this.#watchStarts);
@@ -183,14 +217,11 @@ class Client implements CoordinatorClient {
       send: async (requestId, attempt, mayHaveHappened) =>
         askOnce(this.#node, { requestId, ...txn }, mayHaveHappened ? await this.#position.catchUp(attempt) : attempt),
     };
-    const call = { what, bytes: estimatedBytes(operation) };
-    const { succeeded, revision } = await this.#limit.run(call, options, async (timed) => {
-      const reply = await writeOnce(what, timed, write);
+    return this.#limit.run({ what, bytes: estimatedBytes(txn) }, options, async (timed) => {
+      const { succeeded, revision, results } = await writeOnce(what, timed, write);
       this.#position.markFresh();
-      return reply;
+      return { succeeded, revision, results };
     });
-    if (succeeded) return revision;
-    throw new CoordinationError('guard-failed', `${what} was refused, because its guard does not hold`, false);
   }
 
   /**

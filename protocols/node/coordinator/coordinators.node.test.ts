@@ -39,6 +39,27 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
     await run(single.nodes[0], coordinatorClient(single.nodes[0])).finally(() => single.stop());
   }
 
+  const putOf = (key: string) => ({ kind: 'put', key, value: 1, leaseId: '' }) as const;
+
+  test('txn writes several keys, or runs its other branch', async () => {
+    const compare = [{ key: 'both/a', target: 'version', operator: '=', operand: 0 }] as const;
+    const txn = { compare, then: [putOf('both/a'), putOf('both/b')], else: [{ kind: 'get', key: 'both/b' }] } as const;
+    expect(await a.txn(txn, PATIENT)).toMatchObject({ succeeded: true });
+    expect(await a.txn(txn, PATIENT)).toMatchObject({ succeeded: false, results: [{ found: { version: 1 } }] });
+    await expect(a.txn({ than: [] } as never)).rejects.toMatchObject({ code: 'invalid' });
+  });
+
+  test('a txn message is applied only if its id is surely new', async () => {
+    const send = (requestId: string) =>
+      nodes[0].ask('coordinator', { type: 'txn', requestId, compare: [], then: [putOf('by-id')], else: [] }, PATIENT);
+    expect(await send('order-7')).toMatchObject({ error: 'invalid', detail: expect.stringContaining('uniqueId()') });
+    const inDoubt = { error: 'unknown', isFinal: true, detail: expect.stringContaining('from another node') };
+    expect(await send('n2-1-900')).toMatchObject(inDoubt);
+    expect(await a.get('by-id', PATIENT)).toBeUndefined();
+    for (let n = 0; n < 2; n++) expect(await send('n1-1-900')).toMatchObject({ type: 'txn-done' });
+    expect(await a.get('by-id', PATIENT)).toMatchObject({ version: 1 });
+  });
+
   test('serves every subscription to a client from node.connect', async () => {
     const heard = new Set<string>();
     const client = nodes[1].connect((_, { type }) => heard.add(type));

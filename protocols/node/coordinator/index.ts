@@ -43,7 +43,13 @@ export {
   type ViewRequest,
   type WatchEvent,
 } from '../../recipes/index.js';
-export { coordinatorClient, type CoordinatorClient, type WriteOptions } from './client.js';
+export {
+  coordinatorClient,
+  type CoordinatorClient,
+  type Transaction,
+  type TransactionResult,
+  type WriteOptions,
+} from './client.js';
 export { CoordinationError } from './coordination-error.js';
 export type { Held, HoldOptions } from './claim.js';
 export type { WatchOptions } from './watch.js';

@@ -1,6 +1,5 @@
 import { required } from '../../../runtime/assert.js';
-import type { KeyValue } from '../../coordinator/index.js';
-import { isLateRefusal } from '../write-once.js';
+import { NEVER_LATE, requestIdAfter, type KeyValue } from '../../coordinator/index.js';
 import type { Claim, Right } from './claim.js';
 import { keepLease, RENEW_AGAIN_AFTER } from './lease.js';
 import { ask, isLeaseGone, newRequestId, readPrefix } from './requests.js';
@@ -18,16 +17,15 @@ export async function acquireLock(claim: Claim, prefix: string): Promise<Right> 
   const { node, what, waiting, signal, ttlMs } = claim;
   const leaseId = await keepLease(claim);
   const key = prefix + leaseId;
-  // A repeat under a new id is harmless: it leaves the key's create revision as it is, or fails because the lease has ended.
+  // A late repeat is harmless: it leaves the key's create revision as it is, or fails because the lease has ended.
   const put = { kind: 'put', key, value: node.node, leaseId } as const;
-  const txn = { type: 'txn', compare: [], then: [put], else: [] } as const;
-  const enter = (): Promise<unknown> =>
-    ask(node, what, { ...txn, requestId: newRequestId() }, waiting).catch((error: unknown) => {
-      if (isLateRefusal(error)) return enter();
+  const requestId = requestIdAfter(NEVER_LATE, newRequestId());
+  await ask(node, what, { type: 'txn', requestId, compare: [], then: [put], else: [] }, waiting).catch(
+    (error: unknown) => {
       if (isLeaseGone(error)) claim.lose('the store has ended its lease');
       throw error;
-    });
-  await enter();
+    },
+  );
   const { createRevision: token } = await reachFront(claim, prefix, key);
   // Wait for a renewal if little of the lease is left, as after an outage. The work would otherwise be aborted as soon
   // as it starts.

@@ -45,13 +45,13 @@ export class StorePosition {
     return { ...attempt, timeoutMs: Math.max(0, Math.ceil(deadlineMs - performance.now())) };
   }
 
-  /** The id has no position if the coordinator reports none, like a lease store of release 0.5.0. */
+  /** A lease store of release 0.5.0 reports no position. With 0, its successor refuses the id if it has forgotten any. */
   #idFromState(): string {
     const position = this.node.stateOf(
       COORDINATOR_ACTOR,
       ({ storePosition, applied, replica }: CoordinatorState) => storePosition ?? applied ?? replica?.revision,
     );
-    return position === undefined ? newRequestId() : requestIdAfter(position, newRequestId());
+    return requestIdAfter(position ?? 0, newRequestId());
   }
 
   /** Sends an empty transaction that the store refuses with its position, without writing to its disk. */

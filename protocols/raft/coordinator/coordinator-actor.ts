@@ -1,5 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
-import { recordAttempt } from '../../coordinator/index.js';
+import { recordAttempt, validateRequestId } from '../../coordinator/index.js';
 import {
   applyNotice,
   applySummary,
@@ -113,8 +113,10 @@ function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn
   const { context, state } = turn;
   const { requestId, compare, then, else: otherwise } = message;
   const continuation = { for: 'txn', replyTo: context.replyTo(), requestId } as const;
-  const position =
-    state.options.isDeployed === true ? recordAttempt(context, state.sent, requestId, state.applied) : undefined;
+  const isDeployed = state.options.isDeployed === true;
+  const problem = isDeployed ? validateRequestId(context, requestId) : undefined;
+  if (problem !== undefined) return failClient(turn, continuation.replyTo, requestId, 'invalid', problem);
+  const position = isDeployed ? recordAttempt(context, state.sent, requestId, state.applied) : undefined;
   // A leader of release 0.5.0 would drop a proposal with `after`.
   const after = hasSkipped(state.store) ? position : undefined;
   change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation, after);

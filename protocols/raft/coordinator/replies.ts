@@ -1,5 +1,6 @@
 import type { ReplyTo } from '../../../runtime/actor/context.js';
 import {
+  doubtAbout,
   LATE_REQUEST,
   mayHaveApplied,
   recordRefusal,
@@ -35,10 +36,10 @@ export function failTransaction(
   error: CoordinatorError,
   detail: string,
 ): void {
-  const { sent } = turn.state;
-  if (error !== 'unknown') recordRefusal(sent, requestId);
-  if (detail === LATE_REQUEST && mayHaveApplied(sent, requestId))
-    answerClient(turn, replyTo, { type: 'failed', requestId, error: 'unknown', detail, isFinal: true });
+  const { context, state } = turn;
+  if (error !== 'unknown') recordRefusal(state.sent, requestId);
+  const isInDoubt = detail === LATE_REQUEST && mayHaveApplied(context, state.sent, requestId);
+  if (isInDoubt) answerClient(turn, replyTo, doubtAbout(context, requestId));
   else failClient(turn, replyTo, requestId, error, detail);
 }
 
