@@ -105,16 +105,16 @@ export const durableCompensations = durableCases({
     rounds: [
       { broken: ['b', '-a'], calls: 'a a2 b -a' },
       { isPlainRetry: true, calls: '-a', end: 'FAILED' },
-      // The compensation may have refunded a signal from before `continueAsNew`.
-      { calls: '', end: 'refused' },
-      { calls: 'a3 b2', options: { keepOthers: true } },
+      // The run has read no signal before `continueAsNew`, so the compensation cannot have refunded one.
+      { calls: 'a3 b2' },
     ],
   },
+  // The parent's earlier steps may pay for the effect that remains, so they are not compensated either.
   failedUndoOfChild: {
     main: ({ run, book }, _input, child) => book('a').then(() => run.call('child', child, null)),
     child: ({ book }) => book('b').then(() => book('c')),
     rounds: [
-      { broken: ['c', '-b'], calls: 'a b c -b -a' },
+      { broken: ['c', '-b'], calls: 'a b c -b' },
       { calls: '', end: 'refused' },
     ],
   },
