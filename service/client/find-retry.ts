@@ -14,6 +14,8 @@ import type { Listed } from './run-search.js';
 
 /* The id of a retry is derived from the run that it retries. So nothing is stored to link them. */
 
+export const NO_RUN_TO_RETRY = 'there is no such run, or its history has been deleted';
+
 /** Resolves with null if neither the store nor the archive has the run. */
 export type FindRun = (runId: string) => Promise<RunRecord | null>;
 

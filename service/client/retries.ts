@@ -18,7 +18,7 @@ import {
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import { isObject, planWorkflow } from '../../scheduler/workflows/index.js';
-import { findRetry, whySuperseded } from './find-retry.js';
+import { findRetry, NO_RUN_TO_RETRY, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import {
   failure,
@@ -83,7 +83,7 @@ export function previewRetry(
 ): Promise<RetryPreview | RequestFailure> {
   const steps = async (): Promise<readonly PlannedStep[] | string> => {
     const run = await runFinder(ask)(request.executionId);
-    if (run === null || isRememberedKey(run)) return 'there is no such run, or its history has been deleted';
+    if (run === null || isRememberedKey(run)) return NO_RUN_TO_RETRY;
     const plan = await planOf(ask, send, run, request);
     return 'executionId' in plan ? `it was already retried as ${plan.executionId}` : plan.steps;
   };

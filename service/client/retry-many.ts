@@ -1,5 +1,5 @@
 import { rootRunIdOf, type RunRecord } from '../../scheduler/model/index.js';
-import { findRetry, type FindRun } from './find-retry.js';
+import { findRetry, NO_RUN_TO_RETRY, type FindRun } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import { orFailure, outcomeOf, resultOf, runFinder, type RunOutcome } from './replies.js';
 import type { SchedulerClient } from './scheduler-client.js';
@@ -23,7 +23,7 @@ export function retryMany(
   return mapInBatches([...selected], (executionId) =>
     outcomeOrFailure(executionId, async () => {
       const run = await find(executionId);
-      if (run === null) return { executionId, error: 'there is no such run, or its history has been deleted' };
+      if (run === null) return { executionId, error: NO_RUN_TO_RETRY };
       if (await hasRetriedAncestor(find, run, selected)) return { executionId, error: null, skipped: 'with-parent' };
       return retryUnlessRetried(client, run, options);
     }),

@@ -2,8 +2,6 @@ import type { PlannedStep } from '../../scheduler/retries/index.js';
 
 const STEPS_MAX = 1_000;
 
-export const RETRY_ACTIONS = ['keep', 'keep-failure', 'repeat', 'repeat-with-new-key', 'wait', 'continue'] as const;
-
 /** What the command line and the dashboard show for each action. */
 export const RETRY_ACTION_LABELS: Readonly<Record<PlannedStep['action'], string>> = {
   keep: 'kept',
@@ -13,6 +11,8 @@ export const RETRY_ACTION_LABELS: Readonly<Record<PlannedStep['action'], string>
   wait: 'waits again',
   continue: 'continues where it stopped',
 };
+
+export const RETRY_ACTIONS = Object.keys(RETRY_ACTION_LABELS) as PlannedStep['action'][];
 
 /** What a retry would do. */
 export type RetryPreview = {
