@@ -1,7 +1,16 @@
-import { isLaterScope, type InboxMessage, type JournalReply } from '../../../scheduler/durable/index.js';
-import { droppedSignals, unreadSignalsNote } from '../../../scheduler/model/index.js';
-import type { DurableAttempt } from './function-executor.js';
-import type { JournalRequest } from './journal-link.js';
+import {
+  isLaterScope,
+  type DurableWork,
+  type InboxMessage,
+  type JournalReply,
+} from '../../../scheduler/durable/index.js';
+import { droppedSignals, unreadSignalsNote, type WorkInput } from '../../../scheduler/model/index.js';
+import type { JournalLink, JournalRequest } from './journal-link.js';
+
+interface Attempt {
+  readonly work: WorkInput & { readonly durable: DurableWork };
+  readonly host: { readonly journal: JournalLink };
+}
 
 /** What the inbox holds for a durable run that no function has started. */
 export interface UnstartedRun {
@@ -15,10 +24,7 @@ export interface UnstartedRun {
  * Call this before ending a durable run without its function. If a message arrives afterwards, that end is not stored,
  * and the run starts again. Resolves with undefined if the run has started, or the attempt has lost it.
  */
-export async function readUnstartedRun(
-  attempt: DurableAttempt,
-  signal: AbortSignal,
-): Promise<UnstartedRun | undefined> {
+export async function readUnstartedRun(attempt: Attempt, signal: AbortSignal): Promise<UnstartedRun | undefined> {
   const { durable, options } = attempt.work;
   if (durable.compensates !== undefined || isLaterScope(durable.scope)) return undefined;
   const journal = await call(attempt, { kind: 'read' }, signal);
@@ -41,7 +47,7 @@ export async function readUnstartedRun(
 
 /** Resolves with undefined if the attempt is aborted first, because the call then gets no reply. */
 function call(
-  { host, work }: DurableAttempt,
+  { host, work }: Attempt,
   request: JournalRequest,
   signal: AbortSignal,
 ): Promise<JournalReply | undefined> {
