@@ -15,8 +15,14 @@ import { admissionSettled } from './submit/admission.js';
 import { changeTask, listPausedTasks, pauseSettled } from './pauses.js';
 import { listQuotas, quotaSettled, setQuota } from './quotas.js';
 import { readBack, resultOfWrite, scheduleReadBack } from './schedules/read-back.js';
-import { offersRead } from './durable/signal-readers.js';
-import { declarationSettled, declareHandlers, followHandlers, listWorkers, workersSettled } from './workers.js';
+import {
+  declarationSettled,
+  declareHandlers,
+  followHandlers,
+  listWorkers,
+  offersRead,
+  workersSettled,
+} from './workers.js';
 import { followDispatcher } from '../dispatcher/reservation/protocol.js';
 import { askForSlots, slotsAnswered, slotsTimedOut } from '../dispatcher/reservation/api-side.js';
 import { forwardTo } from './needs-dispatcher.js';

@@ -1,10 +1,10 @@
 import { readStore, transact, type Completed } from '../../protocols/recipes/client/client.js';
 import { KEYS, lastPartOf, handlerKey } from '../store/keys.js';
-import { announcementType, decode } from '../model/run/records.js';
+import { announcementType, decode, type RunRecord } from '../model/run/records.js';
 import type { ApiContext, ApiState } from './state.js';
 import { respond, callerOf, reject } from '../requests/responses.js';
 import { entriesIn } from '../store/pages.js';
-import type { WorkersContinuation, DeclareContinuation } from './continuations.js';
+import type { WorkersContinuation, DeclareContinuation, OffersContinuation } from './continuations.js';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { entriesOf, isFilled, openMirror } from '../../protocols/recipes/client/mirror.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
@@ -23,6 +23,8 @@ import {
   WORKFLOW_SUFFIX,
   type HandlerOptions,
 } from '../model/handler-options.js';
+import { mayBeDurable } from '../model/durable/durable-run.js';
+import { durableType } from '../model/routing/offer.js';
 import { LIMITS } from '../model/limits.js';
 import { namespaceOf } from '../model/namespaces/names.js';
 import type { Executor, TaskDefinition } from '../model/task.js';
@@ -73,7 +75,7 @@ function declaredFor({ store }: ApiState, namespace: string, executor: Executor)
 }
 
 /** Whether the latest worker with the task's function has registered it as a plain handler. */
-export function isDeclaredPlain(state: ApiState, { id, executor }: TaskDefinition): boolean {
+function isDeclaredPlain(state: ApiState, { id, executor }: TaskDefinition): boolean {
   if (executor.kind !== 'function') return false;
   return declaredFor(state, namespaceOf(id), { ...executor, name: executor.name + PLAIN_SUFFIX }) !== undefined;
 }
@@ -154,4 +156,44 @@ export function declareHandlers(context: ApiContext, state: ApiState, request: R
 
 export function declarationSettled(context: ApiContext, _: ApiState, settled: Completed<DeclareContinuation>): void {
   respond(context, settled.continuation, { type: 'handlers-declared' });
+}
+
+/*
+ * Only a durable function can read a signal, and a plain handler would succeed without it. So a run that was submitted
+ * by name is marked as durable before it gets a signal, and the signal is refused if no durable function would get it.
+ */
+
+type Signalling = OffersContinuation['request'];
+
+const NOT_DURABLE =
+  'only a durable function can read a signal, and this run does not have one; deploy the function first, or send no signal';
+
+/** Returns true if the run may get the signal. Otherwise this refuses it, or passes the request to `offersRead` later. */
+export function mayHaveReader(context: ApiContext, state: ApiState, request: Signalling, run: RunRecord): boolean {
+  const { executionId, task, stepsBefore } = run;
+  if (task.durable === true) return true;
+  // A workflow's steps have no declarations, and the mark would pause a plain step for good.
+  if (task.executor.kind !== 'function' || !mayBeDurable(run) || stepsBefore !== undefined) {
+    refuseSignal(context, request, executionId);
+    return false;
+  }
+  if (!isDeclaredPlain(state, task) || (request.kind === 'signal' && request.isOffered === true)) return true;
+  // The declaration may be from a worker that a deploy is replacing.
+  const [{ replyTo }, workType] = [request, durableType(task.executor.name)];
+  const continuation: OffersContinuation = { kind: 'offers', replyTo, executionId, workType, request };
+  readStore(context, state.store, [{ kind: 'range', prefix: KEYS.workers, limit: 0 }], continuation);
+  return false;
+}
+
+/** Returns the request if a worker offers the durable function, and otherwise refuses it. */
+export function offersRead(context: ApiContext, settled: Completed<OffersContinuation>): Signalling | undefined {
+  const { request, executionId, workType } = settled.continuation;
+  const offers = entriesIn(settled.results).entries.map((entry) => decode(announcementType, entry)?.value.offer);
+  if (offers.some((offer) => offer?.types?.includes(workType) === true)) return request;
+  refuseSignal(context, request, executionId);
+  return undefined;
+}
+
+function refuseSignal(context: ApiContext, request: Signalling, executionId: string): void {
+  respond(context, request, { type: 'not-signalled', executionId, code: 'not-durable', reason: NOT_DURABLE });
 }

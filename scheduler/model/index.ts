@@ -136,7 +136,7 @@ export {
   runIdOfSubmission,
   hasReusableKey,
 } from './task.js';
-export { firstRunIdOf, isChildRunId, stepRetryId, waitOf } from './durable/durable-run.js';
+export { firstRunIdOf, isChildRunId, stepRetryId, waitOf, isLaterScope } from './durable/durable-run.js';
 export { droppedSignals } from './durable/protocol.js';
 export { storedKey, USER_KEY_BYTES, validateUserKey } from './user-key.js';
 export {

@@ -20,9 +20,13 @@ import { restoreError } from '../../service/journal/recorded-values.js';
 import { runDurable } from '../replay/run-durable.js';
 import { formatFailure } from '../../service/executors/executor.js';
 import { CLOSING, DURABLE } from '../../service/executors/function/context-keys.js';
-import type { DurableAttempt, FunctionContext } from '../../service/executors/function/function-executor.js';
+import {
+  readUnstartedRun,
+  type DurableAttempt,
+  type FunctionContext,
+  type UnstartedRun,
+} from '../../service/executors/function/function-executor.js';
 import { ClassifiedFailure } from '../../service/executors/function/function-result.js';
-import { readUnstartedRun, type UnstartedRun } from '../../service/executors/function/unstarted-run.js';
 import type { Ended, Retrying } from '../../service/journal/records.js';
 import { thrownText } from '../../service/process/user-code.js';
 import { decodeValue } from '../../service/values/decode.js';

@@ -52,10 +52,9 @@ import {
   rejectionsOf,
   respondAsLate,
 } from './signal-lines.js';
-import { mayHaveReader } from './signal-readers.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { needsDispatcher } from '../needs-dispatcher.js';
-import { knowsHandlers } from '../workers.js';
+import { knowsHandlers, mayHaveReader } from '../workers.js';
 
 export const NO_RUN_TO_SIGNAL = Object.freeze({
   type: 'not-signalled',

@@ -18,7 +18,13 @@ import {
 } from './create.js';
 import { askForSlots, countGiven } from '../../dispatcher/reservation/api-side.js';
 import { validateDispatcherFields } from '../needs-dispatcher.js';
-import { knowsHandlers, validateDeclaredKind, validateDeclaredOrder, withDeclaredOptions } from '../workers.js';
+import {
+  knowsHandlers,
+  mayHaveReader,
+  validateDeclaredKind,
+  validateDeclaredOrder,
+  withDeclaredOptions,
+} from '../workers.js';
 import { debouncedRunSettled } from './debounce.js';
 import { orderedWriteSettled } from './order-lines.js';
 import { createUnlessKeyIsHeld } from './reusable-keys.js';
@@ -30,7 +36,6 @@ import { askToRetry, fail, reject, rejectSubmission, type Submitter } from '../.
 import { findDefinitionFault, validateInput } from '../../definitions/validate/validate-definition.js';
 import { register } from '../schedules/register.js';
 import { BATCH_MAX, isPlainCall, submissionsIn, type SubmitMany } from '../../requests/batch.js';
-import { mayHaveReader } from '../durable/signal-readers.js';
 import { isSignalRefused } from '../durable/signals.js';
 import { createIfRoom } from './capacity.js';
 import { withExpandedInput, withOpaqueInput } from '../../model/values/opaque.js';

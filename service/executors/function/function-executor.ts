@@ -5,8 +5,11 @@ import type { Plain } from '../../../runtime/schema/data.js';
 import { NodeSetupError } from '../../../runtime/node/setup-error.js';
 import { clearTimeout, setTimeout } from '../../../runtime/node/real-time.js';
 import {
+  droppedSignals,
   findNotKept,
+  isLaterScope,
   requireKept,
+  unreadSignalsNote,
   whyNotKept,
   type StoredValue,
   type AttemptResult,
@@ -14,13 +17,12 @@ import {
   type StepEnd,
   type WorkInput,
 } from '../../../scheduler/model/index.js';
-import type { DurableEnd, DurableWork } from '../../../scheduler/durable/index.js';
+import type { DurableEnd, DurableWork, InboxMessage } from '../../../scheduler/durable/index.js';
 import { runUserCode, thrownText, type CodeOwner } from '../../process/user-code.js';
 import { CLOSING, DURABLE, HANDLER, STRIPPED, WORK } from './context-keys.js';
 import { ClassifiedFailure, failure, resultOfError, resultOfReturnValue, withinShortLimit } from './function-result.js';
 import type { JournalLink } from './journal-link.js';
 import { withSignal } from './lazy-signal.js';
-import { readUnstartedRun } from './unstarted-run.js';
 import type { StallTotal } from '../attempt-timer.js';
 import { encodeProgress, type Beat, type ProgressContext } from '../progress.js';
 import { rejectWork, type Executor, type RunningWork } from '../executor.js';
@@ -119,6 +121,43 @@ async function declineDurableRun(name: string, attempt: DurableAttempt, signal: 
   attempt.host.warn('run-paused', attempt.work, error);
   // A message that has arrived cannot help, so it does not wake the run.
   throw end(error, { kind: 'paused', seen: Number.MAX_SAFE_INTEGER - 1 });
+}
+
+/** What the inbox holds for a durable run that no function has started. */
+export interface UnstartedRun {
+  /** Undefined unless the run was cancelled. */
+  readonly cancelReason: string | undefined;
+  /** Names the signals that are lost if the run ends now. It is empty if there are none. */
+  readonly note: string;
+}
+
+/**
+ * Call this before ending a durable run without its function. If a message arrives afterwards, that end is not stored,
+ * and the run starts again. Resolves with undefined if the run has started, or the attempt has lost it.
+ */
+export async function readUnstartedRun(
+  attempt: DurableAttempt,
+  signal: AbortSignal,
+): Promise<UnstartedRun | undefined> {
+  const { work, host } = attempt;
+  const { durable, options } = work;
+  if (durable.compensates !== undefined || isLaterScope(durable.scope)) return undefined;
+  const journal = await host.journal.ask(work, { kind: 'read' }, signal);
+  if (journal?.kind !== 'records' || journal.records.length > 0) return undefined;
+  const messages: InboxMessage[] = [];
+  // Only a member that sends `options` knows the field `isLast`. An older one would reject it.
+  const read = { kind: 'inbox', wait: false, ...(options !== undefined && { isLast: true }) } as const;
+  for (let hasMore = true; hasMore;) {
+    const page = await host.journal.ask(work, { ...read, after: messages.at(-1)?.sequence ?? 0 }, signal);
+    if (page?.kind !== 'messages') return undefined;
+    messages.push(...page.messages);
+    ({ hasMore } = page);
+  }
+  const cancellation = messages.find(({ body }) => body.kind === 'cancel');
+  return {
+    cancelReason: cancellation?.body.kind === 'cancel' ? cancellation.body.reason : undefined,
+    note: unreadSignalsNote(droppedSignals(messages, cancellation?.sequence ?? 0)),
+  };
 }
 
 /** An aborted function gets this long to return. Then its thread is terminated, or the node's shutdown continues. */

@@ -20,6 +20,22 @@ export class JournalLink {
     return callId;
   }
 
+  /** Like `call`. Resolves with undefined if the attempt is aborted first. */
+  ask(work: WorkInput, request: JournalRequest, signal: AbortSignal): Promise<JournalReply | undefined> {
+    return new Promise((resolve) => {
+      if (signal.aborted) return resolve(undefined);
+      const abort = (): void => {
+        this.forget(callId);
+        resolve(undefined);
+      };
+      signal.addEventListener('abort', abort, { once: true });
+      const callId = this.call(work, request, (reply) => {
+        signal.removeEventListener('abort', abort);
+        resolve(reply);
+      });
+    });
+  }
+
   replied(reply: JournalReply): void {
     const replied = this.#waiting.get(reply.callId);
     this.forget(reply.callId);
