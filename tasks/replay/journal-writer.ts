@@ -61,6 +61,15 @@ function createsChild({ change }: Entry): boolean {
   return change !== undefined && 'child' in change;
 }
 
+/**
+ * Shortens an append of `count` entries that would take only the first of several consecutive children. Children that
+ * are created together also share the transactions that assign and end them.
+ */
+function withoutSplitChildren(queued: readonly Entry[], count: number): number {
+  if (count === queued.length || !createsChild(queued[count]!)) return count;
+  return queued.slice(0, count).findLastIndex((entry) => !createsChild(entry)) + 1 || count;
+}
+
 /** Whether the scheduler has refused an append without any effect, and would refuse it again. */
 function isInvalid(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'invalid';
@@ -194,7 +203,7 @@ export class JournalWriter {
       count++;
       if (this.#isolatesChildren && change !== undefined && 'child' in change) break;
     }
-    const entries = this.#queued.splice(0, count);
+    const entries = this.#queued.splice(0, withoutSplitChildren(this.#queued, count));
     const consume = this.#obsolete.splice(0, Math.max(0, left.changes));
     const children: PreparedChild[] = [];
     const cancel: Append['cancel'][number][] = [];

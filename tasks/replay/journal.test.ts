@@ -3,6 +3,8 @@ import { DURABLE_LIMITS, type InboxMessage } from '../../scheduler/durable/index
 import { fail, ONCE } from '../../testing/durable/trial.fixture.js';
 import type { DurableContext } from './context.js';
 import { describeJournal } from '../../service/journal/describe-journal.js';
+import { JournalWriter } from './journal-writer.js';
+import type { Append } from './port.js';
 import { TestJournal } from './port.fixture.js';
 import { readSteps } from '../../service/journal/read-steps.js';
 
@@ -167,6 +169,20 @@ test('appends stay within the limits of the scheduler', async () => {
     expect(children.reduce((sum, { length }) => sum + length, 0)).toBeLessThanOrEqual(DURABLE_LIMITS.childrenLength);
     expect(children.length).toBeLessThanOrEqual(DURABLE_LIMITS.appendChanges);
   }
+});
+
+test('children that are ready together share an append, even behind other records', async () => {
+  const { appendChanges } = DURABLE_LIMITS;
+  const counts: number[] = [];
+  const append = ({ children }: Append): Promise<void> => Promise.resolve(void counts.push(children.length));
+  const writer = new JournalWriter({ port: { append } } as never, vi.fn(), vi.fn());
+  writer.add({ type: 'ended', step: 'earlier', kind: 'call', atMs: 0 }, { consume: 'message' });
+  for (const step of range(appendChanges).map(String))
+    writer.add({ type: 'started', step, kind: 'call', atMs: 0 }, { child: { runId: step, taskId: 'task', length: 1 } });
+  writer.flush(true);
+  await Promise.resolve();
+  writer.flush(true);
+  expect(counts).toEqual([0, appendChanges]);
 });
 
 test('a journal that grows too long advises continueAsNew, then fails and is compensated', async () => {
