@@ -212,7 +212,7 @@ class Execution {
     // In a retry, the line above may have given the operation a kept outcome. Then it does not run again.
     if (operation.ended !== undefined) return this.#ended(operation);
     this.#open.set(operation.step, operation);
-    this.#runnable.operations.add(operation);
+    this.#runnable.add(operation);
   }
 
   #ended(operation: Operation, isAfterEnd = false): void {
@@ -339,12 +339,12 @@ class Execution {
     if (record.type === 'started' || this.#stopped === undefined) this.#compensations.callStarted(operation);
     if (record.type === 'started' && this.#launcher.startRecorded(operation, record, this.#decisions.size > 0))
       return undefined;
-    this.#runnable.operations.delete(operation);
+    this.#runnable.delete(operation);
     this.#waits.remove(operation);
     this.#window.recorded(operation, record);
     operation.apply(record);
     // This execution is not running the step, so the record is from an earlier one. The launcher decides what to do.
-    if (record.type === 'started' && operation.kind === 'step') this.#runnable.operations.add(operation);
+    if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
     else if (operation.kind !== 'undo') {
       const isAfterEnd = this.#function.end !== undefined;
@@ -459,7 +459,7 @@ class Execution {
       const { operation } = ready;
       if (!operation.runsCode) this.#launcher.endWait(ready);
       else if (this.#launcher.gated.has(operation) && this.#launcher.isIdle) gated.push(operation);
-      else this.#runnable.operations.add(operation);
+      else this.#runnable.add(operation);
     }
     for (const operation of gated) this.#waits.add(operation, operation.retryAtMs);
   }

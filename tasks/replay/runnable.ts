@@ -33,16 +33,31 @@ interface Parts {
 
 /** The open operations that have to be started, or started again. It passes each to the launcher once it may start. */
 export class Runnable {
-  readonly operations: Set<Operation> = new Set();
+  readonly #operations = new Set<Operation>();
   /** The step ids of the children that have been cancelled. */
   readonly #cancelled = new Set<string>();
   /** Whether a child that has lost a race must end before more work starts. */
   #awaitsLosers = false;
+  /** If true, every operation is a child. */
+  #hasOnlyChildren = true;
 
   constructor(private readonly parts: Parts) {}
 
+  get operations(): ReadonlySet<Operation> {
+    return this.#operations;
+  }
+
+  delete(operation: Operation): void {
+    this.#operations.delete(operation);
+  }
+
+  add(operation: Operation): void {
+    this.#operations.add(operation);
+    this.#hasOnlyChildren &&= operation.kind === 'call';
+  }
+
   get hasUnblocked(): boolean {
-    return this.operations.values().some((one) => !this.#isBlocked(one));
+    return this.#operations.values().some((one) => !this.#isBlocked(one));
   }
 
   #isBlocked(operation: Operation): boolean {
@@ -62,13 +77,13 @@ export class Runnable {
   /** The earlier call that the remaining work is waiting for, if any. */
   get awaitedCall(): Earlier | undefined {
     const { unmade } = this.parts.deliveries;
-    return unmade && this.operations.values().some(mustWaitForLosers) ? unmade : undefined;
+    return unmade && this.#operations.values().some(mustWaitForLosers) ? unmade : undefined;
   }
 
   /** Marks the steps that an earlier execution may have started before it lost its worker. */
   doubtSteps(): void {
     this.#awaitsLosers = this.parts.childrenToStop().length > 0;
-    for (const operation of this.operations)
+    for (const operation of this.#operations)
       operation.mayHaveHappened = operation.kind === 'step' && !this.#mustWait(operation);
   }
 
@@ -88,7 +103,7 @@ export class Runnable {
   addCompensation(compensation: Operation): void {
     // The request of an attempt that was cut off may still be on its way, and the compensation must not overtake it.
     const dueMs = (compensation.cutOffMs ?? -Infinity) + finishingMs(this.parts.attachment.options.abortGraceMs);
-    if (dueMs <= this.parts.attachment.port.nowMs()) this.operations.add(compensation);
+    if (dueMs <= this.parts.attachment.port.nowMs()) this.add(compensation);
     else this.parts.waits.add(compensation, (compensation.retryAtMs = dueMs));
   }
 
@@ -96,7 +111,7 @@ export class Runnable {
   windDown({ cause }: Stopped): void {
     // The oldest children are running. Cancelling them first would free their slots for the others.
     for (const operation of [
-      ...this.operations,
+      ...this.#operations,
       ...[...this.parts.waits.operations].reverse(),
       ...this.parts.waits.abandoned,
     ]) {
@@ -105,7 +120,7 @@ export class Runnable {
       this.#cancel(operation);
       // A child compensates its own steps, and must have done so before this run compensates its own or ends.
       if (started?.taskId !== undefined) continue;
-      this.operations.delete(operation);
+      this.#operations.delete(operation);
       this.parts.waits.remove(operation);
       if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
         this.parts.launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
@@ -133,15 +148,18 @@ export class Runnable {
 
   /** @param awaitsDecisions A new `value` or `patch` record is not durable yet. */
   launch(nowMs: number, awaitsDecisions: boolean): void {
-    if (this.operations.size === 0) return;
+    if (this.#operations.size === 0) return;
     const losers = this.parts.launcher.isStopping ? [] : this.parts.childrenToStop();
     this.#awaitsLosers = losers.length > 0;
     for (const child of losers.toReversed()) this.#cancel(child);
     const holdsSteps = awaitsDecisions || this.mustYield();
     const isOutrun = this.parts.interruptions.outrun(nowMs);
-    for (const operation of this.operations) {
-      // Thousands of children may be waiting, so this cheap test comes first.
-      if (operation.kind === 'call' && !this.parts.launcher.takesChildren) continue;
+    for (const operation of this.#operations) {
+      // Thousands of children may be waiting, and each append takes only a few.
+      if (operation.kind === 'call' && !this.parts.launcher.takesChildren) {
+        if (this.#hasOnlyChildren) return;
+        continue;
+      }
       if (this.parts.isOver() || (holdsSteps && operation.runsCode) || this.#isBlocked(operation)) continue;
       // A signal that is held back may end the function or decide a race. But it may be waiting for an interrupted step.
       if (this.parts.waits.holdsSignal && operation.runsCode && !operation.isInFlight) continue;
@@ -152,15 +170,16 @@ export class Runnable {
         !this.parts.window.admit(operation, this.parts.attachment.port.shortage === undefined)
       )
         continue;
-      this.operations.delete(operation);
+      this.#operations.delete(operation);
       this.parts.launcher.launch(operation);
     }
+    this.#hasOnlyChildren = this.#operations.size === 0 || [...this.#operations].every(({ kind }) => kind === 'call');
   }
 
   /** A step that has lost a race goes back to waiting. Any other is held while an outcome may still decide its race. */
   #holdsRetry(step: Operation): boolean {
     if (!step.canBeSetAside || !step.readers.isAbandoned) return this.parts.waits.isEnding;
-    this.operations.delete(step);
+    this.#operations.delete(step);
     this.parts.waits.add(step, step.retryAtMs);
     return true;
   }
