@@ -12,7 +12,7 @@ import {
 } from '../../scheduler/model/index.js';
 import { isHandle, withoutAttachedSecrets } from '../process/error-secrets.js';
 import { hiddenStateOf } from './hidden-state.js';
-import { CONTAINER_BYTES, jsonSizeOf, SCALAR_BYTES } from './json-size.js';
+import { CONTAINER_BYTES, jsonSizeOf, mayHaveLoneSurrogate, SCALAR_BYTES } from './json-size.js';
 import { isDate, isInstance, kindOf } from './kinds.js';
 import { plainSizeBytes } from '../../runtime/schema/plain-value.js';
 
@@ -80,7 +80,7 @@ function asJsonText(given: unknown, depthMax: number, bytesMax: number): StoredV
   const bytes = jsonSizeOf(given, depthMax, bytesMax);
   if (Number.isNaN(bytes)) return undefined;
   const stored = opaqueValue({ value: given as Plain }, { bytes, hasBytes: false });
-  return formOf(stored.types) === 'json' ? stored : undefined;
+  return formOf(stored.types) === 'json' && !mayHaveLoneSurrogate(stored.value as string) ? stored : undefined;
 }
 
 class Encoder implements Measure {

@@ -23,6 +23,8 @@ test.each<[string, unknown]>([
   ['NaN', NaN],
   ['a lone surrogate', '\ud800'],
   ['a lone surrogate in a name', { '\ud800': 1 }],
+  ['a lone low surrogate', 'a\udfff'],
+  ['text that looks like an escaped surrogate', '\\ud800'],
   ['a field named __proto__', JSON.parse('{"__proto__":1}')],
   ['an undefined element', [undefined]],
   ['a function', { run() {} }],

@@ -4,10 +4,11 @@ export const CONTAINER_BYTES = 5;
 
 /**
  * The size of a value that `JSON.stringify` keeps unchanged, as `plainSizeBytes` counts it. Returns NaN for any other
- * value, and for one that exceeds a limit. It reads the value without copying it.
+ * value, and for one that exceeds a limit. It reads the value without copying it. Check the value's JSON text with
+ * `mayHaveLoneSurrogate`, which is much faster than checking each string.
  */
 export function jsonSizeOf(value: unknown, depthMax: number, bytesMax: number): number {
-  if (typeof value === 'string') return value.isWellFormed() ? 1 + 2 * value.length : NaN;
+  if (typeof value === 'string') return 1 + 2 * value.length;
   if (typeof value === 'number') return Number.isFinite(value) && !Object.is(value, -0) ? SCALAR_BYTES : NaN;
   if (typeof value === 'boolean' || value === null) return SCALAR_BYTES;
   if (typeof value !== 'object' || depthMax <= 0 || (value as { toJSON?: unknown }).toJSON !== undefined) return NaN;
@@ -20,10 +21,15 @@ export function jsonSizeOf(value: unknown, depthMax: number, bytesMax: number): 
   } else {
     if (prototype !== Object.prototype) return NaN;
     for (const name in value) {
-      if (name === '__proto__' || !name.isWellFormed() || !(bytes <= bytesMax)) return NaN;
+      if (name === '__proto__' || !(bytes <= bytesMax)) return NaN;
       bytes +=
         1 + 2 * name.length + jsonSizeOf((value as Record<string, unknown>)[name], depthMax - 1, bytesMax - bytes);
     }
   }
   return bytes <= bytesMax ? bytes : NaN;
+}
+
+/** `JSON.stringify` escapes a lone surrogate, as in `\ud800`. An escaped backslash before "ud" matches too. */
+export function mayHaveLoneSurrogate(json: string): boolean {
+  return json.includes('\\ud');
 }

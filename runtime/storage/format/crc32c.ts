@@ -1,16 +1,16 @@
 /** Reflected form of the Castagnoli polynomial. */
 const POLYNOMIAL = 0x82f63b78;
 
-/** Slicing-by-8: table k holds the effect of a byte that is followed by k more bytes. */
+/** Slicing-by-16: table k holds the effect of a byte that is followed by k more bytes. */
 function buildTables(): Int32Array {
-  const tables = new Int32Array(8 * 256);
+  const tables = new Int32Array(16 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
     tables[byte] = crc;
   }
   for (let byte = 0; byte < 256; byte++) {
-    for (let k = 1; k < 8; k++) {
+    for (let k = 1; k < 16; k++) {
       const before = tables[(k - 1) * 256 + byte]!;
       tables[k * 256 + byte] = (before >>> 8) ^ tables[before & 0xff]!;
     }
@@ -28,29 +28,34 @@ const VIEWED_FROM_BYTES = 96;
  * bytes.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end: number = bytes.length, seed = 0): number {
-  const sliced = end - start > VIEWED_FROM_BYTES ? (end - start) & ~7 : 0;
-  let crc = sliced === 0 ? ~seed : addEights(~seed, new DataView(bytes.buffer, bytes.byteOffset + start, sliced));
+  const sliced = end - start > VIEWED_FROM_BYTES ? (end - start) & ~15 : 0;
+  let crc = sliced === 0 ? ~seed : addSlices(~seed, new DataView(bytes.buffer, bytes.byteOffset + start, sliced));
   for (let at = start + sliced; at < end; at++) crc = (crc >>> 8) ^ TABLES[(crc ^ bytes[at]!) & 0xff]!;
   return ~crc >>> 0;
 }
 
-function addEights(before: number, view: DataView): number {
-  const tables = TABLES;
+function addSlices(before: number, view: DataView): number {
   let crc = before;
-  for (let at = 0, end = view.byteLength; at < end; at += 8) {
-    const first = crc ^ view.getInt32(at, true);
-    const second = view.getInt32(at + 4, true);
+  for (let at = 0, end = view.byteLength; at < end; at += 16) {
+    // The word that depends on `crc` comes last, so that the processor can look up the others in advance.
     crc =
-      tables[768 + (second & 0xff)]! ^
-      tables[512 + ((second >>> 8) & 0xff)]! ^
-      tables[256 + ((second >>> 16) & 0xff)]! ^
-      tables[second >>> 24]! ^
-      tables[1792 + (first & 0xff)]! ^
-      tables[1536 + ((first >>> 8) & 0xff)]! ^
-      tables[1280 + ((first >>> 16) & 0xff)]! ^
-      tables[1024 + (first >>> 24)]!;
+      effectOf(view.getInt32(at + 12, true), 0) ^
+      effectOf(view.getInt32(at + 8, true), 4) ^
+      effectOf(view.getInt32(at + 4, true), 8) ^
+      effectOf(view.getInt32(at, true) ^ crc, 12);
   }
   return crc;
+}
+
+/** The effect of a little-endian word that is followed by `bytesAfter` more bytes. */
+function effectOf(word: number, bytesAfter: number): number {
+  const table = 256 * bytesAfter;
+  return (
+    TABLES[table + (word >>> 24)]! ^
+    TABLES[table + 256 + ((word >>> 16) & 0xff)]! ^
+    TABLES[table + 512 + ((word >>> 8) & 0xff)]! ^
+    TABLES[table + 768 + (word & 0xff)]!
+  );
 }
 
 /** Combines the CRCs of two byte ranges into the CRC of their concatenation. */
