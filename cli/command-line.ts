@@ -2,6 +2,7 @@ import { Command, CommanderError } from 'commander';
 import { describeConfusables } from '../service/parsing/characters.js';
 import { EXIT } from '../terminal/exit-code.js';
 import { createColours, printable, printError } from '../terminal/terminal-text.js';
+import { BUNDLED_COMMANDS, type CommandModule } from './bundled-commands.js';
 import { isUserError, userErrorMessage } from './user-error.js';
 
 /**
@@ -89,9 +90,9 @@ async function programFor(args: readonly string[]): Promise<Command> {
   return program;
 }
 
-function loadCommand(name: string): Promise<{ register(program: Command): void }> {
+function loadCommand(name: string): Promise<CommandModule> {
   // Vitest would turn a relative template into a search for `.js` files, which the sources lack.
-  return import(new URL(`commands/${name}/command.js`, import.meta.url).href);
+  return BUNDLED_COMMANDS.get(name)?.() ?? import(new URL(`commands/${name}/command.js`, import.meta.url).href);
 }
 
 /** Makes a usage error point to the help of the command or subcommand that was misused. */

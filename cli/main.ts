@@ -1,6 +1,8 @@
 #!/usr/bin/env node
-import { holdHangUps } from '../service/process/sighup.js';
+import { createRequire, enableCompileCache } from 'node:module';
 import { EXIT } from '../terminal/exit-code.js';
+import { BUNDLED_COMMANDS } from './bundled-commands.js';
+import type * as CommandLine from './command-line.js';
 
 /**
  * Handles write errors on stdout and stderr. A closed pipe (for example `| head`) is not an error and leaves the exit
@@ -32,10 +34,17 @@ function reportUnsettledAwait(): void {
   process.exitCode = EXIT.wrongUse;
 }
 
+function loadBundle(): typeof CommandLine {
+  // The cache holds executable code, so it is next to the bundle and not in the shared temporary folder. If that place
+  // is read-only, Node runs without a cache.
+  enableCompileCache(`${import.meta.dirname}/bundle/cache`);
+  return createRequire(import.meta.url)('./bundle/command-line.cjs') as typeof CommandLine;
+}
+
 // `orrery node` reloads its configuration on SIGHUP, but installs that handler only after its modules have loaded.
 // Catch the signal until then, because by default it would terminate the process.
-if (process.argv[2] === 'node') holdHangUps();
+if (process.argv[2] === 'node') (await import('../service/process/sighup.js')).holdHangUps();
 process.on('exit', reportUnsettledAwait);
 handleOutputErrors();
-const { runCommandLine } = await import('./command-line.js');
+const { runCommandLine } = BUNDLED_COMMANDS.has(process.argv[2]) ? loadBundle() : await import('./command-line.js');
 await runCommandLine(process.argv.slice(2));

@@ -54,6 +54,11 @@ await scheduler.close();`;
 
 const script = (source: string): readonly string[] => ['--input-type=module', '-e', source];
 
+/** Runs a command without the bundle, so that the hooks see the modules that the bundle would evaluate. */
+const unbundled = (...args: readonly string[]): readonly string[] =>
+  script(`import { runCommandLine } from ${JSON.stringify(join(root, 'dist/cli/command-line.js'))};
+await runCommandLine(${JSON.stringify(args)});`);
+
 it.each([
   {
     entry: 'importing orrery/tasks',
@@ -85,21 +90,21 @@ it.each([
   },
   {
     entry: 'orrery task list',
-    args: [MAIN, 'task', 'list'],
+    args: unbundled('task', 'list'),
     prints: 'no node is running',
     packages: ['@exodus/bytes', '@noble/hashes', 'cli-table3', 'commander', 'msgpackr', 'picocolors', 'yaml', 'zod'],
     maxModules: 220,
   },
   {
     entry: 'orrery status',
-    args: [MAIN, 'status', '--folder', 'data'],
+    args: unbundled('status', '--folder', 'data'),
     prints: 'no node is running',
     packages: ['@noble/hashes', 'cli-table3', 'commander', 'picocolors'],
     maxModules: 90,
   },
   {
     entry: 'orrery task submit',
-    args: [MAIN, 'task', 'submit', 'tasks.yaml', '--folder', 'data'],
+    args: unbundled('task', 'submit', 'tasks.yaml', '--folder', 'data'),
     prints: 'no node is running',
     packages: ['@exodus/bytes', '@noble/hashes', 'cli-table3', 'commander', 'picocolors', 'yaml'],
     maxModules: 135,
@@ -108,6 +113,12 @@ it.each([
   const loaded = loadedBy(...args);
   expect(loaded).toMatchObject({ packages, output: expect.stringContaining(prints) });
   expect(loaded.modules).toBeLessThanOrEqual(maxModules);
+});
+
+it.each(['status', 'task submit tasks.yaml', 'workflow list'])('orrery %s runs from the bundle', (command) => {
+  const { modules, packages, output } = loadedBy(MAIN, ...command.split(' '), '--folder', 'data');
+  expect({ modules, packages }).toEqual({ modules: 3, packages: [] });
+  expect(output).toContain('no node is running');
 });
 
 it('orrery/coordinator loads nothing of a real node, so that actors can import it', () => {

@@ -166,6 +166,7 @@ describe('the calendar', () => {
   });
 
   it('accepts a valid expression', () => {
-    expect(calendar.findFault('0 30 9 * * MON-FRI', 'Europe/Berlin')).toBeUndefined();
+    for (const zone of ['Europe/Berlin', 'europe/berlin', 'US/Eastern', 'UTC'])
+      expect(calendar.findFault('0 30 9 * * MON-FRI', zone)).toBeUndefined();
   });
 });

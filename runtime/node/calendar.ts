@@ -108,7 +108,16 @@ function nextOf(source: TickSource, zone: ZoneClock, afterMs: number, rules: Tic
   }
 }
 
+let zoneNames: ReadonlySet<string> | undefined;
+
+/** Lacks aliases and other spellings, which are valid too. */
+function listedZones(): ReadonlySet<string> {
+  return (zoneNames ??= new Set(Intl.supportedValuesOf('timeZone')));
+}
+
 function validateZone(timeZone: string, zoneOf: (name: string) => ZoneClock): string | undefined {
+  // The first clock of a process takes 20 ms to create, and a command that only validates a schedule needs none.
+  if (timeZone === 'UTC' || listedZones().has(timeZone)) return undefined;
   try {
     zoneOf(timeZone);
     return undefined;
