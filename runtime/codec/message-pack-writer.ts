@@ -40,17 +40,41 @@ export class MessagePackWriter {
    */
   encode(value: Plain, bytesMax = Infinity): Uint8Array {
     this.at = 0;
-    this.bytesMax = bytesMax;
-    // Reserve the estimated size up front. Many writers are used only once, and would otherwise grow their buffer by
-    // repeated doubling.
-    if (this.bytes.length === 0) this.reserve(Math.min(estimatedBytes(value), bytesMax));
+    this.#prepare(value, bytesMax);
     this.#any(value);
     return this.take();
   }
 
-  /** Returns the written bytes. Later writes do not change them. */
-  private take(): Uint8Array {
+  /** The number of bytes that `take` would return. */
+  get length(): number {
+    return this.at;
+  }
+
+  /** Writes values after the earlier ones. Returns false, and writes none, if one is not writable or they do not fit. */
+  append(values: readonly Plain[], bytesMax: number): boolean {
+    const startAt = this.at;
+    try {
+      this.#prepare(values, bytesMax);
+      for (let i = 0; i < values.length; i++) this.#any(values[i]);
+      if (this.at <= bytesMax) return true;
+    } catch (error) {
+      if (!(error instanceof NotWritable || error instanceof RangeError)) throw error;
+    }
+    this.at = startAt;
+    return false;
+  }
+
+  #prepare(value: Plain, bytesMax: number): void {
+    this.bytesMax = bytesMax;
+    // Reserve the estimated size up front. Many writers are used only once, and would otherwise grow their buffer by
+    // repeated doubling.
+    if (this.bytes.length === 0) this.reserve(Math.min(estimatedBytes(value), bytesMax));
+  }
+
+  /** Returns the written bytes, and starts again. Later writes do not change them. */
+  take(): Uint8Array {
     const { bytes, at } = this;
+    this.at = 0;
     const isGivenAway = at >= NEARLY_FULL * bytes.length;
     if (isGivenAway || bytes.length > KEPT_BYTES) this.bytes = new Uint8Array(0);
     return isGivenAway ? bytes.subarray(0, at) : bytes.slice(0, at);

@@ -9,6 +9,7 @@ import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { FRAME, FrameReader } from '../../runtime/node/transport/frame.js';
+import { decodeBatchLimit } from '../../runtime/node/transport/handshake.js';
 import { refusalIn, type Frame } from '../../runtime/node/transport/raw-peer.fixture.js';
 import { grantRoles, tokenOf } from '../http/served-node.fixture.js';
 import { freePort } from '../../test-support/free-port.js';
@@ -289,11 +290,12 @@ it('gRPC', async () => {
 it('the peer port', async () => {
   const place = { host, port: ports.peers };
   const { version = 1 } = (await nodes.ask('n1', { verb: 'status' })) as NodeStatus;
+  const isReplyToPing = ({ kind, body }: Frame): boolean => kind === FRAME.pong && decodeBatchLimit(body) === undefined;
   const outcomeOf = (heard: Buffer): string => {
     const frames: Frame[] = [];
     new FrameReader(1 << 20, (kind, body) => frames.push({ kind, body })).push(heard);
     const refusal = refusalIn(frames) as { code: string } | undefined;
-    return refusal?.code ?? (frames.some(({ kind }) => kind === FRAME.pong) ? 'taken' : 'closed');
+    return refusal?.code ?? (frames.some(isReplyToPing) ? 'taken' : 'closed');
   };
   const isResponse = (heard: Buffer): boolean => outcomeOf(heard) !== 'closed';
   await fuzz('peer frames', peerFrames(version), (bytes) => exchange(place, bytes, { isResponse }).then(outcomeOf), [

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { stringify } from 'yaml';
 import type { Plain } from '../../runtime/schema/data.js';
 import { createCalendar } from '../../runtime/node/index.js';
+import { BatchWriter } from '../../runtime/node/transport/batch-writer.js';
 import { PlainCodec } from '../../runtime/node/transport/codec.js';
 import { encodeFrame, FRAME } from '../../runtime/node/transport/frame.js';
 import { introduction } from '../../runtime/node/transport/raw-peer.fixture.js';
@@ -192,10 +193,8 @@ export function peerFrames(schemaVersion: number): fc.Arbitrary<Uint8Array> {
     .map(([actor, { verb, fields }, sequence]) => encoded(envelope(actor, { ...fields, type: verb }, sequence)));
   // Some inputs claim that the node has a higher restart count. The node would conclude that it lost its disk, and
   // halt.
-  const reportsLostDisk = (bytes: Uint8Array): boolean => {
-    const decoded = codec.decodeEnvelope(bytes);
-    return decoded.ok && decoded.value.toIncarnation > 1;
-  };
+  const reportsLostDisk = (bytes: Uint8Array): boolean =>
+    [codec.decodeEnvelope(bytes), ...codec.decodeBatch(bytes)].some((one) => one.ok && one.value.toIncarnation > 1);
   const withDamagedHead = damagedValue(envelope('scheduler', { type: 'show', executionId: 'once=s' }, 1)).map(encoded);
   const body = fc
     .oneof(withDamagedMessage, withDamagedMessage, withDamagedHead, damagedBytes(withDamagedMessage))
@@ -204,9 +203,15 @@ export function peerFrames(schemaVersion: number): fc.Arbitrary<Uint8Array> {
     { weight: 9, arbitrary: fc.constant(FRAME.envelope) },
     fc.constantFrom(...Object.values(FRAME)),
   );
+  const batch = fc.array(withDamagedMessage, { minLength: 1, maxLength: 3 }).map((bodies) => {
+    const writer = new BatchWriter();
+    for (const one of bodies.map((bytes) => codec.decodeEnvelope(bytes))) if (one.ok) writer.add(one.value, Infinity);
+    return writer.take();
+  });
+  const batchBody = fc.oneof(batch, damagedBytes(batch)).filter((bytes) => !reportsLostDisk(bytes));
   return fc
-    .tuple(kind, body)
-    .map((frame) =>
-      Buffer.concat([introduction(FRAME.hello, { schemaVersion }), encodeFrame(...frame), encodeFrame(FRAME.ping)]),
+    .oneof({ weight: 3, arbitrary: fc.tuple(kind, body) }, fc.tuple(fc.constant(FRAME.batch), batchBody))
+    .map(([kind, bytes]) =>
+      Buffer.concat([introduction(FRAME.hello, { schemaVersion }), encodeFrame(kind, bytes), encodeFrame(FRAME.ping)]),
     );
 }

@@ -2,6 +2,7 @@ import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freePort } from '../../../test-support/free-port.js';
 import { randomStream } from '../../random.js';
+import { BatchWriter } from './batch-writer.js';
 import { PlainCodec } from './codec.js';
 import type { TransportEvent } from './events.js';
 import { encodeFrame, FRAME } from './frame.js';
@@ -96,6 +97,16 @@ describe('an incoming connection', () => {
       (await n1.join()).socket.write(said);
       await expect.poll(() => lossesIn(n1.events), POLL_OPTIONS).toEqual([reason]);
     }
+  });
+
+  it('delivers nothing of a batch after a spoofed sender', async () => {
+    const n1 = await listening();
+    const batch = new BatchWriter();
+    for (const from of ['n2/b', 'n3/b', 'n2/b']) batch.add({ ...envelope, from }, Infinity);
+    const raw = await n1.join();
+    raw.socket.write(encodeFrame(FRAME.batch, batch.take()));
+    await expect.poll(() => refusalIn(raw.frames), POLL_OPTIONS).toMatchObject({ code: 'spoofed-sender' });
+    expect(n1.transport.counters.received).toBe(1);
   });
 
   it('does not block shutdown if the peer never closes its end', async () => {

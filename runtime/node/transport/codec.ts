@@ -12,6 +12,8 @@ export type Decoded<T> = { readonly ok: true; readonly value: T } | { readonly o
 
 export class PlainCodec extends PlainEncoder {
   readonly #decoder = new PlainDecoder();
+  /** Keeps its place while the caller of `decodeBatch` runs. */
+  readonly #batchDecoder = new PlainDecoder();
 
   /** Never throws. The result is plain data, at most `depthMax` levels deep, and shares no memory with `bytes`. */
   decode(bytes: Uint8Array, depthMax = PLAIN_DEPTH_MAX): Decoded<Plain> {
@@ -45,25 +47,75 @@ export class PlainCodec extends PlainEncoder {
       stamp: f[10],
       message: f[11],
     };
-    const fault = validateEnvelope(envelope);
-    return fault === undefined ? { ok: true, value: envelope as Envelope } : { ok: false, reason: fault };
+    return checked(envelope, validateRoute(envelope));
+  }
+
+  /** Decodes the body that a `BatchWriter` wrote, one envelope at a time. Stops after the first invalid one. */
+  *decodeBatch(bytes: Uint8Array): Generator<Decoded<Envelope>> {
+    const decoder = this.#batchDecoder;
+    decoder.start(bytes);
+    try {
+      let last: Envelope | undefined;
+      do {
+        const decoded = nextInBatch(decoder, last);
+        yield decoded;
+        last = decoded.ok ? decoded.value : undefined;
+      } while (last !== undefined && !decoder.isAtEnd);
+    } catch (error) {
+      yield { ok: false, reason: (error as Error).message };
+    } finally {
+      decoder.start();
+    }
   }
 }
 
 type Unchecked = Readonly<Record<keyof Envelope, unknown>>;
 
+/** Throws RangeError if the input is not plain data. */
+function nextInBatch(decoder: PlainDecoder, last: Envelope | undefined): Decoded<Envelope> {
+  const route = decoder.next(1) as readonly unknown[] | null;
+  if (route === null ? last === undefined : !Array.isArray(route) || route.length !== 6) {
+    return { ok: false, reason: 'a route must have six fields' };
+  }
+  const envelope = {
+    from: route === null ? last!.from : route[0],
+    to: route === null ? last!.to : route[1],
+    incarnation: route === null ? last!.incarnation : route[2],
+    toIncarnation: route === null ? last!.toIncarnation : route[3],
+    sequence: decoder.next(0),
+    causeStep: decoder.next(0),
+    lamport: decoder.next(0),
+    traceparent: route === null ? last!.traceparent : route[4],
+    schemaVersion: route === null ? last!.schemaVersion : route[5],
+    correlation: decoder.next(0),
+    stamp: decoder.next(0),
+    message: decoder.next(PLAIN_DEPTH_MAX),
+  };
+  return checked(envelope, route === null ? undefined : validateRoute(envelope));
+}
+
+function checked(envelope: Unchecked, routeError: string | undefined): Decoded<Envelope> {
+  const reason = routeError ?? validateRest(envelope);
+  return reason === undefined ? { ok: true, value: envelope as Envelope } : { ok: false, reason };
+}
+
 /** Names each field in the code. A schema would look the fields up by name, which is slow for every message. */
-function validateEnvelope(envelope: Unchecked): string | undefined {
+function validateRoute(envelope: Unchecked): string | undefined {
   return (
     validateAddress(envelope.from, 'envelope.from') ??
     validateAddress(envelope.to, 'envelope.to') ??
     validateCount(envelope.incarnation, 'envelope.incarnation') ??
     validateCount(envelope.toIncarnation, 'envelope.toIncarnation') ??
+    validateTraceparent(envelope.traceparent, 'envelope.traceparent') ??
+    validateCount(envelope.schemaVersion, 'envelope.schemaVersion')
+  );
+}
+
+function validateRest(envelope: Unchecked): string | undefined {
+  return (
     validateCount(envelope.sequence, 'envelope.sequence') ??
     validateCount(envelope.causeStep, 'envelope.causeStep') ??
     validateCount(envelope.lamport, 'envelope.lamport') ??
-    validateTraceparent(envelope.traceparent, 'envelope.traceparent') ??
-    validateCount(envelope.schemaVersion, 'envelope.schemaVersion') ??
     t.int.check(envelope.correlation, 'envelope.correlation') ??
     validateCount(envelope.stamp, 'envelope.stamp') ??
     validateMessage(envelope.message, 'envelope.message')

@@ -55,6 +55,10 @@ export class Connection {
     socket.on('close', () => this.#over(this.#reason || 'closed by the other end'));
   }
 
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
   introduce(kind: typeof FRAME.hello | typeof FRAME.welcome, introduction: Introduction): void {
     this.write(kind, this.codec.encode(introduction));
   }

@@ -82,7 +82,7 @@ function numbered(sequence: number): Envelope {
   };
 }
 
-const COUNT = 200;
+const COUNT = 350;
 const SENT_MAX = 20_000;
 
 // The handshake takes a few hundred bytes, and the messages about twenty thousand.

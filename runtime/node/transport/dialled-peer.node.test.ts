@@ -2,8 +2,10 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Envelope } from '../../actor/envelope.js';
 import { randomStream } from '../../random.js';
+import { PlainCodec } from './codec.js';
 import type { TransportEvent } from './events.js';
-import { FRAME, MAGIC } from './frame.js';
+import { encodeFrame, FRAME, MAGIC } from './frame.js';
+import { encodeBatchLimit } from './handshake.js';
 import type { TransportLimits } from './limits.js';
 import { envelopeFrame, introduction, rawPeerOn, refusalIn, type RawPeer } from './raw-peer.fixture.js';
 import { TcpTransport } from './tcp-transport.js';
@@ -155,5 +157,51 @@ describe('a dropped message', () => {
     expect(events.map((event) => ('peer' in event ? event.peer : ''))).toEqual(
       Array.from({ length: 64 }, (_, n) => `n${n + 10}`),
     );
+  });
+});
+
+describe('batches', () => {
+  const codec = new PlainCodec();
+  const sequencesOf = ({ frames }: RawPeer): readonly unknown[] =>
+    frames
+      .flatMap(({ kind, body }) =>
+        kind === FRAME.batch
+          ? [...codec.decodeBatch(body)]
+          : kind === FRAME.envelope
+            ? [codec.decodeEnvelope(body)]
+            : [],
+      )
+      .map((decoded) => decoded.ok && decoded.value.sequence);
+
+  /** Connects n1 to a peer that reads batches up to this size, and waits until n1 knows that. */
+  async function batching(maxFrameBytes: number): Promise<Dialled> {
+    const n1 = await dialled({ keepAliveMs: 60_000 });
+    const pongs = [encodeBatchLimit(maxFrameBytes), Buffer.from('heard')].map((body) => encodeFrame(FRAME.pong, body));
+    n1.respondWith(introduction(FRAME.welcome), ...pongs);
+    await n1.transport.open();
+    await expect.poll(() => n1.events.at(-1), POLL_OPTIONS).toMatchObject({ condition: 'heard' });
+    return n1;
+  }
+
+  it("stay within the peer's frame limit, and keep the order with single frames", async () => {
+    const n1 = await batching(100);
+    const sequences = Array.from({ length: 30 }, (_, at) => at + 1);
+    for (const sequence of sequences.slice(1)) n1.transport.send({ ...message, sequence });
+    const peer = n1.connections[0]!;
+    await expect.poll(() => sequencesOf(peer), POLL_OPTIONS).toEqual(sequences);
+    expect(kindsOf(peer)).toContain(FRAME.batch);
+    expect(peer.frames.slice(1).filter(({ body }) => body.length >= 100)).toEqual([]);
+    expect(n1.transport.counters.sent).toBe(30);
+  });
+
+  it('are not sent to a peer that has returned to a release without them', async () => {
+    const n1 = await batching(1000);
+    n1.respondWith(introduction(FRAME.welcome));
+    n1.connections[0]!.socket.destroy();
+    await expect.poll(() => n1.events.filter(({ type }) => type === 'peer-connected'), POLL_OPTIONS).toHaveLength(2);
+    for (const sequence of [2, 3]) n1.transport.send({ ...message, sequence });
+    await expect
+      .poll(() => kindsOf(n1.connections[1]!), POLL_OPTIONS)
+      .toEqual([FRAME.hello, FRAME.envelope, FRAME.envelope]);
   });
 });

@@ -10,7 +10,7 @@ import { crc32 as zlibCrc32 } from 'node:zlib';
  */
 export const MAGIC = Uint8Array.of(0x4f, 0x52, 0x52, 0x59, 0x0d, 0x0a, 0x1a, 0x0a); // "ORRY", then bytes that a text-mode transfer would alter
 
-export const FRAME = Object.freeze({ hello: 1, welcome: 2, refuse: 3, envelope: 4, ping: 5, pong: 6 });
+export const FRAME = Object.freeze({ hello: 1, welcome: 2, refuse: 3, envelope: 4, ping: 5, pong: 6, batch: 7 });
 export type FrameKind = (typeof FRAME)[keyof typeof FRAME];
 
 const KINDS: ReadonlySet<number> = new Set(Object.values(FRAME));

@@ -182,8 +182,22 @@ const CONDITION = /^[a-z-]{1,64}$/;
  * ignored.
  */
 export function decodeCondition(body: Uint8Array): string {
-  const text = Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
+  const text = textOf(body);
   return CONDITION.test(text) ? text : '';
+}
+
+/**
+ * The body of the pong that follows a welcome. It says that the acceptor reads `batch` frames up to this size. A dialler
+ * of 0.5.0 ignores it, because it is not a condition.
+ */
+export function encodeBatchLimit(maxFrameBytes: number): Uint8Array {
+  return Buffer.from(`batches ${maxFrameBytes}`, 'latin1');
+}
+
+/** Undefined for any other pong. */
+export function decodeBatchLimit(body: Uint8Array): number | undefined {
+  const digits = /^batches (\d+)$/.exec(textOf(body))?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 /** The version in package.json, which a bundle cannot read. Every ping carries it. */
@@ -191,6 +205,10 @@ export const RELEASE = '0.5.0';
 
 /** Returns the peer's release from the body of a ping, or null if there is none. */
 export function decodeRelease(body: Uint8Array): string | null {
-  const text = Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
+  const text = textOf(body);
   return /^\d[\w.+-]{0,63}$/.test(text) ? text : null;
+}
+
+function textOf(body: Uint8Array): string {
+  return Buffer.from(body.subarray(0, LONGEST_TEXT)).toString('latin1');
 }

@@ -1,12 +1,14 @@
 import type { Socket } from 'node:net';
 import { nodeOf, type NodeId } from '../../actor/address.js';
 import type { Envelope } from '../../actor/envelope.js';
+import type { Decoded } from './codec.js';
 import { Connection } from './connection.js';
 import { FRAME, type FrameKind } from './frame.js';
 import {
   decodeIntroduction,
   decodeRefusal,
   decodeRelease,
+  encodeBatchLimit,
   findOutdated,
   introductionOf,
   validateIntroduction,
@@ -83,7 +85,9 @@ export class IncomingConnection {
     if (this.peer === undefined) {
       if (kind === FRAME.hello) return this.#hello(body);
     } else {
-      if (kind === FRAME.envelope) return this.#envelope(this.peer, body);
+      const { codec } = this.setting;
+      if (kind === FRAME.envelope) return this.#envelopes(this.peer, body, [codec.decodeEnvelope(body)]);
+      if (kind === FRAME.batch) return this.#envelopes(this.peer, body, codec.decodeBatch(body));
       if (kind === FRAME.ping) {
         this.peerRelease = decodeRelease(body);
         const condition = this.setting.identity.condition?.(this.peer) ?? '';
@@ -111,11 +115,19 @@ export class IncomingConnection {
     this.setting.identity.heardSchema?.(schemaVersion);
     this.#connection.establish(false);
     this.#connection.introduce(FRAME.welcome, introductionOf(this.setting.identity, node));
+    this.#connection.write(FRAME.pong, encodeBatchLimit(this.setting.limits.maxFrameBytes));
     this.setting.event({ type: 'connection-accepted', peer: node, peerIncarnation: incarnation, remote: this.remote });
   }
 
-  #envelope(peer: NodeId, body: Uint8Array): void {
-    const decoded = this.setting.codec.decodeEnvelope(body);
+  #envelopes(peer: NodeId, body: Uint8Array, envelopes: Iterable<Decoded<Envelope>>): void {
+    this.setting.counters.receivedBytes += body.length;
+    for (const decoded of envelopes) {
+      this.#envelope(peer, decoded);
+      if (this.#connection.isOver) return;
+    }
+  }
+
+  #envelope(peer: NodeId, decoded: Decoded<Envelope>): void {
     if (!decoded.ok) return this.refuse(refusal('malformed-frame', decoded.reason));
     const envelope = decoded.value;
     if (nodeOf(envelope.from) !== peer || envelope.incarnation !== this.#peerIncarnation) {
@@ -130,7 +142,6 @@ export class IncomingConnection {
       );
     }
     this.setting.counters.received++;
-    this.setting.counters.receivedBytes += body.length;
     this.rules.received(envelope, peer);
   }
 

@@ -5,11 +5,13 @@ import type { Envelope } from '../../actor/envelope.js';
 import { required } from '../../assert.js';
 import type { Random } from '../../ports.js';
 import { clearTimeout, nextTick, performance, setTimeout } from '../real-time.js';
+import { BatchWriter } from './batch-writer.js';
 import type { PlainCodec } from './codec.js';
 import { Connection } from './connection.js';
 import type { Counters, DropReason, TransportEvent } from './events.js';
 import { encodeFrame, FRAME, type FrameKind } from './frame.js';
 import {
+  decodeBatchLimit,
   decodeCondition,
   decodeIntroduction,
   decodeRefusal,
@@ -37,6 +39,8 @@ export interface TransportSetting {
 
 /** The most bytes buffered in the socket. Further frames wait in the bounded queue. */
 const HIGH_WATER_BYTES = 256 * 1024;
+/** A batch is written as soon as it has this size. */
+const FULL_BATCH_BYTES = 64 * 1024;
 
 /**
  * The outgoing connection to one peer. It dials and redials the peer, and sends queued messages in order, at most once.
@@ -44,6 +48,10 @@ const HIGH_WATER_BYTES = 256 * 1024;
  */
 export class OutgoingLink {
   readonly #queue: SendQueue;
+  /** Messages for the current connection, which are older than those in the queue. */
+  readonly #batch = new BatchWriter();
+  /** The largest frame that both ends accept, or 0 unless the peer has said that it reads batches. */
+  #batchLimit = 0;
   #connection: Connection | undefined;
   #dialling: Socket | undefined;
   #isOpen = false;
@@ -111,12 +119,24 @@ export class OutgoingLink {
   /** Returns the reason if the message was dropped immediately. */
   send(envelope: Envelope): DropReason | undefined {
     if (this.#isClosed) return undefined;
-    const body = this.setting.codec.encodeForFrame(envelope, this.setting.limits.maxFrameBytes);
-    if (body === undefined) return this.#drop('too-large', envelope.message.type);
-    if (!this.#enqueue(encodeFrame(FRAME.envelope, body))) return this.#drop('queue-full', envelope.message.type);
+    if (!this.#addToBatch(envelope)) {
+      const body = this.setting.codec.encodeForFrame(envelope, this.setting.limits.maxFrameBytes);
+      if (body === undefined) return this.#drop('too-large', envelope.message.type);
+      if (!this.#enqueue(encodeFrame(FRAME.envelope, body))) return this.#drop('queue-full', envelope.message.type);
+    }
     if (this.#dropping !== 'too-large') this.#dropping = undefined;
     this.#scheduleFlush();
     return undefined;
+  }
+
+  /** A message that must wait gets a frame of its own, because the next connection may reach another release. */
+  #addToBatch(envelope: Envelope): boolean {
+    const mustWait =
+      !this.#isOpen || this.#queue.length > 0 || this.#connection!.socket.writableLength >= HIGH_WATER_BYTES;
+    // The frame's kind counts towards its size.
+    if (mustWait || this.#batchLimit === 0 || !this.#batch.add(envelope, this.#batchLimit - 1)) return false;
+    if (this.#batch.bytes >= FULL_BATCH_BYTES) this.#flush();
+    return true;
   }
 
   /**
@@ -207,7 +227,7 @@ export class OutgoingLink {
 
   #frame(connection: Connection, kind: FrameKind, body: Uint8Array): void {
     if (kind === FRAME.refuse) return this.#refused(connection, body);
-    if (this.#isOpen && kind === FRAME.pong) return this.#noteCondition(decodeCondition(body));
+    if (this.#isOpen && kind === FRAME.pong) return this.#pong(body);
     if (this.#isOpen || kind !== FRAME.welcome) {
       return connection.fail(refusal('malformed-frame', `unexpected frame of kind ${kind}`));
     }
@@ -224,6 +244,12 @@ export class OutgoingLink {
     this.#peerSchema = said.value.schemaVersion;
     this.#open(connection, said.value.incarnation);
     this.setting.identity.heardSchema?.(said.value.schemaVersion);
+  }
+
+  #pong(body: Uint8Array): void {
+    const batchLimit = decodeBatchLimit(body);
+    if (batchLimit === undefined) this.#noteCondition(decodeCondition(body));
+    else this.#batchLimit = Math.min(batchLimit, this.setting.limits.maxFrameBytes);
   }
 
   #noteCondition(condition: string): void {
@@ -276,6 +302,9 @@ export class OutgoingLink {
     const wasOpen = this.#isOpen;
     this.#connection = undefined;
     this.#isOpen = false;
+    this.#batchLimit = 0;
+    // These messages count as written to the broken socket.
+    this.#batch.take();
     this.#noteCondition('');
     if (wasOpen) this.setting.event({ type: 'peer-disconnected', peer: this.peer, reason });
     this.#redialLater();
@@ -308,16 +337,21 @@ export class OutgoingLink {
   #flush(highWaterBytes = HIGH_WATER_BYTES): void {
     const connection = this.#connection;
     if (connection === undefined || !this.#isOpen) return;
-    const { counters } = this.setting;
     connection.socket.cork();
+    const { count } = this.#batch;
+    if (count > 0) this.#write(connection, encodeFrame(FRAME.batch, this.#batch.take()), count);
     while (connection.socket.writableLength < highWaterBytes) {
       const frame = this.#queue.shift();
       if (frame === undefined) break;
-      connection.writeFrame(frame);
-      counters.sent++;
-      counters.sentBytes += frame.length;
+      this.#write(connection, frame, 1);
     }
     connection.socket.uncork();
+  }
+
+  #write(connection: Connection, frame: Uint8Array, messages: number): void {
+    connection.writeFrame(frame);
+    this.setting.counters.sent += messages;
+    this.setting.counters.sentBytes += frame.length;
   }
 
   #drop(reason: DropReason, message: string): DropReason {

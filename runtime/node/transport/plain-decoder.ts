@@ -6,7 +6,7 @@ const CACHE_SLOTS = 1024;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Decodes and validates a peer's MessagePack in one pass. The input must be exactly one value of plain data, with string
+ * Decodes and validates a peer's MessagePack in one pass. Each value must be plain data, with string
  * keys and no extension types. Declared sizes must fit in the input, so that a short frame cannot cause a large
  * allocation.
  */
@@ -17,20 +17,30 @@ export class PlainDecoder {
   #at = 0;
   readonly #cache = new Array<string>(CACHE_SLOTS).fill('');
 
-  /** Throws RangeError with the offset of the first error. The result shares no memory with `bytes`. */
+  /** Decodes exactly one value, which shares no memory with `bytes`. Throws RangeError with the offset of an error. */
   decode(bytes: Uint8Array, depthMax: number): Plain {
-    this.#bytes = bytes;
-    this.#at = 0;
+    this.start(bytes);
     try {
-      const value = this.#value(depthMax);
-      return this.#at === bytes.length ? value : this.#fail('more than one value');
+      const value = this.next(depthMax);
+      return this.isAtEnd ? value : this.#fail('more than one value');
     } finally {
-      this.#bytes = NOTHING;
-      this.#buffer = undefined;
+      this.start();
     }
   }
 
-  #value(depthLeft: number): Plain {
+  /** Sets the input of `next`. Without an argument, releases the previous input. */
+  start(bytes: Uint8Array = NOTHING): void {
+    this.#bytes = bytes;
+    this.#buffer = undefined;
+    this.#at = 0;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at === this.#bytes.length;
+  }
+
+  /** Decodes the next of several values. Throws as `decode` does. */
+  next(depthLeft: number): Plain {
     const head = this.#bytes[this.#take(1)]!;
     if (head <= 0x7f) return head;
     if (head <= 0x8f) return this.#map(head & 0x0f, depthLeft);
@@ -87,7 +97,7 @@ export class PlainDecoder {
     this.#enter(size, depthLeft);
     // The array grows with its items. Otherwise each of many nested arrays could reserve the size of the whole input.
     const items: Plain[] = [];
-    for (let i = 0; i < size; i++) items.push(this.#value(depthLeft - 1));
+    for (let i = 0; i < size; i++) items.push(this.next(depthLeft - 1));
     return items;
   }
 
@@ -96,7 +106,7 @@ export class PlainDecoder {
     const fields: Record<string, Plain> = {};
     for (let i = 0; i < size; i++) {
       const key = this.#key();
-      fields[key] = this.#value(depthLeft - 1);
+      fields[key] = this.next(depthLeft - 1);
     }
     return fields;
   }
@@ -109,7 +119,7 @@ export class PlainDecoder {
   #key(): string {
     const head = this.#bytes[this.#at] ?? 0;
     if ((head & 0xe0) !== 0xa0 && (head < 0xd9 || head > 0xdb)) this.#fail('a key is not a string');
-    const key = this.#value(0) as string;
+    const key = this.next(0) as string;
     return key === '__proto__' ? this.#fail('__proto__ is not allowed as a field name') : key;
   }
 
@@ -132,8 +142,8 @@ export class PlainDecoder {
 
   #unsigned(width: number): number {
     let value = 0;
-    for (let at = this.#take(width); at < this.#at; at++) value = value * 256 + this.#bytes[at]!;
-    return value;
+    for (let at = this.#take(width); at < this.#at; at++) value = (value << 8) | this.#bytes[at]!;
+    return value >>> 0;
   }
 
   /** Advances by `count` bytes, and returns the offset of the first. */
