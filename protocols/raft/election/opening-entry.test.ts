@@ -82,6 +82,16 @@ it.each([
   expect(isGranted()).toBe(true);
 });
 
+it.each([{ prevIndex: 5, commit: 5 }, { commit: 5 }])(
+  'a backup behind a leader of release 0.5.0 still waits: %j',
+  (ahead) => {
+    const member = oldMember();
+    member.from('n3', { ...HEARTBEAT, ...ahead });
+    for (let n = 0; n < 5; n++) member.advance(200);
+    expect(member.state).toMatchObject({ role: 'follower', term: 1 });
+  },
+);
+
 it('a peer that has seen release 0.5.0 ends the wait, because its own log may be too short', () => {
   const [peer, member] = [oldMember(), oldMember()];
   peer.from('n3', HEARTBEAT);

@@ -3,7 +3,7 @@ import { assert } from '../../../runtime/assert.js';
 import { warn } from '../../../runtime/actor/turn.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { membersOf } from '../configuration/configuration.js';
-import { noteIfOld, unreportedPeers } from '../identity/watermarks.js';
+import { unreportedPeers } from '../identity/watermarks.js';
 import { appendEntries, saveHardState } from '../log/durability.js';
 import { entryAt, lastIndex, requestBytesAt, type LogEntry } from '../log/log.js';
 import { observeRaft } from '../observations.js';
@@ -137,6 +137,7 @@ export function becomeLeader(turn: RaftTurn): void {
 }
 
 const OPENING_ID_PREFIX = 'opening-of-term/';
+const WAIT_WARNING_MS = 5000;
 
 /**
  * Returns a new leader's entry with the machine's `openingCommand`, if there is one. The entry precedes the no-op, so no
@@ -165,13 +166,17 @@ function openingCommand(turn: RaftTurn, assumesAllNew = false): Plain | undefine
 
 /**
  * Data of release 0.5.0 may be a restored backup, which must not serve without the opening entry. So a member that cannot
- * append that entry leads only if a running member has followed a leader of that release, which proves an upgrade.
+ * append that entry leads only if a running member has caught up with a leader of that release, which proves an upgrade.
  */
 export function waitsForPeers(turn: RaftTurn): boolean {
-  if (turn.state.identity.watermarks.hasSeenOldMember) return false;
+  const { watermarks } = turn.state.identity;
+  if (watermarks.hasSeenOldMember) return false;
   if (openingCommand(turn) !== undefined || openingCommand(turn, true) === undefined) return false;
+  // An upgraded member also waits for a moment before it hears the leader.
+  const nowMs = turn.context.nowMs();
+  if (nowMs - (watermarks.waitsSinceMs ??= nowMs) < WAIT_WARNING_MS) return true;
   const missing = unreportedPeers(turn).join(', ');
-  const warning = `this store has data of release 0.5.0, which may be a backup, so it waits for ${missing} before it issues fencing tokens; start all members on this release, or set the Raft parameter allMembersUpgraded if none will run 0.5.0 again`;
+  const warning = `this store has data of release 0.5.0, which may be a backup, so it waits for ${missing} before it issues fencing tokens; start all members on this release, or give one member the option allMembersUpgraded (store.raft.allMembersUpgraded for a lease store) if none will run 0.5.0 again`;
   warn(turn.context, 'upgrade-waits', warning);
   return true;
 }
@@ -206,7 +211,6 @@ export function follow(turn: RaftTurn, leader: NodeId, round: number): void {
     state.heardRound = round;
     state.leaderHeardMs = turn.context.nowMs();
     postponeElection(turn);
-    noteIfOld(turn, leader);
   }
   if (state.leader === leader && state.role === 'follower') return;
   state.leader = leader;

@@ -1,5 +1,5 @@
 import { onGroupExists } from '../identity/first-start.js';
-import { unreportedPeers } from '../identity/watermarks.js';
+import { isUnreported } from '../identity/watermarks.js';
 import { saveHardState } from '../log/durability.js';
 import { isUpToDate } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
@@ -34,7 +34,7 @@ export function onRequestVote(turn: RaftTurn, message: RaftMessageOf<'request-vo
 
 /** A candidate of release 0.5.0 would not wait for the opening entry, so its voters wait instead. */
 function mayLeadFromBackup(turn: RaftTurn, candidate: string): boolean {
-  return isDeployed(turn.state.parameters) && unreportedPeers(turn).includes(candidate) && waitsForPeers(turn);
+  return isDeployed(turn.state.parameters) && isUnreported(turn, candidate) && waitsForPeers(turn);
 }
 
 /**

@@ -46,8 +46,10 @@ interface Watermarks {
   readonly ofPeers: Map<NodeId, readonly Watermark[]>;
   /** When each peer's last report arrived. */
   readonly heardMs: Map<NodeId, number>;
-  /** Whether this member or a peer has seen a member lead without a report, as only release 0.5.0 does. */
+  /** Whether this member or a peer has caught up with a leader that does not report, as only release 0.5.0 does. */
   hasSeenOldMember: boolean;
+  /** When this member first waited for its peers, because its data may be a backup. */
+  waitsSinceMs?: number;
   /** When the next report is due. */
   nextAtMs: number;
 }

@@ -46,15 +46,19 @@ export function reportWatermarks(turn: RaftTurn): void {
 }
 
 /** The peers that are down or run release 0.5.0, which reports no watermarks. */
-export function unreportedPeers({ context, state }: RaftTurn): NodeId[] {
-  const sinceMs = context.nowMs() - REPORT_VALID_IN_TIMEOUTS * state.parameters.electionTimeoutMs.max;
-  return state.peers.filter((peer) => (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) < sinceMs);
+export function unreportedPeers(turn: RaftTurn): NodeId[] {
+  return turn.state.peers.filter((peer) => isUnreported(turn, peer));
 }
 
-/** Call it for a peer that leads. */
+export function isUnreported({ context, state }: RaftTurn, peer: NodeId): boolean {
+  const sinceMs = context.nowMs() - REPORT_VALID_IN_TIMEOUTS * state.parameters.electionTimeoutMs.max;
+  return (state.identity.watermarks.heardMs.get(peer) ?? -Infinity) < sinceMs && state.peers.includes(peer);
+}
+
+/** Call it for a leader whose committed entries this member has. A backup that was put back into a live group lacks some. */
 export function noteIfOld(turn: RaftTurn, peer: NodeId): void {
   const { parameters, identity } = turn.state;
-  if (isDeployed(parameters)) identity.watermarks.hasSeenOldMember ||= unreportedPeers(turn).includes(peer);
+  if (isDeployed(parameters)) identity.watermarks.hasSeenOldMember ||= isUnreported(turn, peer);
 }
 
 function reportTo({ context, state }: RaftTurn, peer: NodeId): void {

@@ -8,7 +8,7 @@ import { isQuorum } from '../configuration/configuration.js';
 import { recordRoundSent } from '../reads/lease.js';
 import { answerAppliedReads, confirmRound } from '../reads/reads.js';
 import { remindOfLostData, unknownDiskFlag } from '../identity/identity.js';
-import { reportWatermarksIfDue } from '../identity/watermarks.js';
+import { noteIfOld, reportWatermarksIfDue } from '../identity/watermarks.js';
 import { HEARTBEAT_TIMER, isInGracePeriod, leaderTimeoutMs } from '../election/election-timer.js';
 import { continueTransfer, yieldToPriority } from '../election/transfer.js';
 import { becomeFollower, follow, isStaleRound, observeTerm, openIfDue } from '../election/roles.js';
@@ -76,6 +76,7 @@ export function onAppendEntries(turn: RaftTurn, message: RaftMessageOf<'append-e
   appendMissingEntries(turn, prevIndex, entries);
   // The log is known to match only up to here. Later entries may be from another leader.
   const verifiedIndex = prevIndex + entries.length;
+  if (verifiedIndex >= message.commit) noteIfOld(turn, leader);
   commitUpTo(turn, Math.min(message.commit, verifiedIndex));
   answerAppliedReads(turn);
   context.send(memberAddress(state, leader), {
