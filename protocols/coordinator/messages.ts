@@ -110,7 +110,7 @@ export const coordinatorAnswers = messages('coordinator-answer', {
   /**
    * `requestId` is the id of the failed request. For a request without an id, it is the lease id, watch id or election
    * name, or '' for a read. `isFinal` marks an `unknown` outcome that the store can no longer resolve, so a retry under
-   * the same id would fail in the same way.
+   * the same id from this node would fail in the same way.
    */
   failed: { requestId: t.string, error: coordinatorErrorType, detail: t.string, isFinal: t.optional(t.bool) },
 });

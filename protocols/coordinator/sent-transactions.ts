@@ -11,6 +11,8 @@ export interface SentTransactions {
   /** By request id. When `recent` is full, it replaces `older`. */
   recent: Map<string, Sent>;
   older: Map<string, Sent>;
+  /** The start of this incarnation's ids. It is empty until it is first needed. */
+  ownPrefix: string;
   /** An id is a stem and a growing number, so one number covers all the dropped ids of a stem. */
   readonly droppedNumberMax: Map<string, number>;
 }
@@ -22,14 +24,14 @@ interface Sent {
   attempts: number;
 }
 
-type Incarnation = Pick<Context<never>, 'node' | 'incarnation'>;
+type Ids = Pick<Context<never>, 'uniqueId'>;
 
 const RECENT_MAX = 10_000;
 /** A result of `context.uniqueId()`, which a store client extends with a number of its own. */
-const UNIQUE_ID = /^(.+-\d{1,16}-)(\d{1,15}#)?(\d{1,15})$/;
+const UNIQUE_ID = /^(.+-\d{1,16}(?:\.\w{1,7})?-)(\d{1,15}#)?(\d{1,15})$/;
 
 export function noSentTransactions(): SentTransactions {
-  return { recent: new Map(), older: new Map(), droppedNumberMax: new Map() };
+  return { recent: new Map(), older: new Map(), ownPrefix: '', droppedNumberMax: new Map() };
 }
 
 /** No bounded table can tell whether an id that the caller chose is new, so such an id is refused from its first use. */
@@ -43,13 +45,13 @@ export function validateRequestId(context: object, requestId: string): string | 
 
 /** Records an attempt, and returns the position to send with it. Returns undefined if the id has a position of its own. */
 export function recordAttempt(
-  own: Incarnation,
+  context: Ids,
   table: SentTransactions,
   requestId: string,
   position: number,
 ): number | undefined {
   if (positionIn(requestId) !== undefined) return undefined;
-  if (isForgotten(own, table, requestId)) return UNKNOWN_POSITION;
+  if (isForgotten(context, table, requestId)) return UNKNOWN_POSITION;
   const sent = find(table, requestId) ?? { after: position, attempts: 0 };
   sent.attempts += 1;
   table.older.delete(requestId);
@@ -67,17 +69,21 @@ export function recordRefusal(table: SentTransactions, requestId: string): void 
 }
 
 /** Whether an attempt is in flight, or may have taken effect. */
-export function mayHaveApplied(own: Incarnation, table: SentTransactions, requestId: string): boolean {
+export function mayHaveApplied(context: Ids, table: SentTransactions, requestId: string): boolean {
   if (positionIn(requestId) !== undefined) return false;
-  return find(table, requestId) !== undefined || isForgotten(own, table, requestId);
+  return find(table, requestId) !== undefined || isForgotten(context, table, requestId);
 }
 
 /** The reply to an actor whose transaction the store has refused as late, after an attempt that may have applied. */
-export function doubtAbout(own: Incarnation, requestId: string): Extract<CoordinatorAnswer, { type: 'failed' }> {
-  const reason = isOwn(own, requestId)
+export function doubtAbout(
+  context: Ids,
+  table: SentTransactions,
+  requestId: string,
+): Extract<CoordinatorAnswer, { type: 'failed' }> {
+  const reason = isOwn(context, table, requestId)
     ? 'too many other transactions have come since'
     : 'it is from another node, or from before this node restarted';
-  const detail = `the store does not remember requestId ${JSON.stringify(requestId)}, and cannot tell whether it is new, because ${reason}; read the keys to find out, and use a new id`;
+  const detail = `the store does not remember requestId ${JSON.stringify(requestId)}, and cannot tell whether it is new, because ${reason}; it may have taken effect, or may yet; repeat it only under a new id, with a comparison that its effect makes false`;
   return { type: 'failed', requestId, error: 'unknown', detail, isFinal: true };
 }
 
@@ -86,14 +92,15 @@ function find({ recent, older }: SentTransactions, requestId: string): Sent | un
 }
 
 /** Whether the id may have been sent although the table has no record of it. */
-function isForgotten(own: Incarnation, table: SentTransactions, requestId: string): boolean {
+function isForgotten(context: Ids, table: SentTransactions, requestId: string): boolean {
   if (find(table, requestId) !== undefined) return false;
   const { stem, number } = partsOf(requestId);
-  return !isOwn(own, requestId) || number <= (table.droppedNumberMax.get(stem) ?? 0);
+  return !isOwn(context, table, requestId) || number <= (table.droppedNumberMax.get(stem) ?? 0);
 }
 
-function isOwn({ node, incarnation }: Incarnation, requestId: string): boolean {
-  return UNIQUE_ID.exec(requestId)?.[1] === `${node}-${incarnation}-`;
+function isOwn(context: Ids, table: SentTransactions, requestId: string): boolean {
+  table.ownPrefix ||= partsOf(context.uniqueId()).stem;
+  return UNIQUE_ID.exec(requestId)?.[1] === table.ownPrefix;
 }
 
 function dropOlder(table: SentTransactions): void {

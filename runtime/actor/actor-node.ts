@@ -41,6 +41,8 @@ export interface ActorNodeOptions {
    * node has lost its disk and is replaced under the same id. Default 1.
    */
   readonly leastIncarnation?: number;
+  /** Follows the incarnation in `uniqueId()`. An incarnation number comes again if the disk is emptied or restored. */
+  readonly idTag?: string | undefined;
   /** Called before each handler call, with the step number and the message type or signal kind. */
   readonly beforeTurn?: (step: number, actorPath: string, what: string) => void;
   /** Called after a handler returns. Receives the handler's effects and writes before they are applied. */
@@ -236,7 +238,7 @@ export class ActorNode implements TurnHost {
     return this.pending.nextWorkId();
   }
   nextUniqueId(): string {
-    return `${this.node}-${this.incarnation}-${++this.uniqueIds}`;
+    return `${this.node}-${this.incarnation}${this.options.idTag ?? ''}-${++this.uniqueIds}`;
   }
 
   private onRecovered(found: RecoveredStorage): void {

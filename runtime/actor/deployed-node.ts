@@ -10,6 +10,8 @@ export interface StartSettings {
   readonly isolation: Isolation;
   readonly stepsBefore: number;
   readonly lamport: number;
+  /** Absent in a recording of release 0.5.0. */
+  readonly idTag?: string | undefined;
 }
 
 export interface Deployment

@@ -357,3 +357,19 @@ describe('a node that cannot start', () => {
     await expect(start('n1', { event: (event) => events.push(event) })).rejects.toThrow(/damaged|checksum/);
   });
 });
+
+it('does not repeat a unique id after the data directory is emptied', async () => {
+  const definition = actor(messages('ids', {}), {
+    init: () => ({ id: '' }),
+    start: (context, state) => void (state.id = context.uniqueId()),
+    on: {},
+  });
+  const ids = new Set();
+  for (let count = 0; count < 2; count++) {
+    const node = await start('n1', { actors: [{ name: 'ids', definition, params: null }] });
+    ids.add(node.stateOf('ids', ({ id }) => id));
+    await node.stop();
+    rmSync(join(directory, 'n1'), { recursive: true });
+  }
+  expect(ids.size).toBe(2);
+});

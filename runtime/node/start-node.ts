@@ -221,6 +221,7 @@ class NodeHost implements RunningNode, WithPeerTable {
       isolation: options.isolation ?? 'copy',
       stepsBefore: this.#journal.tail.step,
       lamport: this.#journal.tail.lamport,
+      idTag: `.${ports.random('id-tag').uint32().toString(36)}`,
       findLoss: (incarnation) => this.#findLoss(incarnation),
       making: watched?.making,
     };

@@ -93,7 +93,15 @@ class Replay {
     private readonly untilStep: number,
     watcher: ReplayWatcher | undefined,
   ) {
-    const { node, isolation, stepsBefore, lamport, zoneDataVersion, yieldsAfterTurns = Infinity } = incarnation.header;
+    const {
+      node,
+      isolation,
+      stepsBefore,
+      lamport,
+      idTag,
+      zoneDataVersion,
+      yieldsAfterTurns = Infinity,
+    } = incarnation.header;
     this.#step = stepsBefore;
     this.#node = new TappedNode(
       {
@@ -101,6 +109,7 @@ class Replay {
         isolation,
         stepsBefore,
         lamport,
+        idTag,
         actors,
         yieldsAfterTurns,
         beforeTurn: (...turn) => this.#beforeTurn(...turn),

@@ -122,7 +122,7 @@ function refuseIfLate(context: CoordinatorContext, state: CoordinatorState, requ
   const problem = validateRequestId(context, requestId);
   if (problem !== undefined) return { type: 'failed', requestId, error: 'invalid', detail: problem };
   const after = recordAttempt(context, sent, requestId, replica.revision);
-  return isLate(after, forgottenRevision) ? doubtAbout(context, requestId) : undefined;
+  return isLate(after, forgottenRevision) ? doubtAbout(context, sent, requestId) : undefined;
 }
 
 function validateRequest(

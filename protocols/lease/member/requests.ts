@@ -171,7 +171,7 @@ export function settleCopies(
   if (isOnlyCopy && isRefused && after !== undefined) recordRefusal(sent, id);
   if (outcome.detail !== LATE_REQUEST) return outcome;
   if (mayHaveApplied(context, sent, id))
-    return { ...outcome, error: 'unknown', detail: doubtAbout(context, id).detail };
+    return { ...outcome, error: 'unknown', detail: doubtAbout(context, sent, id).detail };
   return isOnlyCopy ? outcome : { ...outcome, error: 'unknown' };
 }
 

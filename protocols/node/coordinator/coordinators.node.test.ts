@@ -56,7 +56,8 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
     const inDoubt = { error: 'unknown', isFinal: true, detail: expect.stringContaining('from another node') };
     expect(await send('n2-1-900')).toMatchObject(inDoubt);
     expect(await a.get('by-id', PATIENT)).toBeUndefined();
-    for (let n = 0; n < 2; n++) expect(await send('n1-1-900')).toMatchObject({ type: 'txn-done' });
+    const prefix = nodes[0].stateOf('coordinator', ({ sent }) => sent.ownPrefix);
+    for (let n = 0; n < 2; n++) expect(await send(`${prefix}900`)).toMatchObject({ type: 'txn-done' });
     expect(await a.get('by-id', PATIENT)).toMatchObject({ version: 1 });
   });
 

@@ -39,7 +39,7 @@ export function failTransaction(
   const { context, state } = turn;
   if (error !== 'unknown') recordRefusal(state.sent, requestId);
   const isInDoubt = detail === LATE_REQUEST && mayHaveApplied(context, state.sent, requestId);
-  if (isInDoubt) answerClient(turn, replyTo, doubtAbout(context, requestId));
+  if (isInDoubt) answerClient(turn, replyTo, doubtAbout(context, state.sent, requestId));
   else failClient(turn, replyTo, requestId, error, detail);
 }
 

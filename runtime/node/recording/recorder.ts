@@ -82,12 +82,13 @@ export class Recorder implements NodeEntrance {
           ),
         ),
     });
-    const { node, isolation, stepsBefore, lamport, actors, yieldsAfterTurns = YIELDS_AFTER_TURNS } = deployment;
+    const { node, isolation, stepsBefore, lamport, idTag, actors, yieldsAfterTurns = YIELDS_AFTER_TURNS } = deployment;
     const header: IncarnationHeader = {
       node,
       isolation,
       stepsBefore,
       lamport,
+      idTag,
       actors: actors.map(({ definition: _, ...spec }) => spec),
       cluster: host.cluster,
       program,
