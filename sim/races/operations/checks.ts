@@ -34,13 +34,18 @@ export interface Check {
   readonly kind: 'pair' | 'triple' | 'brief' | EffectKind;
   /** The serial orders, as trials. */
   orders(isAcross: boolean): readonly Trial[];
-  /** The concurrent or interrupted trials. `serial` has the runs of `orders`. `untried` counts the deep orders beyond the budget. */
-  trials(
-    serial: readonly TrialRun[],
-    isAcross: boolean,
-  ): { readonly trials: readonly Trial[]; readonly untried: number };
+  /** The concurrent or interrupted trials. `serial` has the runs of `orders`. */
+  trials(serial: readonly TrialRun[], isAcross: boolean): Trials;
   /** Compares the run of one of `trials` with the serial runs. Returns undefined if its outcome is allowed. */
   problemOf(run: TrialRun, serial: readonly TrialRun[]): Problem | undefined;
+}
+
+export interface Trials {
+  readonly trials: readonly Trial[];
+  /** Counts the deep orders beyond the budget. */
+  readonly untried: number;
+  /** Returns further trials for what a run has revealed. */
+  readonly followUp?: (run: TrialRun) => Trials;
 }
 
 /** The checks of a single operation, which must have its effect exactly once. */

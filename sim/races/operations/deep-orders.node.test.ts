@@ -66,6 +66,17 @@ describe.skipIf(!hasDatabases)('three requests', () => {
     expect(entriesIn(text), text).toEqual(['send + send + send: mistakes']);
   });
 
+  test('find a retry that does not check the version again, and the fix passes', async () => {
+    const retrying = (retry: string): string => `async function handle(response) {
+      const raise = async (sql) => (await pool.query(sql, [await turn('TABLE turns')])).rowCount;
+      const checked = 'UPDATE turns SET n = $1 + 1 WHERE n = $1';
+      if (!(await raise(checked)) && !(await raise(${retry}))) response.statusCode = 409;
+    }`;
+    const text = await run(retrying("'UPDATE turns SET n = $1 + 1'"));
+    expect(entriesIn(text), text).toEqual(['send + send + send: turns.n']);
+    expect(await run(retrying('checked'))).toMatch(/^0 failures and 0 warnings/);
+  });
+
   test('find a stale value in memory that only a later request shows', async () => {
     const code = `let cached;
       async function handle(response) {

@@ -4,7 +4,7 @@
 // have noise that neither operation has alone (`repeatOrders`). The trial may have ended before its background work did. Or
 // the difference may be a cache entry that nothing reads. `recheck` tests the last two.
 import type { Baseline } from './baseline.js';
-import type { Check } from './checks.js';
+import type { Check, Trials } from './checks.js';
 import type { Finding } from './report/finding.js';
 import {
   addsTo,
@@ -17,7 +17,7 @@ import {
   type Suspect,
 } from './suspects.js';
 import type { BootKind } from './trials/lab.js';
-import { hasFailed, type TrialRun } from './trials/trial.js';
+import { hasFailed, type Trial, type TrialRun } from './trials/trial.js';
 
 interface ExaminationHost {
   readonly hasReplicas: boolean;
@@ -78,13 +78,19 @@ export class Examination {
   private async runTrials(serial: readonly TrialRun[], isAcross: boolean): Promise<Ending> {
     const { check, kind, baseline, host } = this;
     let hasRepeatedOrders = false;
-    const { trials, untried } = check.trials(serial, isAcross);
-    host.onUntried(untried);
+    const trials: Trial[] = [];
+    const plan = (more: Trials): void => {
+      for (const trial of more.trials) trials.push(trial);
+      host.onUntried(more.untried);
+    };
+    const planned = check.trials(serial, isAcross);
+    plan(planned);
     for (const trial of trials) {
       // Only rows tell `Lab` how long background work takes, so a late write to a file or to exempt data needs the full wait.
       const waitsFully = baseline.files.areCompared || baseline.idle.hasRoutines;
       const run = await baseline.run(waitsFully ? { ...trial, waitsFully } : trial, kind);
       host.onTrial(run);
+      if (planned.followUp !== undefined) plan(planned.followUp(run));
       await this.checkSessions(run);
       await this.checkPools(run);
       this.add(assertionSuspects(check, run));

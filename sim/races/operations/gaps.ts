@@ -162,8 +162,9 @@ export function fileGaps({ files }: Baseline): readonly Gap[] {
 function describeTrial({ operations: [name, other], interruption }: Trial): string {
   if (interruption === undefined) return 'No message was delayed or lost.';
   const events = { hold: 'was delayed', reset: 'lost its connection', crash: "met its server's crash" };
-  const second = interruption.kind === 'hold' ? interruption.deep?.second : undefined;
-  const then = second === undefined ? '' : ` Then, in ${other}, ${describePlace(second.place)} was delayed too.`;
+  const deep = interruption.kind === 'hold' ? interruption.deep : undefined;
+  const [owner, place] = deep?.again === undefined ? [other, deep?.second?.place] : [name, deep.again];
+  const then = place === undefined ? '' : ` Then, in ${owner}, ${describePlace(place)} was delayed too.`;
   return `In ${name}, ${describePlace(interruption.place)} ${events[interruption.kind]}.${then}`;
 }
 

@@ -1,13 +1,16 @@
 // The checks of three concurrent operations, such as `pay + pay + refund`. A test has too many triples to try them all, so they
 // share a budget of trials. The choice depends only on how each operation runs alone, so every shard makes the same one.
 import { firstOf, itemAt, uniqueBy } from '../../../runtime/collections/lists.js';
+import { plainEqual } from '../../../runtime/schema/plain-value.js';
 import { isWrite } from '../access/conflicts.js';
 import type { Baseline } from './baseline.js';
 import { placesForTriples, type Budgets } from './budgets.js';
-import { problemOfRace, rivalOf, type Check } from './checks.js';
+import { problemOfRace, rivalOf, type Check, type Trials } from './checks.js';
 import { permutationsOf, triplesOf } from './outcome/check-names.js';
-import { best, deepTrials } from './trials/deep-orders.js';
+import { best, deepTrials, type Start } from './trials/deep-orders.js';
 import { conflictingSteps, stepsOf, type Step } from './trials/interruptions.js';
+import { retryTrials } from './trials/retry-orders.js';
+import type { Trial, TrialRun } from './trials/trial.js';
 
 type Triple = readonly string[];
 
@@ -109,9 +112,25 @@ export function tripleCheck(operations: readonly string[], baseline: Baseline, b
         const laterSteps = stepsOf(firstOf(asSecond), 1, polls);
         return { operations: order, steps: stepsOf(run, 0, polls), laterSteps, cached, rivals };
       });
-      return deepTrials(starts, false, budgets.forTriple(operations));
+      const budget = budgets.forTriple(operations);
+      return { ...deepTrials(starts, false, budget), followUp: retriesOf(starts, budget, baseline) };
     },
     problemOf: (run, serial) => problemOfRace(run, serial, baseline),
+  };
+}
+
+/** The orders that hit a retry have a budget of their own, because only a service that retries has any. */
+function retriesOf(starts: readonly Start[], budget: number, { idle }: Baseline): (run: TrialRun) => Trials {
+  const known = new Set<string>();
+  const keyOf = ({ operations, interruption: hold }: Trial): string =>
+    JSON.stringify([operations, hold?.place, hold?.kind === 'hold' && hold.deep]);
+  return (run) => {
+    const start = starts.find(({ operations }) => plainEqual(operations, run.trial.operations));
+    const all = start === undefined ? [] : uniqueBy(retryTrials(run, start, idle.polls), keyOf);
+    const fresh = all.filter((trial) => !known.has(keyOf(trial)));
+    const trials = fresh.slice(0, Math.max(0, budget - known.size));
+    for (const trial of fresh) known.add(keyOf(trial));
+    return { trials, untried: fresh.length - trials.length };
   };
 }
 

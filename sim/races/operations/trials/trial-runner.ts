@@ -44,14 +44,15 @@ export class TrialRunner {
   /** The next fault. If its place is a reply, `replyConnection` is set once the request has been sent. */
   private awaited: { readonly kind: Interruption['kind']; readonly place: Place; replyConnection?: string } | undefined;
   /**
-   * The messages that got a fault. The first belongs to the first operation. A meeting or a deep order adds one of the
-   * second operation.
+   * The messages that got a fault. The first belongs to the first operation. A meeting or a deep order adds
+   * another.
    */
   private readonly interrupted: Message[] = [];
   /** Once an operation has timed out, the trial waits for no other. */
   private isStuck = false;
   private wasOnlyPaused = false;
   private wasThirdLast = false;
+  private resumedAt: number | undefined;
 
   constructor(
     private readonly boot: Boot,
@@ -99,6 +100,7 @@ export class TrialRunner {
       ...(failure === undefined ? statements : { accesses: [] }),
       interrupted: this.interrupted[0],
       secondHeld: isDeep(trial) ? this.interrupted[1] : undefined,
+      resumedAt: this.resumedAt,
       wasThirdLast: this.wasThirdLast,
       wasOnlyPaused: this.wasOnlyPaused,
       failure,
@@ -211,11 +213,14 @@ export class TrialRunner {
   }
 
   /** Runs a deep order. The first operation finishes while the second is held, and a third runs before or after that. */
-  private takeTurns(hold: Hold, { isNested, second }: Required<Hold>['deep']): void {
+  private takeTurns(hold: Hold, { isNested, second, again }: Required<Hold>['deep']): void {
     const { run } = this.boot;
     this.startSecond(second?.place);
     this.runTurn(1, hold);
+    if (again !== undefined) return this.overtakeAgain(hold, again);
     if (isNested) this.runThird(hold);
+    if (this.interrupted.length === 1 && this.hasEnded(1) && this.hasEnded(2))
+      this.resumedAt = this.spans[2]?.messages.length;
     // The second operation may be waiting for a lock of the first, and reach its place only afterwards.
     if (this.awaited && second) {
       const { place, skips } = second;
@@ -226,6 +231,17 @@ export class TrialRunner {
     this.runTurn(1, hold);
     if (!isNested) this.runThird(hold);
     this.awaited = undefined;
+    run.endFaults();
+  }
+
+  /** Lets the first operation go on to its next hold, and runs the third one there. */
+  private overtakeAgain(hold: Hold, place: Place): void {
+    const { run } = this.boot;
+    const occurrence = place.occurrence + (this.counts.get(place.subject) ?? 0);
+    if (this.interrupted.length > 0) this.awaited = { kind: 'hold', place: { ...place, occurrence } };
+    run.endFaults();
+    run.runUntil(() => this.interrupted.length > 1 || this.hasEnded(0), hold.limitMs);
+    this.runThird(hold);
     run.endFaults();
   }
 

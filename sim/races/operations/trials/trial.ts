@@ -40,6 +40,8 @@ export interface Hold {
     readonly isNested: boolean;
     /** Where the second operation is held. After its own hold, the first one sends `skips` messages with the same subject. */
     readonly second?: { readonly place: Place; readonly skips: number };
+    /** Where the first operation is held again, counted from the end of its first hold. The third runs there. */
+    readonly again?: Place;
   };
 }
 
@@ -109,8 +111,10 @@ export interface TrialRun extends Outcome, Partial<ServerChanges> {
   readonly laterAccesses?: readonly Access[];
   /** The message that was interrupted, if the trial reached it. */
   readonly interrupted: Write | undefined;
-  /** The message of the second operation that a deep order has held. */
+  /** The second message that a deep order has held. */
   readonly secondHeld?: Write | undefined;
+  /** Set if two operations returned while the first was held. Its later messages start at this index of the last span. */
+  readonly resumedAt?: number | undefined;
   /** Whether the third operation started after both others had returned. It must then come last in a serial order too. */
   readonly wasThirdLast?: boolean;
   /**
