@@ -51,11 +51,23 @@ it.each(['', '#1'])('an id of uniqueId() with the suffix "%s" is recognised afte
   expect(found).toEqual({ fresh: [2], dropped: UNKNOWN_POSITION, isInDoubt: true, isBounded: true });
 });
 
-it.each(['n2-1-1', 'n1-2-1', 'n1-1-1-1', 'n2-1-1#1'])('%s is of another incarnation, so it may be old', (id) => {
-  expect(validateRequestId({}, id)).toBeUndefined();
+it.each(['n2-1-1', 'n1-2-1', 'n1-1.abc-1', 'n2-1-1#1'])('%s is of another incarnation, so it may be old', (id) => {
+  expect(validateRequestId({ node: 'n1' }, ['n2'], id)).toBeUndefined();
   expect(inTurn(({ attempt, isInDoubt }) => [isInDoubt(id), attempt(id, 5)])).toEqual([true, UNKNOWN_POSITION]);
 });
 
-it.each(['', 'order-7', 'client#7', 'n1-1-7x'])('the chosen id "%s" is refused', (id) => {
-  expect(validateRequestId({}, id)).toContain('context.uniqueId()');
+it.each(['', 'order-7', 'order-2024-17', 'order-n1-1-7', 'client#7', 'n1-1-7x'])(
+  'the chosen id "%s" is refused',
+  (id) => {
+    expect(validateRequestId({ node: 'n1' }, ['n2'], id)).toContain('context.uniqueId()');
+  },
+);
+
+it('a new store client for each request does not fill the memory', () => {
+  const { stems, first } = inTurn(({ table, attempt, newId }) => {
+    const ids = Array.from({ length: 40_000 }, () => `${newId()}#1`);
+    for (const id of ids) attempt(id, 1);
+    return { stems: table.droppedNumberMax.size, first: attempt(ids[0], 2) };
+  });
+  expect({ stems, first }).toEqual({ stems: 10_000, first: UNKNOWN_POSITION });
 });

@@ -1,3 +1,4 @@
+import type { NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { warnOfBug } from '../../runtime/actor/turn.js';
 import { positionIn, UNKNOWN_POSITION, type CoordinatorAnswer } from './messages.js';
@@ -27,16 +28,24 @@ interface Sent {
 type Ids = Pick<Context<never>, 'uniqueId'>;
 
 const RECENT_MAX = 10_000;
+/** Each store client has a stem. Beyond this many, the ids of further ones count as forgotten. */
+const STEMS_MAX = 10_000;
 /** A result of `context.uniqueId()`, which a store client extends with a number of its own. */
-const UNIQUE_ID = /^(.+-\d{1,16}(?:\.\w{1,7})?-)(\d{1,15}#)?(\d{1,15})$/;
+const UNIQUE_ID = /^(?<prefix>(?<node>.+)-\d{1,16}(?:\.\w{1,7})?-)(?:\d{1,15}#)?(?<digits>\d{1,15})$/;
 
 export function noSentTransactions(): SentTransactions {
   return { recent: new Map(), older: new Map(), ownPrefix: '', droppedNumberMax: new Map() };
 }
 
 /** No bounded table can tell whether an id that the caller chose is new, so such an id is refused from its first use. */
-export function validateRequestId(context: object, requestId: string): string | undefined {
-  if (positionIn(requestId) !== undefined || UNIQUE_ID.test(requestId)) return undefined;
+export function validateRequestId(
+  context: Pick<Context<never>, 'node'>,
+  members: readonly NodeId[],
+  requestId: string,
+): string | undefined {
+  if (positionIn(requestId) !== undefined) return undefined;
+  const node = UNIQUE_ID.exec(requestId)?.groups?.['node'] ?? '';
+  if (node === context.node || members.includes(node)) return undefined;
   const problem = `requestId ${JSON.stringify(requestId)} is not from context.uniqueId(), so a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
   // The sender may not read the reply.
   warnOfBug(context, 'chosen-request-id', `a txn was refused: ${problem}`);
@@ -95,24 +104,28 @@ function find({ recent, older }: SentTransactions, requestId: string): Sent | un
 function isForgotten(context: Ids, table: SentTransactions, requestId: string): boolean {
   if (find(table, requestId) !== undefined) return false;
   const { stem, number } = partsOf(requestId);
-  return !isOwn(context, table, requestId) || number <= (table.droppedNumberMax.get(stem) ?? 0);
+  return !isOwn(context, table, requestId) || number <= droppedUpTo(table, stem);
+}
+
+function droppedUpTo({ droppedNumberMax }: SentTransactions, stem: string): number {
+  return droppedNumberMax.get(stem) ?? (droppedNumberMax.size < STEMS_MAX ? 0 : Infinity);
 }
 
 function isOwn(context: Ids, table: SentTransactions, requestId: string): boolean {
   table.ownPrefix ||= partsOf(context.uniqueId()).stem;
-  return UNIQUE_ID.exec(requestId)?.[1] === table.ownPrefix;
+  return UNIQUE_ID.exec(requestId)?.groups?.['prefix'] === table.ownPrefix;
 }
 
 function dropOlder(table: SentTransactions): void {
   for (const requestId of table.older.keys()) {
     const { stem, number } = partsOf(requestId);
-    table.droppedNumberMax.set(stem, Math.max(number, table.droppedNumberMax.get(stem) ?? 0));
+    if (number > droppedUpTo(table, stem)) table.droppedNumberMax.set(stem, number);
   }
   table.older = table.recent;
   table.recent = new Map();
 }
 
 function partsOf(requestId: string): { readonly stem: string; readonly number: number } {
-  const digits = UNIQUE_ID.exec(requestId)?.[3] ?? '';
+  const digits = UNIQUE_ID.exec(requestId)?.groups?.['digits'] ?? '';
   return { stem: requestId.slice(0, requestId.length - digits.length), number: Number(digits) };
 }

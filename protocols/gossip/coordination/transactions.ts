@@ -119,7 +119,7 @@ function refuseIfLate(context: CoordinatorContext, state: CoordinatorState, requ
   if (isLate(positionIn(requestId), forgottenRevision))
     return { type: 'failed', requestId, error: 'unavailable', detail: LATE_REQUEST };
   if (sent === undefined) return undefined;
-  const problem = validateRequestId(context, requestId);
+  const problem = validateRequestId(context, state.peers.all, requestId);
   if (problem !== undefined) return { type: 'failed', requestId, error: 'invalid', detail: problem };
   const after = recordAttempt(context, sent, requestId, replica.revision);
   return isLate(after, forgottenRevision) ? doubtAbout(context, sent, requestId) : undefined;

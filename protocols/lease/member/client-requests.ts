@@ -29,7 +29,8 @@ export function executeForClient(
   const { requestId } = command;
   const reply = context.replyTo();
   const under = member.pending.get(requestId);
-  const problem = verb === 'txn' && member.probing !== 'off' ? validateRequestId(context, requestId) : undefined;
+  const problem =
+    verb === 'txn' && member.probing !== 'off' ? validateRequestId(context, member.members, requestId) : undefined;
   if (problem !== undefined) {
     failAll(context, [reply], requestId, 'invalid', problem);
   } else if (requestId === '') {

@@ -45,7 +45,7 @@ export class StorePosition {
     return { ...attempt, timeoutMs: Math.max(0, Math.ceil(deadlineMs - performance.now())) };
   }
 
-  /** A lease store of release 0.5.0 reports no position. With 0, its successor refuses the id if it has forgotten any. */
+  /** A lease store of release 0.5.0 reports no position. Use 0 then, so that an upgraded store refuses the id once it has forgotten any request. */
   #idFromState(): string {
     const position = this.node.stateOf(
       COORDINATOR_ACTOR,

@@ -1,5 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
-import { recordAttempt, validateRequestId } from '../../coordinator/index.js';
+import { recordAttempt, UNKNOWN_POSITION, validateRequestId } from '../../coordinator/index.js';
 import {
   applyNotice,
   applySummary,
@@ -114,11 +114,12 @@ function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn
   const { requestId, compare, then, else: otherwise } = message;
   const continuation = { for: 'txn', replyTo: context.replyTo(), requestId } as const;
   const isDeployed = state.options.isDeployed === true;
-  const problem = isDeployed ? validateRequestId(context, requestId) : undefined;
+  const problem = isDeployed ? validateRequestId(context, state.options.members, requestId) : undefined;
   if (problem !== undefined) return failClient(turn, continuation.replyTo, requestId, 'invalid', problem);
   const position = isDeployed ? recordAttempt(context, state.sent, requestId, state.applied) : undefined;
-  // A leader of release 0.5.0 would drop a proposal with `after`.
-  const after = hasSkipped(state.store) ? position : undefined;
+  // A leader of release 0.5.0 drops a proposal with `after`. That is better than applying an id which may be old.
+  const mayLeaderBeOld = state.applied > 0 && !hasSkipped(state.store);
+  const after = mayLeaderBeOld && position !== UNKNOWN_POSITION ? undefined : position;
   change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation, after);
 }
 
