@@ -1,5 +1,6 @@
 // Starts this simulated process's node, as one of three members. `NODE` and `BACKEND` say which.
 import assert from 'node:assert';
+import { actor, messages, t } from '../../runtime/index.js';
 import { startNode } from '../../runtime/node/index.js';
 import { BACKENDS } from '../../protocols/node/coordinator/backends.fixture.js';
 
@@ -7,6 +8,11 @@ const { NODE: id = '', BACKEND } = process.env;
 const { coordinator, stores } = BACKENDS.find(({ name }) => name === BACKEND) ?? assert.fail('unknown backend');
 const members = ['n1', 'n2', 'n3'];
 const cluster = { members, stores: members.slice(0, stores) };
+const ids = actor(messages('ids', { next: {}, id: { id: t.string } }), {
+  init: () => null,
+  on: { next: (context) => context.reply({ type: 'id', id: context.uniqueId() }) },
+});
+
 export const node = await startNode({
   node: id,
   cluster: 'c',
@@ -18,7 +24,12 @@ export const node = await startNode({
   actors: [
     ...(cluster.stores.includes(id) ? coordinator.storeActors(id, cluster, null) : []),
     ...coordinator.memberActors(id, cluster, null),
+    { name: 'ids', definition: ids, params: null },
   ],
   event: () => undefined,
   halted: (reason) => assert.fail(reason),
 });
+
+export async function uniqueId(): Promise<string> {
+  return String((await node.ask('ids', { type: 'next' }))['id']);
+}

@@ -7,9 +7,10 @@ import {
   COORDINATOR_ACTOR,
   coordinatorClient,
   type CoordinatorAnswer,
+  type WatchEvent,
 } from '../../protocols/node/coordinator/index.js';
 import { REQUEST_WINDOW } from '../../protocols/raft/replication/commit.js';
-import { node } from './member.fixture.js';
+import { node, uniqueId } from './member.fixture.js';
 
 /** Of each kind. */
 const WRITERS = 16;
@@ -27,16 +28,10 @@ function putWithClient(key: string, value: string): Promise<string> {
   );
 }
 
-/** The id that `context.uniqueId()` could have returned on n3. It follows from the value, so that n2 can send it too. */
-function idOf(value: string): string {
-  const [writer = 0, n = 0] = value.split('.').map(Number);
-  return `n3-1-${writer * WRITES_EACH + n}`;
-}
-
-/** Retries a `txn` message, as an actor would. */
+/** Retries a `txn` message, as an actor would. The value is also its id. */
 async function putWithMessage(key: string, value: string): Promise<string> {
   const then = [{ kind: 'put', key, value, leaseId: '' }];
-  const txn = { type: 'txn', requestId: idOf(value), compare: [], then, else: [] };
+  const txn = { type: 'txn', requestId: value, compare: [], then, else: [] };
   for (; ; await sleep(100)) {
     const reply = (await node.ask(COORDINATOR_ACTOR, txn).catch(() => undefined)) as CoordinatorAnswer | undefined;
     if (reply?.type === 'txn-done') return 'acknowledged';
@@ -48,7 +43,7 @@ async function write(writer: number): Promise<void> {
   const put = writer < WRITERS ? putWithClient : putWithMessage;
   await sleep(Math.random() * 20);
   for (let n = 0; n < WRITES_EACH; n++) {
-    const value = `${writer}.${n}`;
+    const value = await uniqueId();
     if (writer === 0 && n === WRITES_EACH / 2) observe({ type: 'halfway' });
     const outcome = await put(`written/${writer}`, value);
     observe({ type: 'write-ended', value, outcome });
@@ -64,10 +59,12 @@ async function report(): Promise<void> {
 /** Deleting a missing key takes a request id but no revision, so the watch of n1 keeps its history. */
 async function flood(): Promise<void> {
   const key = `written/${WRITERS}`;
-  for await (const _ of store.watch(key, { fromRevision: 1 })) break;
+  const events = store.watch(key, { fromRevision: 1 });
+  const { entry } = (await events.next()).value as WatchEvent;
+  await events.return?.();
   await sleep(1000);
   await Promise.all(Array.from({ length: REQUEST_WINDOW }, () => store.delete('missing', PATIENT)));
-  observe({ type: 'repeated-elsewhere', outcome: await putWithMessage(key, `${WRITERS}.0`) });
+  observe({ type: 'repeated-elsewhere', outcome: await putWithMessage(key, entry.value as string) });
 }
 
 if (node.node === 'n1') await report();

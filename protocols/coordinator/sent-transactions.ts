@@ -1,6 +1,5 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
-import { warnOfBug } from '../../runtime/actor/turn.js';
 import { positionIn, UNKNOWN_POSITION, type CoordinatorAnswer } from './messages.js';
 
 /**
@@ -37,7 +36,10 @@ export function noSentTransactions(): SentTransactions {
   return { recent: new Map(), older: new Map(), ownPrefix: '', droppedNumberMax: new Map() };
 }
 
-/** No bounded table can tell whether an id that the caller chose is new, so such an id is refused from its first use. */
+/**
+ * No bounded table can tell whether an id that the caller chose is new, so such an id is refused from its first use.
+ * Also report the problem with `warnOfBug`, because the sender may not read the reply.
+ */
 export function validateRequestId(
   context: Pick<Context<never>, 'node'>,
   members: readonly NodeId[],
@@ -46,10 +48,7 @@ export function validateRequestId(
   if (positionIn(requestId) !== undefined) return undefined;
   const node = UNIQUE_ID.exec(requestId)?.groups?.['node'] ?? '';
   if (node === context.node || members.includes(node)) return undefined;
-  const problem = `requestId ${JSON.stringify(requestId)} is not from context.uniqueId(), so a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
-  // The sender may not read the reply.
-  warnOfBug(context, 'chosen-request-id', `a txn was refused: ${problem}`);
-  return problem;
+  return `requestId ${JSON.stringify(requestId)} is not from context.uniqueId(), so a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
 }
 
 /** Records an attempt, and returns the position to send with it. Returns undefined if the id has a position of its own. */

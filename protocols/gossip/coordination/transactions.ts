@@ -1,3 +1,4 @@
+import { warnOfBug } from '../../../runtime/actor/turn.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import {
@@ -120,7 +121,10 @@ function refuseIfLate(context: CoordinatorContext, state: CoordinatorState, requ
     return { type: 'failed', requestId, error: 'unavailable', detail: LATE_REQUEST };
   if (sent === undefined) return undefined;
   const problem = validateRequestId(context, state.peers.all, requestId);
-  if (problem !== undefined) return { type: 'failed', requestId, error: 'invalid', detail: problem };
+  if (problem !== undefined) {
+    warnOfBug(context, 'request-id', problem);
+    return { type: 'failed', requestId, error: 'invalid', detail: problem };
+  }
   const after = recordAttempt(context, sent, requestId, replica.revision);
   return isLate(after, forgottenRevision) ? doubtAbout(context, sent, requestId) : undefined;
 }

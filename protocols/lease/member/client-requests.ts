@@ -1,4 +1,5 @@
 import type { AnyAddress } from '../../../runtime/actor/address.js';
+import { warnOfBug } from '../../../runtime/actor/turn.js';
 import {
   validateRequestId,
   watchClient,
@@ -32,6 +33,7 @@ export function executeForClient(
   const problem =
     verb === 'txn' && member.probing !== 'off' ? validateRequestId(context, member.members, requestId) : undefined;
   if (problem !== undefined) {
+    warnOfBug(context, 'request-id', problem);
     failAll(context, [reply], requestId, 'invalid', problem);
   } else if (requestId === '') {
     failAll(context, [reply], '', 'invalid', `${verb}: requestId is empty; give each request a unique id`);

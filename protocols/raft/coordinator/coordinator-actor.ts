@@ -1,4 +1,5 @@
 import { actor, type Actor, type Question } from '../../../runtime/actor/actor.js';
+import { warnOfBug } from '../../../runtime/actor/turn.js';
 import { recordAttempt, UNKNOWN_POSITION, validateRequestId } from '../../coordinator/index.js';
 import {
   applyNotice,
@@ -115,7 +116,10 @@ function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn
   const continuation = { for: 'txn', replyTo: context.replyTo(), requestId } as const;
   const isDeployed = state.options.isDeployed === true;
   const problem = isDeployed ? validateRequestId(context, state.options.members, requestId) : undefined;
-  if (problem !== undefined) return failClient(turn, continuation.replyTo, requestId, 'invalid', problem);
+  if (problem !== undefined) {
+    warnOfBug(context, 'request-id', problem);
+    return failClient(turn, continuation.replyTo, requestId, 'invalid', problem);
+  }
   const position = isDeployed ? recordAttempt(context, state.sent, requestId, state.applied) : undefined;
   // A leader of release 0.5.0 drops a proposal with `after`. That is better than applying an id which may be old.
   const mayLeaderBeOld = state.applied > 0 && !hasSkipped(state.store);
