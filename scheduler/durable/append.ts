@@ -3,7 +3,7 @@ import type { Transaction } from '../../protocols/recipes/client/client.js';
 import { packedText, plainSizeBytes } from '../../protocols/store/index.js';
 import { isPlain } from '../../runtime/schema/data.js';
 import { findDefinitionFault } from '../definitions/validate/validate-definition.js';
-import { childRunId, scopeOf, withStableKeys } from '../model/durable/durable-run.js';
+import { childRunId, familyIdOf, scopeOf, withStableKeys } from '../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../model/durable/limits.js';
 import type { JournalCallOf } from '../model/durable/protocol.js';
 import { newRun } from '../model/run/run.js';
@@ -50,7 +50,7 @@ interface Circumstances {
   readonly positionMs: number;
   /** The size of the journals of the run and its ancestors. */
   readonly heldBytes: number;
-  /** Whether every member can read `RunRecord.isInSaga` and a closed inbox. */
+  /** Whether every member can read `RunRecord.isInSaga`, `familyId` and a closed inbox. */
   readonly marksSagas: boolean;
 }
 
@@ -96,11 +96,15 @@ function withChanges(
     if (hasReusableKey(run.task)) then.push({ kind: 'delete', key: submissionsPrefix(executionId) + id });
   }
   const positions = new Map<string, number>();
+  const familyId = familyIdOf(run);
   for (const { step, task, retryOf, isInSaga } of children) {
     const queue = orderQueueOf(task);
     const created = newChild(run, step, withOpaqueInput(task), nowMs);
     let child = withAncestry(retryOf === undefined ? withStableKeys(created) : { ...created, retryOf }, run, heldBytes);
     if (marksSagas && isInSaga === true) child = { ...child, isInSaga };
+    // Otherwise the child's own record implies its family.
+    if (marksSagas && (familyId !== executionId || retryOf !== undefined))
+      child = { ...child, familyId: childRunId(familyId, step, task.id) };
     if (queue !== undefined) {
       child = { ...child, notBeforeMs: positions.get(queue) ?? positionMs };
       positions.set(queue, child.notBeforeMs + 1);

@@ -5,7 +5,7 @@ import { childRunId, scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { workerLost } from '../model/run/run.js';
 import { messageIdOf, putMessage } from '../store/inbox.js';
-import { KEYS, signalKey } from '../store/keys.js';
+import { doneKey, KEYS, signalKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { randomStream } from '../../runtime/random.js';
 import { afterDurableEnd, withHints } from './attempt-end.js';
@@ -138,6 +138,10 @@ it('a run that has lost too many workers says that it was not compensated', () =
   for (let attempt = 1; attempt < 300 && run.state === 'PENDING'; attempt++)
     run = workerLost({ ...run, state: 'RUNNING', claim, attempt }, 2_000, randomStream('retry'));
   expect(run).toMatchObject({ state: 'FAILED', undo: { state: 'UNDO_FAILED' } });
+  // It may have shipped, so the sender of a payment must not refund it.
+  const member = new DurableMember(4);
+  member.write([put(doneKey('order=a'), run)]);
+  expect(member.signal('order=a', 'paid')).toMatchObject({ code: 'uncompensated' });
 });
 
 it.each(['order@1000.1', 'order@1000.1+step', 'order=a+step', 'order~a'])(

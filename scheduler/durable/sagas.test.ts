@@ -48,3 +48,23 @@ test.each(['a', 'a+1'])(
     expect(afterMarking(`${third}+b`)).toBe('RUNNING');
   },
 );
+
+test('a durable step does not get a signal that the same step of an earlier run has had', () => {
+  const member = new DurableMember(4);
+  const task = flowOf('steps: [{ id: a, run: { function: pay }, retry: { maxAttempts: 1 } }]');
+  const codes = [];
+  let answer = member.request({ type: 'submit', submissionId: '1', task });
+  for (const id of ['2', '3', '4']) {
+    const { executionId } = answer as { readonly executionId: string };
+    const end = (how: Parameters<typeof member.end>[1]) => {
+      member.passMs(2_000, 20);
+      member.end(member.attemptOf(`${executionId}+a`)!, how);
+    };
+    end({ kind: 'suspended', seen: 0, untilMs: 0 });
+    codes.push((member.signal(`${executionId}+a`, id, 1, { key: 'e1' }) as { readonly code?: string }).code);
+    end({ kind: 'failed' });
+    member.passMs(2_000, 20);
+    answer = member.request({ type: 'retry-run', executionId, submissionId: id, fresh: true });
+  }
+  expect(codes).toEqual([undefined, 'taken', 'taken']);
+});

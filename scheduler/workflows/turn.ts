@@ -106,7 +106,7 @@ export function runOfStep(
   { isUncertain, usedKey }: StepEnd & Pick<StepRun, 'usedKey'>,
   nowMs: number,
 ): RunRecord {
-  const { executionId, retryOf } = scope.run;
+  const { executionId, retryOf, familyId } = scope.run;
   // See `planWorkflow`.
   const key = retryOf === undefined || hasOwnKey(definition) ? usedKey : retryOf + scope.id.slice(executionId.length);
   // The step's own `retryOf` says that an earlier run may have had an effect under this key.
@@ -114,6 +114,7 @@ export function runOfStep(
   return {
     ...runOf(scope, definition, nowMs),
     ...earlierKey,
+    ...(familyId !== undefined && { familyId: familyId + scope.id.slice(executionId.length) }),
     ...(definition.undo !== undefined && { canBeUndone: true }),
     deadlineMs: scope.deadlineMs,
   };

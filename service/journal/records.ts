@@ -114,7 +114,7 @@ export type Stopped = {
   readonly owesUndo?: boolean;
   /** The run fails without compensating, because only its code can say which effects are wanted. */
   readonly keepsEffects?: true;
-  /** The run may be past a point of no return. Its open steps and children decide whether it is compensated. */
+  /** The run may be past a point of no return. Its open steps and children decide whether it is compensated, so it still accepts signals. */
   readonly mayBeFinal?: true;
   /** In a retry, the turns that the function has got, in that order. */
   readonly order?: readonly number[];

@@ -36,9 +36,12 @@ export class AcceptedSignals {
     };
   }
 
-  /** What to do next with the inbox before the compensations. Only a closed inbox that was read has no further signal. */
-  takePreparation(): 'close' | 'read' | undefined {
-    return this.#names.size === 0 ? undefined : this.#preparations.shift();
+  /**
+   * What to do next with the inbox before the compensations. Only a closed inbox that was read has no further signal.
+   * @param mustClose The run's stop has left the inbox open, because the run might not have been compensated.
+   */
+  takePreparation(mustClose: boolean): 'close' | 'read' | undefined {
+    return this.#names.size === 0 && !mustClose ? undefined : this.#preparations.shift();
   }
 
   areReversed(name: string): boolean {

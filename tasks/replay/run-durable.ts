@@ -26,7 +26,7 @@ import { ReplayedFunction } from './replayed-function.js';
 import { runContextOf } from './run-context.js';
 import { Runnable } from './runnable.js';
 import { StepWindow } from './step-window.js';
-import { finalOutcome, lastReadOf, stopOf, stoppedRecordOf, whichToCompensate, type RunStatus } from './stopping.js';
+import { finalOutcome, lastReadOf, stopOf, stopRecordsOf, whichToCompensate, type RunStatus } from './stopping.js';
 import { Waits, type ReadyWait } from './waits.js';
 
 /** How long a function may await something other than its steps, such as a dynamic import. */
@@ -438,10 +438,8 @@ class Execution {
     if (wouldUndo && this.#interruptions.defersCancellation(this.#runnable.operations)) return;
     if (stop.isMistake) this.#port.warn(stop.reason);
     this.#launcher.isStopping = true;
-    const record = stoppedRecordOf(stop, this.#port.nowMs(), this.#function, this.#status);
-    // A worker of 0.5.0 would compensate the run.
-    if (record.keepsEffects ?? record.mayBeFinal) this.#writer.add(NEWER_FORMAT);
-    this.#writer.add(record);
+    for (const record of stopRecordsOf(stop, this.#port.nowMs(), this.#function, this.#status))
+      this.#writer.add(record);
   }
 
   /** Ends each wait whose deadline or message has come. For a step between attempts, that starts the next attempt. */
@@ -495,7 +493,8 @@ class Execution {
     const { awaitedCall } = this.#runnable;
     if (awaitedCall !== undefined) return this.#mismatch(labelOf({ kind: awaitedCall.kind, step: awaitedCall.id }));
     const [stopped, status, { isClusterOld }] = [this.#stopped, this.#status, this.#port];
-    const preparation = whichToCompensate(stopped, status) === 'all' && this.#accepted.takePreparation();
+    const mustClose = stopped?.mayBeFinal === true && !this.#compensations.isEmpty && !isClusterOld;
+    const preparation = whichToCompensate(stopped, status) === 'all' && this.#accepted.takePreparation(mustClose);
     if (preparation === 'read') return this.#readInbox();
     if (preparation) return isClusterOld ? this.#pause(AWAITS_UPGRADE) : this.#writer.add({ type: 'inbox-closed' });
     if (this.#nextCompensation() !== undefined) return;

@@ -11,7 +11,7 @@ import {
   whyNotKept,
 } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
-import { labelOf, type Stopped } from '../../service/journal/records.js';
+import { labelOf, NEWER_FORMAT, type JournalRecord, type Stopped } from '../../service/journal/records.js';
 import type { AcceptedSignals } from './accepted-signals.js';
 import type { Compensations, Extent } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
@@ -114,26 +114,30 @@ function finish(durable: ReplayedFunction, { open, deliveries }: RunStatus): Sto
 }
 
 /** Builds the `stopped` record, with the facts that a retry needs. */
-export function stoppedRecordOf(
+export function stopRecordsOf(
   { cause, reason, keepsEffects }: Stop,
   nowMs: number,
   durable: ReplayedFunction,
   status: RunStatus,
-): Stopped {
+): JournalRecord[] {
   const { deliveries, compensations } = status;
   const handled = cause === 'finished' ? [] : (durable.handledPositions ?? []);
   const { awaitedLater, rejectedIn } = durable;
+  // Only its end says whether a child has passed a point of no return.
+  const mayBeFinal = isFinal(status) || status.open.values().some(({ kind }) => kind === 'call');
   const forRetry = {
     handled,
     ...(keepsEffects && { keepsEffects }),
-    ...(isFinal(status) && { mayBeFinal: true as const }),
+    ...(mayBeFinal && { mayBeFinal }),
     ...(cause === 'cancelled' && { owesUndo: !compensations.isEmpty }),
     ...(cause === 'finished' && durable.effects.succeeded.length > 0 && { owesUndo: true }),
     ...(awaitedLater.length > 0 && { awaitedLater }),
     ...(rejectedIn !== undefined && { rejectedIn }),
     ...(deliveries.retried && { order: [...deliveries.delivered] }),
   };
-  return { type: 'stopped', atMs: Math.ceil(nowMs), cause, reason, ...forRetry };
+  const stopped: Stopped = { type: 'stopped', atMs: Math.ceil(nowMs), cause, reason, ...forRetry };
+  // A worker of 0.5.0 would compensate the run.
+  return (keepsEffects ?? isFinal(status)) ? [NEWER_FORMAT, stopped] : [stopped];
 }
 
 /** Whether the run may be past a point of no return, or has a child that has kept its effects. */

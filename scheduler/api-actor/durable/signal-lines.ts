@@ -4,7 +4,6 @@ import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
-import { firstRunIdOf } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { LONG_SIGNAL, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../model/durable/protocol.js';
 import { dedupedRunId, isResubmissionId, taskIdOf } from '../../model/run/ids.js';
@@ -130,9 +129,11 @@ function sharedReceiptWrites(state: ApiState, request: Addressed, task: TaskDefi
   return [put(key, { executionId, ...lifetime } satisfies ExpiringKey)];
 }
 
-/** The id that a run shares with its retries, and with the other runs that have its key. */
-export function familyIdOf(run: RunRecord): string {
-  return run.task.dedupeKey === '' ? firstRunIdOf(run) : dedupedRunId(run.task.id, run.task.dedupeKey);
+/** The keys beyond `receiptsOf` that show that another run of the family has got the signal. */
+export function familyKeysOf({ signal, submission, addressedTo, familyId = addressedTo }: Addressed): string[] {
+  // The conductor repeats a submission because that other run has not read its signal.
+  if (familyId === addressedTo || (submission && isResubmissionId(submission.submissionId))) return [];
+  return keyHashesOf(signal).map((hash) => signalDedupeKey(familyId, hash));
 }
 
 /** The keys that show that the signal was rejected because it came too late. */
@@ -170,7 +171,7 @@ export function rejectAsLate(
     operand: revision + 1,
   }));
   // Another member may have stored a copy just before the run stopped.
-  compare.push(...receiptsOf(request).map(isAbsent));
+  compare.push(...[...receiptsOf(request), ...familyKeysOf(request)].map(isAbsent));
   const then = keys.map((key) => put(key, { executionId, untilMs } satisfies ExpiringKey));
   transactTogether(context, state.store, 'signals', { compare, then, else: [] }, { ...request, lateReason: reason });
 }

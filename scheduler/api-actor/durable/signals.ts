@@ -10,7 +10,7 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { ancestryOf, ownerOf, withRoom } from '../../capacity/runs.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { markedAsDurable } from '../../model/durable/durable-run.js';
+import { familyIdOf, markedAsDurable } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
@@ -46,7 +46,7 @@ import {
   settleGroup,
   storeSignal,
   addsLongKey,
-  familyIdOf,
+  familyKeysOf,
   receiptsOf,
   rejectAsLate,
   rejectionsOf,
@@ -67,7 +67,7 @@ const WAS_REJECTED =
   'a signal with this key came after the run had ended, and its sender may have refunded it; if it still applies, send it with another key';
 
 const WAS_TAKEN =
-  'the run that this one retries has had a signal with this key, and may have refunded it; if it still applies, send it with another key';
+  'an earlier run for the same work has had a signal with this key, and may have refunded it; if it still applies, send it with another key';
 
 export function signalRun(context: ApiContext, state: ApiState, { executionId, signal }: RequestOf<'signal'>): void {
   const caller = callerOf(context);
@@ -149,10 +149,11 @@ function validateSignal({ id, name, value, types = null, key = '' }: Signal): st
   return `the signal's value has ${bytes} bytes, and the limit is ${LIMITS.valueBytes}; send a reference to the data instead`;
 }
 
-/** The signal's receipts. If it has a key, `keysFull` and its rejections follow. */
+/** The signal's receipts. If it has a key, `keysFull`, its rejections and its family's receipts follow. */
 function keysToRead(request: SignalContinuation): readonly string[] {
   const receipts = receiptsOf(request);
-  return receipts.length > 1 ? [...receipts, KEYS.keysFull, ...rejectionsOf(request)] : receipts;
+  if (receipts.length === 1) return receipts;
+  return [...receipts, KEYS.keysFull, ...rejectionsOf(request), ...familyKeysOf(request)];
 }
 
 /** Goes on with a signal whose durable function a worker has turned out to offer. */
@@ -195,7 +196,8 @@ function lookedUp(
   const { executionId, submission } = given;
   const entries = all.slice(0, keysToRead(given).length).map(foundIn);
   const results = all.slice(entries.length);
-  const [requestReceipt, anyNameReceipt, keyReceipt, keysFull, ...rejections] = entries;
+  const [requestReceipt, anyNameReceipt, keyReceipt, keysFull, ...ofFamily] = entries;
+  const rejections = ofFamily.splice(0, rejectionsOf(given).length);
   const [ofRequest, ofKey] = [requestReceipt, anyNameReceipt ?? keyReceipt].map(expiringKeyIn);
   const [holder, successor, signalRecord] = results.slice(0, 3).map((result) => expiringKeyIn(foundIn(result)));
   const { open, done, placed, execution: run, movedTo } = findRun(results.slice(5));
@@ -209,9 +211,10 @@ function lookedUp(
     ...(familyId !== undefined && { familyId }),
     ...(keysFull && { areKeysFull: true as const }),
   };
+  if (keysToRead(request).length > entries.length) return lookUp(context, state, request);
+  const duplicateOf = ofKey?.executionId ?? request.duplicateOf ?? expiringKeyIn(ofFamily.find(Boolean))?.executionId;
   if (done === undefined && run !== undefined) {
-    if (rejectionsOf(request).length > rejections.length) return lookUp(context, state, request);
-    if (request.duplicateOf !== undefined)
+    if (duplicateOf !== undefined)
       return respond(context, request, { type: 'not-signalled', executionId, code: 'taken', reason: WAS_TAKEN });
     if (!mayHaveReader(context, state, request, run)) return;
     if (run.task.durable !== true) return markAsDurable(context, state, request, placed);
@@ -226,7 +229,6 @@ function lookedUp(
       revision,
     });
   }
-  const duplicateOf = ofKey?.executionId ?? request.duplicateOf;
   const own = submission?.execution;
   if ((open ?? duplicateOf) === undefined && own?.task.dedupeWhileOpen === true && own.executionId !== executionId)
     return detach(context, state, request, holder?.executionId === executionId ? foundIn(results[0]!) : undefined);
@@ -252,7 +254,9 @@ function lookedUp(
 /** Senders refund a payment when they get `ended`. A run whose steps stay in effect may still be retried, so it gets another code. */
 function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' {
   if (run?.state === 'SUCCEEDED') return 'succeeded';
-  return run !== undefined && hasKeptEffects(run) ? 'uncompensated' : 'ended';
+  // A run that has lost all its workers could not say whether it is past a point of no return.
+  const isUnknown = run?.undo?.state === 'UNDO_FAILED' && run.undo.outcome === 'lost';
+  return isUnknown || (run !== undefined && hasKeptEffects(run)) ? 'uncompensated' : 'ended';
 }
 
 /** Adds the facts about an open run that decide how long the signal's key is remembered. */

@@ -2,7 +2,7 @@ import { readStore, type Completed } from '../../../protocols/recipes/client/cli
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
 import { isRememberedKey } from '../../retention/remembered-key.js';
-import { firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
+import { familyIdOf, firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { hasKeptEffects, newRun } from '../../model/run/run.js';
 import { submittedRunId } from '../../model/run/ids.js';
@@ -85,6 +85,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
     ...(defaults && !isFresh && { defaults }),
     ...(past && !isFresh && { past }),
     ...(owesUndo && { owesUndo }),
+    ...(state.clusterVersion !== OLDEST_VERSION && { familyId: familyIdOf(run) }),
   };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
   if (state.options.assigns && !resumesCompensation(run)) createSuccessor(context, state, caller, run, execution);

@@ -1,4 +1,4 @@
-import { submittedRunId } from '../run/ids.js';
+import { dedupedRunId, submittedRunId } from '../run/ids.js';
 import type { RunRecord } from '../run/records.js';
 import { isSnoozing, snoozed } from '../run/snooze.js';
 import { LIMITS } from '../limits.js';
@@ -151,6 +151,17 @@ export function runIdOfScope(scope: string): string {
 /** The id of the run that this one continues, through any number of retries. Its own id if it continues none. */
 export function firstRunIdOf({ executionId, retryOf, resumes }: RunRecord): string {
   return retryOf ?? (resumes === undefined ? executionId : runIdOfScope(resumes.scope));
+}
+
+/**
+ * The id that all runs for the same work share: a run and its retries, the runs with one key, and their children or
+ * steps of one name. A family accepts each signal key once, because any of its runs may have refunded the signal.
+ */
+export function familyIdOf(run: RunRecord): string {
+  const { familyId, task, parent, retryOf } = run;
+  if (task.dedupeKey !== '') return dedupedRunId(task.id, task.dedupeKey);
+  if (familyId !== undefined) return familyId;
+  return parent && retryOf === undefined ? childRunId(parent.executionId, parent.step, task.id) : firstRunIdOf(run);
 }
 
 export function durableWorkOf(run: RunRecord, startedMs: number): DurableWork {

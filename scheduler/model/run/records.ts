@@ -184,6 +184,8 @@ export const runRecordType = t.object({
   owesUndo: t.optional(t.bool),
   /** For a retry that continues a run, or its child: the run whose idempotency keys it uses. */
   retryOf: t.optional(t.string),
+  /** For a retry, and for some children and steps: the id under which the keys of signals are remembered. */
+  familyId: t.optional(t.string),
   /** For a durable run that a restored cluster may create again: its idempotency keys depend only on its id. */
   hasStableKeys: t.optional(t.bool),
   /** The state of the capacity gate. */
