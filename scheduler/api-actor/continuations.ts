@@ -88,6 +88,8 @@ export type RetryKeyContinuation = Submitter & {
   readonly firstId: string;
   readonly holderId: string;
   readonly rivalId: string;
+  /** The facts about the failed run that may refuse the retry. Absent if the caller has confirmed it. */
+  readonly doubted?: { readonly createdMs: number; readonly signalledIds: readonly string[] };
 };
 
 export type JournalContinuation = Caller & {

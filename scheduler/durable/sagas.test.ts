@@ -4,6 +4,7 @@ import { flowOf } from '../../service/node/driven-run.fixture.js';
 import { MAIL } from '../api-actor/member.fixture.js';
 import { NEWEST_VERSION, OLDEST_VERSION } from '../model/cluster-versions.js';
 import { childRunId } from '../model/durable/durable-run.js';
+import type { AttemptResult } from '../model/executors/work.js';
 import { DurableMember } from './durable-member.fixture.js';
 
 test.each([
@@ -67,4 +68,24 @@ test('a durable step does not get a signal that the same step of an earlier run 
     answer = member.request({ type: 'retry-run', executionId, submissionId: id, fresh: true });
   }
   expect(codes).toEqual([undefined, 'taken', 'taken']);
+});
+
+test.each([
+  [{ dedupeWhileOpen: true }, { dedupeWhileOpen: true }],
+  [{ dedupeWhileOpen: true }, {}],
+  [{ dedupeForMs: 1 }, { dedupeForMs: 1 }],
+])('a retry with %j is refused if a run with %j has ended since the retry was planned', (own, other) => {
+  const member = new DurableMember(4);
+  const runOf = (submissionId: string, options: object, result: AttemptResult): string => {
+    const task = { ...MAIL, retry: { ...MAIL.retry, maxAttempts: 1 }, dedupeKey: 'k', ...options };
+    const { executionId } = member.request({ type: 'submit', submissionId, task }) as { readonly executionId: string };
+    member.passMs(1_000, 20);
+    member.finish(member.attemptOf(executionId)!, result);
+    return executionId;
+  };
+  const executionId = runOf('1', own, { ok: false, error: 'declined', mayHaveHappened: true });
+  const laterId = runOf('2', other, { ok: true, value: null });
+  const retry = { type: 'retry-run', executionId, submissionId: 'r' } as const;
+  expect(member.request(retry)).toMatchObject({ reason: expect.stringContaining(`${laterId} has the same key`) });
+  expect(member.request({ ...retry, keepOthers: true })).toMatchObject({ type: 'accepted' });
 });

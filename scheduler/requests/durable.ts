@@ -56,5 +56,6 @@ export const durableAnswers = {
   },
   /** If `next` is set, pass it as `cursor` to get the next page. A run that is not durable has no records. */
   journal: { records: t.array(t.plain), next: t.optional(journalCursorType) },
-  inbox: { messages: t.array(inboxMessageType), hasMore: t.bool },
+  /** `hasRejected` says that the run has rejected a signal with `ended`. */
+  inbox: { messages: t.array(inboxMessageType), hasMore: t.bool, hasRejected: t.optional(t.bool) },
 };

@@ -25,6 +25,26 @@ export type RetryRequest = RequestOf<'retry-run'>;
 export const KEEP_OTHERS = 'pass `keepOthers` (--keep-others) to go on with the same keys';
 export const OR_FRESH = 'pass `fresh`, which repeats every effect with new keys';
 
+export function supersededReason(laterId: string): string {
+  return `the later run ${laterId} has the same key, so it may do or have done this work`;
+}
+
+/** The function may know of a payment without its signal, for example from its input. */
+export function rejectedSignalReason(runId: string): string {
+  return `${runId} has rejected a signal, whose sender may have refunded a payment. If the run does not rely on that payment, ${KEEP_OTHERS}`;
+}
+
+/** The runs whose rejected signals concern the retry of `run`. Signals do not go to a run that resumes a compensation. */
+export function signalledIdsOf({ executionId, resumes }: RunRecord): string[] {
+  return resumes === undefined ? [executionId] : [executionId, resumes.executionId];
+}
+
+/** Whether a run with the same key came after `run`, and may do or have done its work. */
+export function isLaterWork(other: RunRecord, run: Pick<RunRecord, 'createdMs'>): boolean {
+  const mayHaveEffect = !isTerminal(other.state) || other.state === 'SUCCEEDED' || hasStarted(other);
+  return other.createdMs > run.createdMs && mayHaveEffect;
+}
+
 /** The definition that the retry runs with. */
 export function correctedTask(run: RunRecord, request: RetryRequest): TaskDefinition {
   const { task: corrected = run.task, input, inputTypes } = request;

@@ -148,6 +148,8 @@ export const expiringKey = (runId: string): string => `${KEYS.expiringKeys}${run
 export const signalKey = (runId: string, name: string): string => `${expiringKey(runId)}!${name}`;
 /** Remembers that a run has got a signal whose key has this hash. */
 export const signalDedupeKey = (runId: string, hash: string): string => signalKey(runId, `~${hash}`);
+/** Exists if the run, or one of its steps, has rejected a signal with `ended`. */
+export const rejectedKey = (runId: string): string => signalDedupeKey(runId, 'late');
 export const isSignalDedupeKey = (key: string): boolean => key.includes('!~');
 /** Whether an expiring key is a receipt, which deduplicates a resend: `<task>=<submission>` or `<run>!=<signal>`. */
 export const isReceiptKey = (key: string): boolean => /^[^~!=]+=[^!]+$|!=/.test(key);

@@ -2,13 +2,12 @@ import {
   dedupedRunId,
   firstRunIdOf,
   hasReusableKey,
-  hasStarted,
   isTerminal,
   stepRetryId,
   type RunRecord,
 } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
-import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
+import { freshRetryId, isLaterWork, resumedCompensationId, supersededReason } from '../../scheduler/retries/index.js';
 import { resultOrThrow, runFinder, type AskScheduler } from './replies.js';
 import type { Listed } from './run-search.js';
 
@@ -39,15 +38,11 @@ export async function whySuperseded(ask: AskScheduler, run: RunRecord): Promise<
   const first = firstRunIdOf(run) === executionId ? run : await find(firstRunIdOf(run));
   // A compensation can be resumed after the later run has ended.
   const firstMs = Math.min(createdMs, resumes?.createdMs ?? Infinity, first?.createdMs || Infinity);
-  const supersedes = (other: RunRecord): boolean => {
-    if (other.state === 'SUCCEEDED') return other.createdMs >= firstMs;
-    // The API actor checks the open holder of a `dedupeWhileOpen` key, in the transaction that takes the key.
-    const mayHaveEffect = isTerminal(other.state) ? hasStarted(other) : task.dedupeWhileOpen !== true;
-    return other.createdMs > createdMs && mayHaveEffect;
-  };
+  const supersedes = (other: RunRecord): boolean =>
+    other.state === 'SUCCEEDED' ? other.createdMs >= firstMs : isLaterWork(other, run);
   const reasonAmong = (runs: readonly RunRecord[]): string | undefined => {
     const later = runs.find(supersedes);
-    return later && `the later run ${later.executionId} has the same key, so it may do or have done this work`;
+    return later && supersededReason(later.executionId);
   };
   if (!hasReusableKey(task)) {
     const holder = await find(dedupedRunId(task.id, task.dedupeKey));

@@ -24,8 +24,10 @@ import {
   namedSteps,
   nameOf,
   OR_FRESH,
+  rejectedSignalReason,
   resumedCompensationId,
   SAME_SIGNALS,
+  signalledIdsOf,
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
@@ -127,6 +129,7 @@ export class RetryJournals {
     const mayHaveRead = isContinued && run.past?.hasSignals !== false;
     const signal = mayHaveRead ? 'a signal from before continueAsNew' : messages.length > 0 && 'an unread signal';
     const mayBeRefunded = `the undone work may have reversed a payment that ${signal} has reported. If it has not, ${KEEP_OTHERS}. Or ${OR_FRESH}`;
+    if (doubtsSignals && !onlyReplays && signal) doubts.push(mayBeRefunded);
     const waits = [...new Map(stale.map((one) => [unreadName(one), one]))].map(([id, { isOmitted }]): PlannedStep => {
       const obstacle = isOmitted ? 'omittedSignal' : 'signal';
       return { path: [...parents, id], kind: 'signal', action: 'wait', ...(!isNamed(id) && { obstacle }) };
@@ -137,11 +140,7 @@ export class RetryJournals {
         ...planned.flatMap((one) => one.journals ?? []),
       ],
       steps: [...planned.flatMap(({ steps }) => steps), ...waits],
-      doubts: [
-        ...doubts,
-        ...(doubtsSignals && !onlyReplays && signal ? [mayBeRefunded] : []),
-        ...planned.flatMap((one) => one.doubts ?? []),
-      ],
+      doubts: [...doubts, ...(await this.#rejections(run)), ...planned.flatMap((one) => one.doubts ?? [])],
       hasUndone,
       effects: [
         ...cut.effects.keys(),
@@ -242,6 +241,14 @@ export class RetryJournals {
     throw new Refusal(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
+  async #rejections(run: RunRecord): Promise<string[]> {
+    const reasons = await mapInBatches(signalledIdsOf(run), async (executionId) => {
+      const { hasRejected } = await this.#send({ type: 'read-inbox', executionId }, 'inbox');
+      return hasRejected === true ? rejectedSignalReason(executionId) : [];
+    });
+    return reasons.flat();
+  }
+
   async #inbox(executionId: string): Promise<InboxMessage[]> {
     const all: InboxMessage[] = [];
     for (;;) {
@@ -313,7 +320,7 @@ function failedRunOf(
   run: RunRecord,
   old: readonly JournalRecord[],
   repeatsSteps: boolean,
-): FailedRun & Pick<Plan, 'doubts'> & { readonly onlyReplays: boolean; readonly mayLackSteps: boolean } {
+): FailedRun & { readonly doubts: string[]; readonly onlyReplays: boolean; readonly mayLackSteps: boolean } {
   const { executionId, journalBytes = 0, retryOf, continued, state, history } = run;
   if (old.length === 0 && (journalBytes > 0 || (retryOf !== undefined && continued === undefined)))
     throw lost(executionId);

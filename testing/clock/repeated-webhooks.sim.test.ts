@@ -1,5 +1,5 @@
-import { describe, expect, test } from 'vitest';
-import type { DurableContext, Run, TaskRejected } from '../../tasks/index.js';
+import { describe, expect, test, vi } from 'vitest';
+import { PermanentFailure, type DurableContext, type Run, type TaskRejected } from '../../tasks/index.js';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 import type { TestScheduler } from './test-scheduler.js';
@@ -79,7 +79,12 @@ describe.each([
     const { scheduler } = await startedShop();
     let run: Run<unknown> = await scheduler.durable('order', soldOut).submit(null, options);
     await refund(run);
-    for (const how of [{ repeat: ['paid'] }, { fresh: true }, { fresh: true }, { repeat: ['paid'] }]) {
+    for (const how of [
+      { repeat: ['paid'], keepOthers: true },
+      { fresh: true },
+      { fresh: true },
+      { repeat: ['paid'] },
+    ]) {
       run = await run.retry(how);
       expect(await pay(run)).toBe(again);
       await reasonOf(run);
@@ -109,7 +114,7 @@ describe.each([
     let run: Run<unknown> = await order.submit(null);
     const receiver = () => openRunOf(scheduler, 'payment');
     await refund(await receiver());
-    for (const how of [{ repeat: ['go'] }, { fresh: true }]) {
+    for (const how of [{ repeat: ['go'], keepOthers: true }, { fresh: true }]) {
       await reasonOf(run);
       run = await run.retry(how);
       expect(await pay(await receiver())).toBe(again);
@@ -118,4 +123,35 @@ describe.each([
     run = await order.submit(null);
     expect(await pay(await receiver())).toBe('accepted');
   });
+});
+
+describe.each([{}, { key: 'e1' }])('after a signal with %j has got ended', (options) => {
+  test.each(['durable', 'child', 'plain', 'workflow'])('the retry of a %s run needs keepOthers', async (kind) => {
+    const { scheduler } = await startedShop();
+    const ship = vi.fn().mockRejectedValueOnce(new PermanentFailure('sold out'));
+    const durable = scheduler.durable('durable', (_input: null, run) => run.step('ship', ship));
+    const tasks = {
+      durable,
+      child: scheduler.durable('child', (_input: null, run) => run.call('ship', durable, null)),
+      plain: scheduler.handle('plain', (_input: null) => ship()),
+      workflow: scheduler.workflow('workflow').step('ship', [], ship),
+    };
+    const run: Run<unknown> = await tasks[kind as 'durable'].submit(null);
+    await reasonOf(run);
+    const [receiver] = kind === 'child' ? await Array.fromAsync(scheduler.runs({ task: 'durable' })) : [run];
+    await expect(scheduler.run(receiver!.id).signal('paid', 1, options)).rejects.toMatchObject({ code: 'ended' });
+    await expect(run.retry()).rejects.toThrow('has rejected a signal');
+    expect(await reasonOf(await run.retry({ keepOthers: true }))).toBe('succeeded');
+  });
+});
+
+test('a signal that was rejected before a compensation was resumed still refuses the retry', async () => {
+  const [{ scheduler }, undo] = [await startedShop(), vi.fn().mockRejectedValueOnce(new PermanentFailure('down'))];
+  const body = (_input: null, run: DurableContext) => run.step('hold', () => 0, { undo }).then(() => fail('sold out'));
+  const run = await scheduler.durable('order', body).submit(null);
+  await reasonOf(run);
+  expect(await pay(run)).toBe('ended');
+  const compensated = await run.retry();
+  await reasonOf(compensated);
+  await expect(compensated.retry()).rejects.toThrow('has rejected a signal');
 });

@@ -232,7 +232,8 @@ test('a retry is refused while a run without the dedupe option has its key', asy
   const failed = await scheduler.task('sync', { dedupeWhileOpen: true }).submit(true, { key: 'k' });
   await scheduler.advance('1s');
   await plain.submit(false, { key: 'k', delayMs: 60_000 });
-  await expect(failed.retry()).rejects.toThrow('its key now belongs to sync~k');
+  await expect(failed.retry()).rejects.toThrow('sync~k has the same key');
+  await expect(failed.retry({ keepOthers: true })).rejects.toThrow('its key now belongs to sync~k');
 });
 
 test.each([

@@ -174,7 +174,7 @@ describe.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 3_600_000 }])('with
     const pay = (key: string) => order.signal('o1', 'paid', true, { key });
     await expect(pay('e1')).rejects.toMatchObject({ name: 'TaskRejected', code: 'ended' });
     await reasonOf(run);
-    const retry = await run.retry();
+    const retry = await run.retry({ keepOthers: true });
     await expect(pay('e1')).rejects.toMatchObject({ code: 'ended' });
     await expect(retry.signal('paid', true, { key: 'e1' })).rejects.toMatchObject({ code: 'ended' });
     const signal = { name: 'paid', payload: true, key: 'e1' };

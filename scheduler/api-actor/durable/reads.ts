@@ -3,6 +3,8 @@ import type { RequestOf } from '../../requests/messages.js';
 import { callerOf, reject, respond } from '../../requests/responses.js';
 import { inboxPageIn, readInbox } from '../../store/inbox.js';
 import { FIRST_CURSOR, journalPageIn, readJournal } from '../../store/journal.js';
+import { rejectedKey } from '../../store/keys.js';
+import { foundIn } from '../../store/operations.js';
 import type { InboxContinuation, JournalContinuation } from '../continuations.js';
 import type { ApiContext, ApiState } from '../state.js';
 
@@ -44,12 +46,18 @@ export function listInbox(
 }
 
 function readPage(context: ApiContext, { store }: ApiState, request: InboxContinuation): void {
-  readStore(context, store, [readInbox(request.executionId, request.after, request.upTo)], request);
+  const { executionId, after, upTo } = request;
+  readStore(
+    context,
+    store,
+    [readInbox(executionId, after, upTo), { kind: 'get', key: rejectedKey(executionId) }],
+    request,
+  );
 }
 
 export function inboxListed(context: ApiContext, state: ApiState, settled: Completed<InboxContinuation>): void {
   const { continuation: request, results } = settled;
   const page = inboxPageIn(results, request.upTo);
   if (typeof page === 'number') readPage(context, state, { ...request, upTo: page });
-  else respond(context, request, { type: 'inbox', ...page });
+  else respond(context, request, { type: 'inbox', ...page, ...(foundIn(results[1]!) && { hasRejected: true }) });
 }

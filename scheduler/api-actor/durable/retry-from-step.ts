@@ -1,4 +1,4 @@
-import type { Operation } from '../../../protocols/coordinator/index.js';
+import type { KeyValue, Operation } from '../../../protocols/coordinator/index.js';
 import { readStore, transact, type Completed, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { packedText } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -11,6 +11,14 @@ import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond, type Submitter } from '../../requests/responses.js';
 import { keyMsOf } from '../../retention/remembered-key.js';
+import {
+  isLaterWork,
+  KEEP_OTHERS,
+  rejectedSignalReason,
+  signalledIdsOf,
+  supersededReason,
+} from '../../retries/index.js';
+import { runIn } from '../../store/stored-run.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import {
   doneKey,
@@ -18,6 +26,7 @@ import {
   inboxKey,
   journalKey,
   openKey,
+  rejectedKey,
   signalDedupeKey,
   signalKey,
   successorKey,
@@ -116,13 +125,19 @@ export function journalCopied(context: ApiContext, state: ApiState, settled: Com
 export function createSuccessor(
   context: ApiContext,
   state: ApiState,
-  { submissionId, replyTo, rivalId }: Submitter & { readonly rivalId: string },
+  {
+    submissionId,
+    replyTo,
+    rivalId,
+    isConfirmed,
+  }: Submitter & { readonly rivalId: string; readonly isConfirmed: boolean },
   failed: RunRecord,
   execution: RunRecord,
 ): void {
   const firstId = firstRunIdOf(failed);
   const ids = { failedId: failed.executionId, firstId, holderId: firstId, rivalId };
-  readKey(context, state, { kind: 'retry-key', execution, ...ids, submissionId, replyTo });
+  const doubts = !isConfirmed && { doubted: { createdMs: failed.createdMs, signalledIds: signalledIdsOf(failed) } };
+  readKey(context, state, { kind: 'retry-key', execution, ...ids, ...doubts, submissionId, replyTo });
 }
 
 function keyIdOf({ task }: RunRecord): string {
@@ -133,24 +148,47 @@ function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyCont
   const { execution: run, holderId } = request;
   const keys = [openKey(holderId), openKey(run.executionId), doneKey(run.executionId), openKey(keyIdOf(run))];
   const runs = keys.map((key): Operation => ({ kind: 'get', key, keysOnly: true }));
-  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs], request);
+  const doubts = doubtKeysOf(request).map((key): Operation => ({ kind: 'get', key }));
+  readStore(context, store, [{ kind: 'get', key: expiringKey(keyIdOf(run)) }, ...runs, ...doubts], request);
+}
+
+/** The records that can appear after the client has planned the retry: a rejected signal, and a later run with its key. */
+function doubtKeysOf({ execution: run, holderId, rivalId, doubted }: RetryKeyContinuation): string[] {
+  if (doubted === undefined) return [];
+  const holderIds = run.task.dedupeKey === '' ? [] : [...new Set([holderId, keyIdOf(run)])];
+  return [...doubted.signalledIds.map(rejectedKey), ...holderIds.filter((id) => id !== rivalId).map(doneKey)];
+}
+
+/** @param entries The entries under `doubtKeysOf`. */
+function whyDoubted({ doubted }: RetryKeyContinuation, entries: readonly (KeyValue | undefined)[]): string | undefined {
+  if (doubted === undefined) return undefined;
+  const rejectingId = doubted.signalledIds.find((_id, index) => entries[index] !== undefined);
+  if (rejectingId !== undefined) return rejectedSignalReason(rejectingId);
+  const runs = entries.flatMap((entry) => (entry && runIn(entry)?.value) ?? []);
+  const later = runs.find((other) => isLaterWork(other, doubted));
+  return later && `${supersededReason(later.executionId)}. If that was other work, ${KEEP_OTHERS}`;
 }
 
 export function retryKeyRead(context: ApiContext, state: ApiState, settled: Completed<RetryKeyContinuation>): void {
   const { continuation: request, results } = settled;
   const { execution: run, failedId, firstId } = request;
   const { executionId, task, createdMs } = run;
-  const [entry, openHolder, open, done, openPlainRun] = results.map(foundIn);
+  const [entry, openHolder, open, done, openPlainRun, ...doubts] = results.map(foundIn);
   const holderId = expiringKeyIn(entry)?.executionId;
-  const takesKey = task.dedupeWhileOpen === true && (open ?? done) === undefined;
-  if (takesKey && holderId !== undefined && holderId !== request.holderId)
+  const isNew = (open ?? done) === undefined;
+  const takesKey = task.dedupeWhileOpen === true && isNew;
+  const needsHolder = takesKey || (isNew && task.dedupeKey !== '' && request.doubted !== undefined);
+  if (needsHolder && holderId !== undefined && holderId !== request.holderId)
     return readKey(context, state, { ...request, holderId });
   // Once a plain key has expired, a new run can have the id of the first run.
   const keyId = keyIdOf(run);
-  if ((open ?? done) === undefined && (openHolder !== undefined || (takesKey && openPlainRun !== undefined))) {
-    const reason = `its key now belongs to ${openHolder === undefined ? keyId : request.holderId}; retry when that run has ended`;
+  const isHeld = openHolder !== undefined && (takesKey || request.holderId === firstId);
+  const ownerId = isHeld ? request.holderId : takesKey && openPlainRun && keyId;
+  const reason = ownerId
+    ? `its key now belongs to ${ownerId}; retry when that run has ended`
+    : whyDoubted(request, doubts);
+  if (isNew && reason !== undefined)
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
-  }
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
   const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
   // A plain dedupe key lasts as long again. A reusable one does not, but its duplicates must find the retry while it
@@ -162,9 +200,12 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
     put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),
   );
   createManualRun(context, state, request, run, {
-    compare: takesKey
-      ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0), isAbsent(openKey(keyId))]
-      : [isAbsent(openKey(firstId))],
+    compare: [
+      ...(takesKey
+        ? [isUnchanged(expiringKey(keyId), entry?.modRevision ?? 0), isAbsent(openKey(keyId))]
+        : [isAbsent(openKey(firstId))]),
+      ...doubtKeysOf(request).map((key, index) => isUnchanged(key, doubts[index]?.modRevision ?? 0)),
+    ],
     then: takesKey ? [...successors, put(expiringKey(keyId), record)] : successors,
   });
 }

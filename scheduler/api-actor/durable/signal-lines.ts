@@ -6,7 +6,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { LONG_SIGNAL, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../model/durable/protocol.js';
-import { dedupedRunId, isResubmissionId, taskIdOf } from '../../model/run/ids.js';
+import { dedupedRunId, isResubmissionId, rootRunIdOf, taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
 import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
@@ -20,6 +20,7 @@ import {
   expiringKey,
   inboxKey,
   openKey,
+  rejectedKey,
   signalDedupeKey,
   signalKey,
   submissionsPrefix,
@@ -149,8 +150,8 @@ export function rejectionsOf({
 }
 
 /**
- * Rejects a signal whose run was over at `revision`. Its sender may then refund a payment, so a retry of the run must
- * reject the signal too. Its key is therefore recorded first.
+ * Rejects a signal whose run was over at `revision`. Its sender may then refund a payment, so a retry of the run needs
+ * a confirmation, and must reject the signal too. The rejection is therefore recorded first.
  */
 export function rejectAsLate(
   context: ApiContext,
@@ -160,8 +161,7 @@ export function rejectAsLate(
   revision: number,
 ): void {
   const { executionId, familyId = executionId, areKeysFull } = request;
-  const keys = rejectionsOf(request);
-  if (keys.length === 0) return respondAsLate(context, request, reason);
+  const keys = [...rejectionsOf(request), rejectedKey(rootRunIdOf(executionId))];
   const untilMs = clusterMs(context, state) + (areKeysFull ? DURABLE_LIMITS.signalKeyMs : longKeyMs(state));
   // A run that has taken this one's place since then may have accepted a repetition.
   const compare = [successorKey(executionId), expiringKey(familyId)].map((key): Compare => ({

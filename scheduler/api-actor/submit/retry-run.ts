@@ -88,7 +88,9 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
     ...(state.clusterVersion !== OLDEST_VERSION && { familyId: familyIdOf(run) }),
   };
   const caller = { submissionId, replyTo: request.replyTo, rivalId: isFresh ? stepRetryId(run) : freshRetryId(run) };
-  if (state.options.assigns && !resumesCompensation(run)) createSuccessor(context, state, caller, run, execution);
+  const isConfirmed = query.fresh === true || query.keepOthers === true;
+  if (state.options.assigns && !resumesCompensation(run))
+    createSuccessor(context, state, { ...caller, isConfirmed }, run, execution);
   else createManualRun(context, state, caller, execution);
 }
 

@@ -118,7 +118,7 @@ export class Calls {
       const named = String(error).match(/(?<=")(unread:[^"]+|same:values|same:signals)/g) ?? [];
       const calls = String(error).match(/(?<=")[^",]+(?="(, "[^"]+")* was compensated, but its child)/g) ?? [];
       const all = [...new Set([...repeat, ...named, ...calls])];
-      const doubts = /its onFailure task|has not read a signal|reversed a payment|but a repeated step/;
+      const doubts = /its onFailure task|has (not read|rejected) a signal|reversed a payment|but a repeated step/;
       const confirms = !keepOthers && doubts.test(String(error));
       if (all.length === repeat.length && !confirms) throw error;
       return this.retry(runId, fromFailedStep, all, keepOthers || confirms);
