@@ -71,8 +71,8 @@ export function containing(part: string): string {
 const CHUNK_MAX = 256;
 
 /** Splits items into chunks whose lengths are powers of two, so that few distinct statements are prepared. */
-function* chunksOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
-  for (let at = 0, length = CHUNK_MAX; at < items.length; at += length) {
+function* chunksOf<Item>(items: readonly Item[], lengthMax = CHUNK_MAX): Generator<readonly Item[]> {
+  for (let at = 0, length = lengthMax; at < items.length; at += length) {
     while (length > items.length - at) length /= 2;
     yield items.slice(at, at + length);
   }
@@ -80,6 +80,13 @@ function* chunksOf<Item>(items: readonly Item[]): Generator<readonly Item[]> {
 
 function repeated(text: string, count: number): string {
   return `${text},`.repeat(count).slice(0, -1);
+}
+
+/** SQLite may copy the rows of one INSERT into a temporary table. From this length on, a statement for each row is cheaper. */
+const LONG_TEXT = 8_192;
+
+function hasLongText(row: readonly SqlValue[]): boolean {
+  return row.some((value) => typeof value === 'string' && value.length >= LONG_TEXT);
 }
 
 /** Inserts rows. `suffix` may hold ON CONFLICT and RETURNING clauses. */
@@ -92,7 +99,7 @@ export async function insertRows<Row = never>(
 ): Promise<Row[]> {
   const returned: Row[] = [];
   const row = `(${repeated('?', columns.length)})`;
-  for (const chunk of chunksOf(rows)) {
+  for (const chunk of chunksOf(rows, db.dialect === 'sqlite' && rows.some(hasLongText) ? 1 : CHUNK_MAX)) {
     const sql = `INSERT INTO ${table} (${columns.join()}) VALUES ${repeated(row, chunk.length)} ${suffix}`;
     returned.push(...(await db.query<Row>(sql, ([] as SqlValue[]).concat(...chunk))));
   }
