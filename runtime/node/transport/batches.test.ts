@@ -2,8 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Envelope } from '../../actor/envelope.js';
 import { PLAIN_DEPTH_MAX, type Plain } from '../../schema/data.js';
-import { BatchWriter } from './batch-writer.js';
-import { PlainCodec } from './codec.js';
+import { BatchWriter, PlainCodec } from './codec.js';
 
 const codec = new PlainCodec();
 const count = fc.oneof(fc.nat(), fc.maxSafeNat());
