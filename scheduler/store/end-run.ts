@@ -17,7 +17,7 @@ export function listingEnd(after: RunRecord, transaction: Transaction): Transact
   return withEndListed(withScheduleResult(transaction, after), after);
 }
 
-type Canceller = { readonly options: SchedulerOptions; readonly clusterVersion?: number };
+export type Canceller = { readonly options: SchedulerOptions; readonly clusterVersion?: number };
 
 /** Whether the planner can see that a cancelled attempt has not stopped. An older member would never delete the marker. */
 export function marksStopping({ options, clusterVersion = OLDEST_VERSION }: Canceller): boolean {
@@ -32,7 +32,7 @@ export function cancelPlaced(
   state: Canceller,
   before: StoredPlaced,
   after: RunRecord,
-  { reason = 'cancelled by its schedule', force = false } = {},
+  { reason, force = false }: { readonly reason: string; readonly force?: boolean },
 ): Transaction {
   if (!force && cancelsItself(before.value.execution))
     return requestCancellation(after.executionId, after.finishedMs, reason);

@@ -133,3 +133,23 @@ test('equal signals without a key are each compensated, so a refund needs a key 
   for (const name of ['paid', 'paid', 'charged', 'charged']) await run.signal(name, 'p1');
   expect(await endOf(run)).toBe('FAILED by payment by signal by signal');
 });
+
+test.each(['replace', 'cancel-running'] as const)(
+  'a signalled tick is refunded before the next one, with %s',
+  async (overlap) => {
+    const { scheduler, act, ledger } = await startedShop();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.undoSignal('paid', act('refund', 1_000));
+      await run.step('ship', act('ship'));
+    });
+    await order.schedule('hourly', { cron: '@hourly', overlap }, null);
+    await scheduler.task('hourly').pause();
+    await scheduler.advance('1h');
+    const [tick] = await Array.fromAsync(scheduler.runs({ state: 'PENDING' }));
+    await scheduler.run(tick!.id).signal('paid', 1);
+    await scheduler.advance('61m');
+    await scheduler.task('hourly').resume();
+    await scheduler.advance('5m');
+    expect([await scheduler.run(tick!.id).state(), ...ledger]).toEqual(['CANCELLED', 'refund', 'ship']);
+  },
+);

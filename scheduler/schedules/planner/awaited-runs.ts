@@ -1,16 +1,15 @@
 import { transact } from '../../../protocols/recipes/client/client.js';
 import { closeMirror, entriesOf, openMirror } from '../../../protocols/recipes/client/mirror.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { cancelsItself } from '../../model/durable/durable-run.js';
 import type { Cursor, Stored } from '../../model/run/records.js';
 import { cancelled } from '../../model/run/run.js';
-import { cancelPlaced, marksStopping } from '../../store/end-run.js';
+import { marksStopping } from '../../store/end-run.js';
 import { openKey, scheduleKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { cronOf } from '../../store/schedule.js';
 import { isReplacing } from './plan-ticks.js';
 import type { LeaderState, PlannerContext, PlannerState, Planning } from './state.js';
-import { REPLACED } from './transaction.js';
+import { cancelLast, REPLACED } from './transaction.js';
 
 /*
  * A tick may have to wait for its schedule's latest run to end. The planner normally retries the tick periodically. A
@@ -56,16 +55,18 @@ export function unwatchRuns(context: PlannerContext, { store, awaited }: Planner
 export function stopsFirst(
   context: PlannerContext,
   state: LeaderState,
-  { toReplace }: Planning,
+  planning: Planning,
   cursor: Stored<Cursor>,
 ): boolean {
+  const { toReplace } = planning;
   const schedule = cronOf(cursor.value);
   if (toReplace === undefined || !isReplacing(schedule)) return false;
   const last = toReplace.value.execution;
   const awaitsHandler = schedule.overlap === 'cancel-running' && last.state === 'RUNNING' && marksStopping(state);
-  if (!cancelsItself(last) && !awaitsHandler) return false;
+  const after = cancelled(last, clusterMs(context, state), REPLACED);
+  const { transaction: request, isRequested } = cancelLast(state, planning, toReplace, after);
+  if (!isRequested && !awaitsHandler) return false;
   const { task, lastExecutionId: stoppingId } = cursor.value;
-  const request = cancelPlaced(state, toReplace, cancelled(last, clusterMs(context, state), REPLACED));
   const compare = [...request.compare, state.leadership.guard, isUnchanged(scheduleKey(task.id), cursor.revision)];
   transact(context, state.store, { ...request, compare }, { kind: 'last-waits', taskId: task.id, stoppingId });
   return true;

@@ -67,6 +67,8 @@ export interface Planning {
   early: StoredPlaced | undefined;
   /** The record of the run `openRunId`, if the overlap policy requires the next tick to cancel that run. */
   toReplace: StoredPlaced | undefined;
+  /** Whether the inbox of `early` or `toReplace` had a message when that run was read. */
+  isSignalled?: boolean;
   /** Set if the run `openRunId` has been cancelled, and only its attempt has not stopped. */
   isHeld?: boolean;
   /** The id of the run that a tick has cancelled or found cancelled, and waits for. */

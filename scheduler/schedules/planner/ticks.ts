@@ -38,6 +38,7 @@ import {
 } from './transaction.js';
 import { readStore, transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys.js';
+import { hasMessage, probeInbox } from '../../store/inbox.js';
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js';
@@ -254,11 +255,12 @@ function withoutLast(
   state: PlannerState,
 ): Transaction {
   const early = earlyOf(planning, before);
-  if (early !== undefined) return withoutEarly(transaction, lastInPlace(state, early), plan.cursor);
+  if (early !== undefined) return withoutEarly(transaction, lastInPlace(state, planning, early), plan.cursor);
   if (plan.cursor.generation > before.generation) return withoutEarly(transaction, lastUnderId(last), plan.cursor);
   if (plan.replacesLast !== true) return transaction;
   const nowMs = plan.ticks.at(-1)!.recordedMs;
-  const replaced = planning.toReplace === undefined ? lastUnderId(last) : lastInPlace(state, planning.toReplace);
+  const replaced =
+    planning.toReplace === undefined ? lastUnderId(last) : lastInPlace(state, planning, planning.toReplace);
   return replaced === undefined ? transaction : replacing(transaction, replaced, nowMs);
 }
 
@@ -345,7 +347,7 @@ export function planLost(
   const replaces = schedule !== undefined && isReplacing(cronOf(schedule));
   if (at !== undefined && (isWaiting || replaces)) {
     const wait: WaitingContinuation = { kind: 'last-waits', taskId: plan.taskId, ...(replaces && { replaces }) };
-    readStore(context, state.store, [readPlace(at)], wait);
+    readStore(context, state.store, [readPlace(at), probeInbox(planning.openRunId, 0)], wait);
   }
   if (cursor !== undefined) planning.awaitedRevision = Math.max(planning.awaitedRevision, cursor.modRevision);
   assert(runs.length === 2 * plan.executionIds.length, 'a rejected plan must read two keys per run');
@@ -369,9 +371,10 @@ export function lastWaits(
   { taskId, replaces }: WaitingContinuation,
   results: readonly OperationResult[],
 ): void {
-  const [found] = results.map(placedIn);
+  const found = results[0] && placedIn(results[0]);
   const placed = found === undefined ? undefined : decodePlaced(found);
   const planning = planningOf(state, taskId);
+  planning.isSignalled = placed !== undefined && hasMessage(placed.value.execution.executionId, results);
   if (isEarly(placed, clusterMs(context, state))) planning.early = placed;
   else if (replaces !== true) return;
   // The run has moved to another key, so the next transaction tests whether it has finished.

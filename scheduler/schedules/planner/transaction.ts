@@ -9,8 +9,9 @@ import type { Cursor, RunRecord, Stored } from '../../model/run/records.js';
 import { cronOf, isInFuture } from '../../store/schedule.js';
 import { decodeRun } from '../../store/stored-run.js';
 import type { Plan } from './plan-ticks.js';
+import type { Planning } from './state.js';
 import { assert } from '../../../runtime/assert.js';
-import { cancelPlaced } from '../../store/end-run.js';
+import { cancelWithSignals, type Cancellation, type Canceller } from '../../store/end-run.js';
 
 /**
  * The maximum number of ticks and runs in one plan. A run takes two operations, and the total stays below the
@@ -74,8 +75,12 @@ export interface LastRun {
 }
 
 /** Builds a `LastRun` for clusters with a dispatcher. */
-export function lastInPlace(state: Parameters<typeof cancelPlaced>[0], last: StoredPlaced): LastRun {
-  return { execution: last.value.execution, moveOn: (after) => cancelPlaced(state, last, after) };
+export function lastInPlace(state: Canceller, planning: Planning, last: StoredPlaced): LastRun {
+  return { execution: last.value.execution, moveOn: (after) => cancelLast(state, planning, last, after).transaction };
+}
+
+export function cancelLast(state: Canceller, planning: Planning, last: StoredPlaced, after: RunRecord): Cancellation {
+  return cancelWithSignals(state, last, after, 'cancelled by its schedule', planning.isSignalled === true);
 }
 
 /** Builds a `LastRun` for clusters in which workers claim runs. */
