@@ -1,7 +1,7 @@
 // The observations that the application and its users report. The properties see nothing from inside the scheduler.
 import { observe } from '../../../sim/process/observe.js';
 import { describe } from './values.js';
-import type { Work } from './application.js';
+import type { Release, Work } from './application.js';
 import type { Log } from '../../../service/log/log.js';
 
 /** A process exits with this code when it wants to be started again. */
@@ -31,6 +31,8 @@ export type ProductObservation =
   /** A durable function started a sleep or wait of `ms`, or that time ran out. Only a timed-out wait has `signal`. */
   | { type: 'wait-reached' | 'wait-elapsed'; path: string; ms: number; signal?: string }
   | { type: 'signal-read'; path: string; signal: string }
+  /** The operator starts to restart the hosts with this release. */
+  | { type: 'deploy-started'; release: Release }
   /** A durable function's task ran as a plain handler, in the release `plain`. */
   | { type: 'plain-handler-called'; path: string }
   | { type: 'event-emitted'; event: string; runId: string; attempt: number; result: string }

@@ -43,8 +43,6 @@ export class History {
   readonly attempts: readonly Attempt[];
   /** The effects that were no duplicates: the rows in PostgreSQL, or else the first of each idempotency key. */
   readonly effects: readonly Effect[];
-  /** Whether a deploy turns the durable functions into plain handlers. */
-  readonly hasPlainRelease: boolean;
   readonly #calls: readonly Call[];
 
   constructor(
@@ -55,9 +53,9 @@ export class History {
     // The scenario passes the application to every node as its parameters, and each job as a message of the workload.
     const { nodes, workload } = end.setup;
     this.application = JSON.parse(itemAt(nodes, 0).params as string) as Application;
-    const items = workload.map(({ message }) => JSON.parse(message['value'] as string) as Job | Operation);
-    this.jobs = items.filter((item) => item.kind === 'job');
-    this.hasPlainRelease = items.some((item) => item.kind === 'deploy' && item.release === 'plain');
+    this.jobs = workload
+      .map(({ message }) => JSON.parse(message['value'] as string) as Job | Operation)
+      .filter((item) => item.kind === 'job');
     const ends = new Map(this.all('work-ended').map((ended) => [ended.id, ended]));
     this.attempts = this.all('work-started').map((started) => ({
       ...started,

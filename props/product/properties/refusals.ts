@@ -5,11 +5,22 @@ import type { Excuses } from '../../exemptions.js';
 /** A node warns of a full store within this time, because it checks the size every second. */
 const WARNING_MS = 2_000;
 
+/**
+ * Whether the cluster may take the durable functions for plain handlers in this period. That starts with the deploy of
+ * the release `plain`, and ends when the hosts have recovered from the next deploy and from any fault.
+ */
+function mayBePlain(history: History, fromMs: number, toMs: number): boolean {
+  const deploys = history.all('deploy-started').filter(({ atMs }) => atMs <= toMs);
+  if (!deploys.some(({ release }) => release === 'plain')) return false;
+  return deploys.at(-1)?.release === 'plain' || !history.isCalm(fromMs, toMs);
+}
+
 /** A valid call is rejected only if the store is full, its run has left the history, or its handler is plain. */
 export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
   const warnedMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
-  for (const { call, path, failure, value, atMs } of history.all('called')) {
-    if (failure === 'not-durable' && !history.hasPlainRelease) yield `${call} of ${path} was refused: ${String(value)}`;
+  for (const { call, path, failure, value, atMs, tookMs } of history.all('called')) {
+    if (failure === 'not-durable' && !mayBePlain(history, atMs - tookMs, atMs))
+      yield `${call} of ${path} was refused: ${String(value)}`;
     // A run that has ended rejects signals. `onlyEndedRunsRefuse` checks those.
     if (call === 'signal') continue;
     const addsData = ['submit', 'schedule', 'retry', 'repeat', 'addToCart', 'probe'].includes(call);

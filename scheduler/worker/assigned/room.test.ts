@@ -205,9 +205,11 @@ it('plain tasks in backoff refuse signals, and do not block a new durable run', 
   member.write([put('ballast', 'x'.repeat(72_000))]);
   member.passMs(1_000, 20);
   member.start('durable', { ...ORDER, timeoutMs: 60_000 });
-  // The older tasks get the only slot first, but their backoff lasts a minute.
-  member.passMs(20_000, 20);
+  // This task has started, and would hold the only slot until its timeout. The other two still do that.
+  member.finish(member.attemptOf('mail=c')!, { ok: false, error: 'x'.repeat(2_000), mayHaveHappened: false });
+  member.passMs(5_000, 20);
   expect(member.running).toContain('order=durable');
+  expect(member.show('mail=e').attempt).toBeGreaterThan(0);
 });
 
 it('a resent large signal is confirmed although the store has filled up since', () => {

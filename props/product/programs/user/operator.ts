@@ -120,6 +120,7 @@ export async function configure(
 
 async function deploy(release: Release, graceMs: number): Promise<void> {
   releases.push(release);
+  report({ type: 'deploy-started', release });
   for (const host of application.apps) await configure([host], { release }, graceMs);
 }
 
