@@ -20,6 +20,7 @@ import {
   type Shard,
   type WorkInput,
 } from '../scheduler/model/index.js';
+import { declareHandlers } from '../service/client/replies.js';
 import { HANDLER, STRIPPED, WORK } from '../service/executors/function/context-keys.js';
 import type { FunctionContext, TaskFunction } from '../service/executors/function/function-executor.js';
 import { withSignal } from '../service/executors/function/lazy-signal.js';
@@ -200,12 +201,6 @@ function missingIn(work: WorkInput, all: HandlerOptions): HandlerOptions {
   return order === undefined ? missing : { ...missing, [order]: all[order] };
 }
 
-/**
- * A declaration is sent at most this many times while the cluster does not respond. If it never arrives, each run is
- * amended instead: see `applyingOptions`.
- */
-const DECLARE_TRIES = 100;
-
 /** Tells the cluster the options of this process's handlers, so that it adds them to the runs of any producer. */
 export class HandlerDeclarations {
   /** The declarations that are still to be sent, in their stored form. */
@@ -269,10 +264,7 @@ export class HandlerDeclarations {
     }
     while (this.#unsent.length > 0) {
       const handlers = this.#unsent.splice(0, DECLARED_MAX).filter(({ options }) => isWellFormed(options));
-      for (let tries = 0; tries < DECLARE_TRIES && !closing.aborted; tries++) {
-        const reply = await client.ask({ type: 'declare-handlers', handlers });
-        if (reply.ok || 'refusal' in reply) break;
-      }
+      await declareHandlers(client, handlers, () => closing.aborted);
     }
   }
 }

@@ -134,16 +134,16 @@ export function declareHandlers(context: ApiContext, state: ApiState, request: R
   const { handlers, namespace = '' } = request;
   const caller = callerOf(context);
   const isTooLarge = handlers.some(
-    ({ name, options }) => name.length > LIMITS.functionNameLength || jsonLength(options) > OPTIONS_LENGTH,
+    ({ name, options = {} }) => name.length > LIMITS.functionNameLength || jsonLength(options) > OPTIONS_LENGTH,
   );
   if (isTooLarge || handlers.length > DECLARED_MAX)
     return reject(context, caller, `handlers: give at most ${DECLARED_MAX}, with shorter names and options`);
   const stored = entriesOf(state.store, MIRROR);
   const byKey = new Map<string, HandlerOptions | null>();
   for (const { name, options: given, isPlain } of handlers) {
-    const [key, options] = [handlerKey(namespace, name), optionsOf(given, [...OF_OTHER_WORK, 'outerLimit'])];
+    const [key, options] = [handlerKey(namespace, name), optionsOf(given ?? {}, [...OF_OTHER_WORK, 'outerLimit'])];
     const isWorkflow = name.endsWith(WORKFLOW_SUFFIX);
-    byKey.set(key, isWorkflow || Object.keys(options).length > 0 ? options : null);
+    if (given !== undefined) byKey.set(key, isWorkflow || Object.keys(options).length > 0 ? options : null);
     if (!isWorkflow) byKey.set(key + WORKFLOW_SUFFIX, null).set(key + PLAIN_SUFFIX, isPlain === true ? {} : null);
   }
   const then = [...byKey].flatMap(([key, options]): Operation[] => {
@@ -168,13 +168,20 @@ type Signalling = OffersContinuation['request'];
 const NOT_DURABLE =
   'only a durable function can read a signal, and this run does not have one; deploy the function first, or send no signal';
 
+const STEP_NOT_STARTED =
+  "a workflow's step accepts signals once a durable function has started it, and none has yet; send the signal again later";
+
 /** Returns true if the run may get the signal. Otherwise this refuses it, or passes the request to `offersRead` later. */
 export function mayHaveReader(context: ApiContext, state: ApiState, request: Signalling, run: RunRecord): boolean {
   const { executionId, task, stepsBefore } = run;
   if (task.durable === true) return true;
-  // A workflow's steps have no declarations, and the mark would pause a plain step for good.
-  if (task.executor.kind !== 'function' || !mayBeDurable(run) || stepsBefore !== undefined) {
+  if (task.executor.kind !== 'function' || !mayBeDurable(run)) {
     refuseSignal(context, request, executionId);
+    return false;
+  }
+  // A workflow's steps have no declarations, and the mark would pause a plain step for good.
+  if (stepsBefore !== undefined) {
+    respond(context, request, { type: 'not-signalled', executionId, code: 'unknown-run', reason: STEP_NOT_STARTED });
     return false;
   }
   if (!isDeclaredPlain(state, task) || (request.kind === 'signal' && request.isOffered === true)) return true;

@@ -89,3 +89,16 @@ test.each([
   expect(member.request(retry)).toMatchObject({ reason: expect.stringContaining(`${laterId} has the same key`) });
   expect(member.request({ ...retry, keepOthers: true })).toMatchObject({ type: 'accepted' });
 });
+
+test('a step asks for its signal again until it has shown whether it is durable', () => {
+  const member = new DurableMember(4);
+  const task = flowOf('steps: [{ id: a, run: { function: pay } }, { id: b, run: { function: mail } }]');
+  member.request({ type: 'submit', submissionId: '1', task });
+  member.passMs(2_000, 20);
+  const reason = expect.stringContaining('again');
+  expect(member.signal('flow=1+a', '1')).toMatchObject({ code: 'unknown-run', reason });
+  member.end(member.attemptOf('flow=1+a')!, { kind: 'suspended', seen: 0 });
+  member.finish(member.attemptOf('flow=1+b')!, { ok: false, error: 'down', mayHaveHappened: true });
+  expect(member.signal('flow=1+a', '2')).toMatchObject({ type: 'signalled' });
+  expect(member.signal('flow=1+b', '3')).toMatchObject({ code: 'not-durable' });
+});

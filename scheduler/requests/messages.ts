@@ -139,10 +139,13 @@ export const schedulerRequests = messages('scheduler-request', {
   /**
    * Stores the options of up to `DECLARED_MAX` handlers, for the runs that are submitted without them. With `namespace`,
    * they apply only there. With `isPlain`, the handler is not a durable function, so its runs refuse signals.
+   * Without `options`, the stored ones stay.
    * Response: `handlers-declared`, `rejected` or `scheduler-failed`.
    */
   'declare-handlers': {
-    handlers: t.array(t.object({ name: t.string, options: handlerOptionsType, isPlain: t.optional(t.bool) })),
+    handlers: t.array(
+      t.object({ name: t.string, options: t.optional(handlerOptionsType), isPlain: t.optional(t.bool) }),
+    ),
     namespace: t.optional(t.string),
   },
   /** Replaces a namespace's quota. `{}` removes it. Response: `quota-set`, `rejected` or `scheduler-failed`. */

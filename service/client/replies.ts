@@ -75,3 +75,21 @@ export function outcomeOf(executionId: string, reply: SchedulerReply): RunOutcom
   if ('reason' in result) return { executionId, error: result.reason };
   return { executionId, error: null, ...(result.type === 'accepted' && { retriedAs: result.executionId }) };
 }
+
+/**
+ * A declaration is sent at most this many times while the cluster does not respond. If it never arrives, each run is
+ * amended instead: see `applyingOptions`.
+ */
+const DECLARE_TRIES = 100;
+
+/** Declares up to `DECLARED_MAX` handlers, and resolves even if the cluster refuses them. */
+export async function declareHandlers(
+  client: { readonly ask: AskScheduler },
+  handlers: Extract<SchedulerRequest, { type: 'declare-handlers' }>['handlers'],
+  isClosing: () => boolean,
+): Promise<void> {
+  for (let tries = 0; tries < DECLARE_TRIES && !isClosing(); tries++) {
+    const reply = await client.ask({ type: 'declare-handlers', handlers });
+    if (reply.ok || 'refusal' in reply) return;
+  }
+}

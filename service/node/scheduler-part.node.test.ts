@@ -227,3 +227,18 @@ describe('logs', () => {
     expect(logged.at(-1)).toContain('"messageType":"sbmit","reason":"malformed"');
   });
 });
+
+it('a waiting run of a configured function refuses a signal', async () => {
+  const task = { ...tasks.find(({ id }) => id === 'sum')!, schedule: { kind: 'delay', delayMs: 3_600_000 } } as const;
+  const signal = { id: 's', name: 'paid', value: 1 };
+  // The node declares its functions in the background, so each try takes a new run.
+  let tries = 0;
+  const signalNewRun = async () => {
+    const submitted = await client.ask({ verb: 'submit', submissionId: `signalled-${tries++}`, task });
+    const { executionId } = submitted as Result<'accepted'>;
+    const reply = await node.ask({ verb: 'signal', executionId, signal });
+    await client.ask({ verb: 'cancel', executionId });
+    return reply;
+  };
+  await expect.poll(signalNewRun).toMatchObject({ result: { code: 'not-durable' } });
+});

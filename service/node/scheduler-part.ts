@@ -44,7 +44,7 @@ export async function schedulerPart(
   const failures = new FailureLog(log);
   const sole = new SoleNode(config, () => (router?.runningCount ?? 0) > 0);
   let router: WorkRouter | undefined;
-  const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions }));
+  const offer = new WorkerOffer(config, () => ({ kinds: router?.kinds ?? [], functions, given }));
   return {
     actors: schedulerActors(
       guarantees,

@@ -2,6 +2,9 @@ import type { LocalClient, RunningNode } from '../../runtime/node/index.js';
 import { setImmediate } from '../../runtime/node/real-time.js';
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
 import { scriptType, type Offer } from '../../scheduler/model/index.js';
+import { DECLARED_MAX } from '../../scheduler/requests/index.js';
+import { declareHandlers } from '../client/replies.js';
+import { SchedulerClient } from '../client/scheduler-client.js';
 import type { NodeConfig } from '../config/config.js';
 import { typesOfFunctions, type TaskFunction } from '../executors/function/function-executor.js';
 import { isMember, workerActorOf } from '../config/topology.js';
@@ -10,7 +13,12 @@ import { isMember, workerActorOf } from '../config/topology.js';
 const FUNCTIONS_MAX = 2_000;
 
 /** What the node can currently run. */
-type Abilities = { readonly kinds: readonly string[]; readonly functions: ReadonlyMap<string, TaskFunction> };
+interface Abilities {
+  readonly kinds: readonly string[];
+  readonly functions: ReadonlyMap<string, TaskFunction>;
+  /** The functions that the library has registered, and declares itself. The others come from the configuration. */
+  readonly given: ReadonlyMap<string, TaskFunction>;
+}
 
 /** Sends the node's labels, queues and supported task types to its worker actor, so that it gets matching work. */
 export class WorkerOffer {
@@ -20,6 +28,7 @@ export class WorkerOffer {
   /** The script interpreters. They are fixed at startup, because a reload does not change the executors. */
   readonly #interpreters: readonly string[];
   #client: LocalClient | undefined;
+  #declaring: SchedulerClient | undefined;
   #announcement: NodeJS.Immediate | undefined;
 
   constructor(
@@ -32,6 +41,7 @@ export class WorkerOffer {
   started(node: RunningNode): void {
     if (isMember(this.config)) this.#client = node.connect(() => undefined);
     this.#announce();
+    if (isMember(this.config)) this.#declareConfigured(node);
   }
 
   /** Announces the worker's new capabilities. Changes within one event loop iteration are announced together. */
@@ -48,6 +58,16 @@ export class WorkerOffer {
   close(): void {
     this.#client?.close();
     this.#client = undefined;
+    this.#declaring?.close();
+  }
+
+  /** The functions of a configuration are plain, so their runs must refuse signals. */
+  #declareConfigured(node: RunningNode): void {
+    const { functions, given } = this.abilities();
+    const plain = [...functions.keys()].filter((name) => !given.has(name)).map((name) => ({ name, isPlain: true }));
+    if (plain.length === 0) return;
+    const client = (this.#declaring = new SchedulerClient(node));
+    while (plain.length > 0) void declareHandlers(client, plain.splice(0, DECLARED_MAX), () => client.isClosed);
   }
 
   #announce(): void {
