@@ -68,9 +68,12 @@ describe.skipIf(!hasDatabases)('three requests', () => {
 
   test('find a retry that does not check the version again, and the fix passes', async () => {
     const retrying = (retry: string): string => `async function handle(response) {
-      const raise = async (sql) => (await pool.query(sql, [await turn('TABLE turns')])).rowCount;
+      const raise = async (sql, reads = 1) => {
+        for (let n = 1; n < reads; n++) await turn('TABLE turns');
+        return (await pool.query(sql, [await turn('TABLE turns')])).rowCount;
+      };
       const checked = 'UPDATE turns SET n = $1 + 1 WHERE n = $1';
-      if (!(await raise(checked)) && !(await raise(${retry}))) response.statusCode = 409;
+      if (!(await raise(checked)) && !(await raise(${retry}, 3))) response.statusCode = 409;
     }`;
     const text = await run(retrying("'UPDATE turns SET n = $1 + 1'"));
     expect(entriesIn(text), text).toEqual(['send + send + send: turns.n']);

@@ -119,7 +119,7 @@ export function tripleCheck(operations: readonly string[], baseline: Baseline, b
   };
 }
 
-/** The orders that hit a retry have a budget of their own, because only a service that retries has any. */
+/** The orders that hit a retry have a budget of their own, because only a request that reacts to a lost conflict has any. */
 function retriesOf(starts: readonly Start[], budget: number, { idle }: Baseline): (run: TrialRun) => Trials {
   const known = new Set<string>();
   const keyOf = ({ operations, interruption: hold }: Trial): string =>
