@@ -64,10 +64,14 @@ it.each(['', 'order-7', 'order-2024-17', 'order-n1-1-7', 'client#7', 'n1-1-7x'])
 );
 
 it('a new store client for each request does not fill the memory', () => {
-  const { stems, first } = inTurn(({ table, attempt, newId }) => {
+  const found = inTurn(({ table, attempt, newId }) => {
     const ids = Array.from({ length: 40_000 }, () => `${newId()}#1`);
     for (const id of ids) attempt(id, 1);
-    return { stems: table.droppedNumberMax.size, first: attempt(ids[0], 2) };
+    return {
+      stems: table.droppedNumberMax.size,
+      first: attempt(ids[0], 2),
+      fresh: [newId(), `${newId()}#1`].map((id) => attempt(id, 2)),
+    };
   });
-  expect({ stems, first }).toEqual({ stems: 10_000, first: UNKNOWN_POSITION });
+  expect(found).toEqual({ stems: 10_000, first: UNKNOWN_POSITION, fresh: [2, 2] });
 });

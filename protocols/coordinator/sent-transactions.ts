@@ -15,6 +15,8 @@ export interface SentTransactions {
   ownPrefix: string;
   /** An id is a stem and a growing number, so one number covers all the dropped ids of a stem. */
   readonly droppedNumberMax: Map<string, number>;
+  /** The stems of store clients up to this number may have been dropped in turn. */
+  droppedClientMax: number;
 }
 
 interface Sent {
@@ -27,13 +29,13 @@ interface Sent {
 type Ids = Pick<Context<never>, 'uniqueId'>;
 
 const RECENT_MAX = 10_000;
-/** Each store client has a stem. Beyond this many, the ids of further ones count as forgotten. */
+/** Each store client has a stem, so there can be many. */
 const STEMS_MAX = 10_000;
 /** A result of `context.uniqueId()`, which a store client extends with a number of its own. */
-const UNIQUE_ID = /^(?<prefix>(?<node>.+)-\d{1,16}(?:\.\w{1,7})?-)(?:\d{1,15}#)?(?<digits>\d{1,15})$/;
+const UNIQUE_ID = /^(?<prefix>(?<node>.+)-\d{1,16}(?:\.\w{1,7})?-)(?:(?<client>\d{1,15})#)?(?<digits>\d{1,15})$/;
 
 export function noSentTransactions(): SentTransactions {
-  return { recent: new Map(), older: new Map(), ownPrefix: '', droppedNumberMax: new Map() };
+  return { recent: new Map(), older: new Map(), ownPrefix: '', droppedNumberMax: new Map(), droppedClientMax: 0 };
 }
 
 /**
@@ -48,7 +50,7 @@ export function validateRequestId(
   if (positionIn(requestId) !== undefined) return undefined;
   const node = UNIQUE_ID.exec(requestId)?.groups?.['node'] ?? '';
   if (node === context.node || members.includes(node)) return undefined;
-  return `requestId ${JSON.stringify(requestId)} is not from context.uniqueId(), so a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
+  return `requestId ${JSON.stringify(requestId)} of a txn is not from context.uniqueId() on a member, so it is refused, because a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
 }
 
 /** Records an attempt, and returns the position to send with it. Returns undefined if the id has a position of its own. */
@@ -106,8 +108,13 @@ function isForgotten(context: Ids, table: SentTransactions, requestId: string): 
   return !isOwn(context, table, requestId) || number <= droppedUpTo(table, stem);
 }
 
-function droppedUpTo({ droppedNumberMax }: SentTransactions, stem: string): number {
-  return droppedNumberMax.get(stem) ?? (droppedNumberMax.size < STEMS_MAX ? 0 : Infinity);
+function droppedUpTo({ droppedNumberMax, droppedClientMax }: SentTransactions, stem: string): number {
+  return droppedNumberMax.get(stem) ?? ((clientOf(stem) ?? Infinity) <= droppedClientMax ? Infinity : 0);
+}
+
+function clientOf(stem: string): number | undefined {
+  const client = UNIQUE_ID.exec(`${stem}1`)?.groups?.['client'];
+  return client === undefined ? undefined : Number(client);
 }
 
 function isOwn(context: Ids, table: SentTransactions, requestId: string): boolean {
@@ -119,6 +126,12 @@ function dropOlder(table: SentTransactions): void {
   for (const requestId of table.older.keys()) {
     const { stem, number } = partsOf(requestId);
     if (number > droppedUpTo(table, stem)) table.droppedNumberMax.set(stem, number);
+  }
+  for (const stem of table.droppedNumberMax.keys()) {
+    const client = clientOf(stem);
+    if (client === undefined || table.droppedNumberMax.size <= STEMS_MAX) continue;
+    table.droppedNumberMax.delete(stem);
+    table.droppedClientMax = Math.max(table.droppedClientMax, client);
   }
   table.older = table.recent;
   table.recent = new Map();

@@ -121,7 +121,7 @@ function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn
     return failClient(turn, continuation.replyTo, requestId, 'invalid', problem);
   }
   const position = isDeployed ? recordAttempt(context, state.sent, requestId, state.applied) : undefined;
-  // A leader of release 0.5.0 drops a proposal with `after`. That is better than applying an id which may be old.
+  // A leader of release 0.5.0 drops a proposal with `after`. So omit it for such a leader, unless the id may be old.
   const mayLeaderBeOld = state.applied > 0 && !hasSkipped(state.store);
   const after = mayLeaderBeOld && position !== UNKNOWN_POSITION ? undefined : position;
   change(turn, requestId, { kind: 'txn', requestId: '', compare, then, else: otherwise }, continuation, after);
