@@ -6,8 +6,8 @@ export interface CommandModule {
 }
 
 /**
- * The commands that run from a single file, which the build writes. Scripts call them often, and they would spend most
- * of their time loading modules. A command that loads the user's code cannot be listed, because that code would
+ * The commands that run from a single file, which the build writes. Scripts call these commands often, and
+ * loading modules would take most of each call. A command that loads the user's code cannot be listed, because that code would
  * import a second copy of Orrery.
  */
 export const BUNDLED_COMMANDS: ReadonlyMap<string | undefined, () => Promise<CommandModule>> = new Map([

@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { statSync } from 'node:fs';
 import { createRequire, enableCompileCache } from 'node:module';
 import { EXIT } from '../terminal/exit-code.js';
 import { BUNDLED_COMMANDS } from './bundled-commands.js';
@@ -35,9 +36,10 @@ function reportUnsettledAwait(): void {
 }
 
 function loadBundle(): typeof CommandLine {
-  // The cache holds executable code, so it is next to the bundle and not in the shared temporary folder. If that place
-  // is read-only, Node runs without a cache.
-  enableCompileCache(`${import.meta.dirname}/bundle/cache`);
+  // The cache holds executable code, so it is next to the bundle and not in the shared temporary folder. Only the
+  // package's owner writes it, because the owner could not delete a folder that root has made.
+  const isOwner = statSync(import.meta.dirname).uid === (process.getuid?.() ?? 0);
+  if (isOwner) enableCompileCache(`${import.meta.dirname}/bundle/cache`);
   return createRequire(import.meta.url)('./bundle/command-line.cjs') as typeof CommandLine;
 }
 

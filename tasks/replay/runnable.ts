@@ -173,7 +173,7 @@ export class Runnable {
       this.#operations.delete(operation);
       this.parts.launcher.launch(operation);
     }
-    this.#hasOnlyChildren = this.#operations.size === 0 || [...this.#operations].every(({ kind }) => kind === 'call');
+    this.#hasOnlyChildren = this.#operations.values().every(({ kind }) => kind === 'call');
   }
 
   /** A step that has lost a race goes back to waiting. Any other is held while an outcome may still decide its race. */

@@ -302,7 +302,7 @@ export class OutgoingLink {
     this.#connection = undefined;
     this.#isOpen = false;
     this.#batchLimit = 0;
-    // These messages count as written to the broken socket.
+    // These messages are lost, like those in the broken socket's buffer.
     this.#batch.take();
     this.#noteCondition('');
     if (wasOpen) this.setting.event({ type: 'peer-disconnected', peer: this.peer, reason });
