@@ -25,7 +25,11 @@ export async function signalRun(id: string, name: string, flags: SignalFlags): P
     const isStored = result.type === 'signalled' || result.type === 'accepted';
     if (flags.json === true) output.print(JSON.stringify(result, null, 2));
     else if (!isStored)
-      output.note(stripControls(`${id} was not signalled: ${'reason' in result ? result.reason : result.type}`));
+      output.note(
+        stripControls(
+          `${id} was not signalled${'code' in result ? ` (${result.code})` : ''}: ${'reason' in result ? result.reason : result.type}`,
+        ),
+      );
     else if (result.type === 'signalled' && result.isDuplicate)
       output.print(`${result.executionId} already has a signal with this key`);
     else output.print(`signalled ${result.executionId}`);

@@ -65,7 +65,9 @@ test('a run is started with a signal, lists its steps in pages, and is signalled
     200,
     { wait: null, steps: [{ name: 'review', kind: 'signal', result: 'fine' }, { name: 'note' }], next: null },
   ]);
-  expect(await request(OPERATOR, 'order~o1/signal', { name: 'late' })).toEqual([409, expect.stringMatching(/ended/)]);
+  const late = await node.fetch(OPERATOR, 'tasks/order~o1/signal', '{"name":"late"}');
+  expect([late.status, late.headers.get('orrery-error-code')]).toEqual([409, 'succeeded']);
+  expect(await late.text()).toContain('was not signalled (succeeded): the run has already ended');
 });
 
 test.each([

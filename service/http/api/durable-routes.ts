@@ -222,7 +222,11 @@ async function signalRequest(
 function signalReply(answer: SchedulerAnswer): Reply {
   if (answer.type === 'signalled' || answer.type === 'accepted')
     return jsonReply({ executionId: answer.executionId, isDuplicate: answer.isDuplicate } satisfies Signalled);
-  if (answer.type === 'not-signalled')
-    return plainText(REFUSAL_STATUSES[answer.code], `${answer.executionId} was not signalled: ${answer.reason}`);
+  if (answer.type === 'not-signalled') {
+    const { executionId, code, reason } = answer;
+    const reply = plainText(REFUSAL_STATUSES[code], `${executionId} was not signalled (${code}): ${reason}`);
+    // Several codes share a status, and only `ended` asks the sender for a refund.
+    return { ...reply, headers: { 'orrery-error-code': code } };
+  }
   return plainText(409, 'reason' in answer ? answer.reason : `unexpected response: ${answer.type}`);
 }
