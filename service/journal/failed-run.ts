@@ -118,7 +118,7 @@ function callsIn(records: readonly JournalRecord[]): { calls: Call[]; turns: num
     const { step: id, kind, atMs } = record;
     const known = calls.get(id);
     if (kind === 'undo') {
-      if (known && record.type === 'ended' && record.error === undefined) calls.set(id, { ...known, isUndone: true });
+      if (known && record.type === 'ended' && record.error === undefined) calls.set(id, undoneBy(known, record));
       return;
     }
     const { late: _late, ...before }: Call =
@@ -138,6 +138,12 @@ function callsIn(records: readonly JournalRecord[]): { calls: Call[]; turns: num
     }
   });
   return { calls: [...calls.values()], turns };
+}
+
+function undoneBy(call: Call, compensation: Ended): Call {
+  if (call.outcome === undefined || compensation.hasReversed !== true) return { ...call, isUndone: true };
+  const { isHarmless: _isHarmless, ...outcome } = call.outcome;
+  return { ...call, outcome, isUndone: true };
 }
 
 /** A stored failure may have neither mark. Its step had no effect if it never started, or gave up immediately. */

@@ -79,7 +79,7 @@ export type Ended = OfStep &
     readonly hasInnerUndo?: true;
     /** The labels of the child's `LeftEffects`. Absent if they are not known. */
     readonly innerEffects?: readonly string[];
-    /** See `LeftEffects`. */
+    /** See `LeftEffects`. In a compensation: its call is recorded as harmless, but has got a real `undo` since. */
     readonly hasReversed?: true;
     /** The child has ended before it started. */
     readonly wasQueued?: true;

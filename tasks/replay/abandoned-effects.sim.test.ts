@@ -2,40 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { startedScheduler } from '../../testing/clock/test-scheduler.fixture.js';
 import { checkCrashes } from '../../testing/durable/check-crashes.js';
 import { defining, delay, fail, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
-import { PermanentFailure } from '../errors.js';
 import type { DurableContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
-
-const at = (name: string, atMs: number) => ({ name, atMs, payload: name });
-
-function shopOf(...[run, effect]: Parameters<Body>) {
-  const step = (name: string, ms = 0, options = {}) =>
-    run.step(name, ({ idempotencyKey }) => delay(ms).then(() => effect(name, idempotencyKey)), options);
-  const undo = (_result: unknown, { idempotencyKey }: { idempotencyKey: string }) => effect('refund', idempotencyKey);
-  const charge = (ms = 0) => step('charge', ms, { undo });
-  return {
-    run,
-    step,
-    charge,
-    sleep: (ms: number) => run.sleep('sleep', { ms }),
-    cancel: () => run.waitFor('cancel'),
-    soldOut: (ms: number) => run.step('reserve', () => delay(ms).then(() => Promise.reject(new PermanentFailure('')))),
-    lostCharge: () => run.step('charge', () => delay(100).then(() => fail('lost')), { ...ONCE, undo }),
-    async fulfil(chargeMs = 0) {
-      await charge(chargeMs);
-      await run.sleep('pack', { ms: 1_000 });
-      await step('ship');
-    },
-  };
-}
-
-type Shop = ReturnType<typeof shopOf>;
-type Order = (shop: Shop) => Promise<unknown>;
-
-async function ledgerOf(order: Order, options: Parameters<typeof trialOf>[1] = {}): Promise<string> {
-  const { outcome } = await trialOf((run, effect) => order(shopOf(run, effect)), options);
-  return `${outcome.state} ${outcome.effects.join(' ')}`;
-}
+import { at, ledgerOf, shopOf, type Order, type Shop } from './races/shop.fixture.js';
 
 const CANCEL = { signals: [at('cancel', 500)] };
 
@@ -364,42 +333,6 @@ describe('a step without an undo', () => {
   test('lets the run succeed if it is the last, and in flight at a cancellation', async () => {
     const order: Order = ({ charge, step }) => charge().then(() => step('ship', 5_000));
     expect(await ledgerOf(order, { cancelAtMs: 1_000 })).toBe('SUCCEEDED charge ship');
-  });
-});
-
-describe('a signal after a caught failure', () => {
-  const paid = ({ run }: Shop) => run.waitFor('paid');
-  const shipping =
-    (pay: Order): Order =>
-    (shop) =>
-      pay(shop).then(() => shop.step('ship'));
-
-  test.each<[string, Order]>([
-    ['in the catch block', (shop) => shop.lostCharge().catch(() => paid(shop))],
-    ['after another step', (shop) => shop.lostCharge().catch(() => shop.step('log').then(() => paid(shop)))],
-    ['concurrently', (shop) => Promise.allSettled([shop.lostCharge(), paid(shop)])],
-  ])('fails the run if it was sent before the compensation, and is read %s', async (_where, pay) => {
-    expect(await ledgerOf(shipping(pay), { signals: [at('paid', 50)] })).toMatch(/^FAILED refund( log)?$/);
-  });
-
-  test.each<[string, Order, number[]]>([
-    ['was sent after the compensation', (shop) => shop.lostCharge().catch(() => paid(shop)), [31_000]],
-    [
-      'is the next input of a loop',
-      (shop) =>
-        paid(shop)
-          .then(shop.lostCharge)
-          .catch(() => paid(shop)),
-      [0, 50],
-    ],
-    [
-      'goes to a listener',
-      (shop) => (shop.run.allowUnread('paid'), void paid(shop).then(String), shop.lostCharge().catch(String)),
-      [50],
-    ],
-  ])('fails nothing if it %s', async (_what, pay, times) => {
-    const signals = times.map((atMs) => at('paid', atMs));
-    expect(await ledgerOf(shipping(pay), { signals })).toBe('SUCCEEDED refund ship');
   });
 });
 

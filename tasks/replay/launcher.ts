@@ -187,6 +187,7 @@ export class Launcher {
           : { ...ended, hadNoEffect: true };
     }
     if (hasUndo && ended.hadNoEffect !== true) ended = { ...ended, owesUndo: true, ...(isHarmless && { isHarmless }) };
+    if (operation.reversesHarmless) ended = { ...ended, hasReversed: true };
     // A retry may fail before it makes this call again.
     if (operation.isFinal && !ended.hadNoEffect && ended.innerEffects?.length !== 0)
       ended = { ...ended, isFinal: true };

@@ -68,10 +68,10 @@ export class Operation {
   previousEffect: Operation | undefined;
   /** The latest step or child without an `undo` in that chain that may have had its effect. */
   previousIrreversible: Operation | undefined;
-  /** The latest child in that chain that has compensated one of its steps. */
-  previousReversal: Operation | undefined;
   /** Its compensation, once that is due. */
   compensation: Operation | undefined;
+  /** Whether it is the real compensation of a call that the journal has as harmless, because a deploy has changed that. */
+  reversesHarmless = false;
   /** Whether it is a step whose latest attempt has started, here or in an earlier execution, and has no recorded end. */
   isInFlight = false;
   /** Whether the running attempt repeats one that was in flight when its worker stopped. */
@@ -84,7 +84,9 @@ export class Operation {
   isDelivered = false;
   /** Whether it had already lost a race by then. */
   hadLost = false;
+  /** The start of its latest attempt. */
   started: Started | undefined;
+  firstStartedMs: number | undefined;
   ended: Ended | undefined;
   /** In a retry from a failed step: the earlier runs' record of this call. */
   earlier: Earlier | undefined;
@@ -243,7 +245,6 @@ export class Operation {
   follow(origin: Operation | undefined): void {
     this.origin = origin?.step ?? '';
     if (origin === undefined) return;
-    this.previousReversal = origin.ended?.hasReversed ? origin : origin.previousReversal;
     this.previousEffect = origin.hasUndo ? origin : origin.previousEffect;
     // If that outcome has rejected a `Promise.all`, this call comes from the code after it.
     if (origin.hadLost || !origin.readers.isLost)
@@ -271,6 +272,7 @@ export class Operation {
     this.isInFlight = record.type === 'started' && this.kind === 'step';
     if (record.type === 'started') {
       this.started = record;
+      this.firstStartedMs ??= record.atMs;
       this.retryAtMs = undefined;
       return;
     }

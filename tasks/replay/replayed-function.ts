@@ -214,7 +214,15 @@ export class ReplayedFunction implements ContextHost {
     return waits.flatMap((wait) => wait?.signalName ?? []);
   }
 
-  whyNotToPassOn(signals: Waits['signals']): string | undefined {
+  ended(operation: Operation): void {
+    this.effects.ended(operation);
+    // The function's end has stopped this child, so its outcome is never delivered.
+    if (this.end !== undefined && operation.outcome.hasReversed) this.#staleSignals.delivered(operation);
+  }
+
+  /** Returns why the run must not succeed on a signal that it has read, or pass the buffered `signals` to a new journal. */
+  whyStale(signals: Waits['signals']): string | undefined {
+    if (this.#staleSignals.reason !== undefined || this.end?.type !== 'continued') return this.#staleSignals.reason;
     const { optionalSignals } = this.#lostWork;
     return this.#staleSignals.whyNotToPassOn(signals.filter(({ body }) => !optionalSignals.has(body.name)));
   }

@@ -218,7 +218,7 @@ class Execution {
   #ended(operation: Operation, isAfterEnd = false): void {
     const isUnwanted = isAfterEnd && !this.#function.effects.isReliedOn(operation);
     this.#compensations.stepEnded(operation, operation.outcome, isUnwanted);
-    this.#function.effects.ended(operation);
+    this.#function.ended(operation);
     this.#accepted.ended(operation);
   }
 

@@ -258,7 +258,7 @@ function bareOutcome(
   const unclaimed = effects.unclaimed.find(open);
   if (unclaimed !== undefined) return { type: 'failed', reason: unclaimedReason(unclaimed) };
   const why = effects.hidesUnsettled ? UNSETTLED_CHILD : unread && unreadSignalReason(unread);
-  const stale = end.type === 'continued' ? durable.whyNotToPassOn(waits.signals) : undefined;
+  const stale = durable.whyStale(waits.signals);
   if (stale !== undefined) return { type: 'failed', reason: stale };
   return why === undefined ? end : { type: 'failed', reason: why };
 }

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { z } from 'zod';
-import { Snooze } from '../../tasks/index.js';
+import { PermanentFailure, Snooze } from '../../tasks/index.js';
 import type { Callable } from '../../tasks/replay/context.js';
 import { delay, fail } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
@@ -116,4 +116,21 @@ test('a durable run that was submitted by name survives a shutdown before its fi
   await scheduler.close({ graceMs: 0 });
   const next = await deployed(scheduler, define);
   expect(await next.run(id).result()).toBe('shipped');
+});
+
+test('a harmless step that has gained an undo, and was compensated, runs again in the retry', async () => {
+  const [{ scheduler }, charge] = [await startedScheduler(), vi.fn()];
+  const ship = vi.fn().mockRejectedValueOnce(new PermanentFailure('refused'));
+  const order = (one: TestScheduler, undo: 'harmless' | (() => void)) =>
+    one.durable('order', async (_input: null, run) => {
+      await run.step('charge', charge, { undo });
+      await run.sleep('pack', { ms: 60_000 });
+      await run.step('ship', ship);
+    });
+  const { id } = await order(scheduler, 'harmless').submit(null);
+  await scheduler.advance('1s');
+  const next = await deployed(scheduler, (one) => order(one, () => undefined));
+  await expect(next.run(id).result()).rejects.toThrow('refused');
+  await (await next.run(id).retry()).result();
+  expect(new Set(charge.mock.calls.map(([step]) => step.idempotencyKey)).size).toBe(2);
 });

@@ -93,17 +93,21 @@ describe('a webhook from before a refund ships nothing', () => {
   );
 });
 
-test('a signal that stops a child lets the run succeed, if nothing follows the refund', async () => {
+test.each([
+  ['a signal', 'FAILED'],
+  ['a sleep', 'SUCCEEDED'],
+])('if %s stops a child that then refunds, the run ends as %s', async (winner, state) => {
   const { scheduler, act, endOf } = await startedShop();
   const pay = scheduler.durable('pay', (_input: null, run) =>
     run.step('charge', act('charge'), { undo: act('refund') }).then(() => run.waitFor('go')),
   );
   const order = scheduler.durable('order', (_input: null, run) =>
-    Promise.race([run.call('pay', pay, null), run.waitFor('cancel')]),
+    Promise.race([run.call('pay', pay, null), run.waitFor('cancel'), run.sleep('end', { ms: 5_000 })]),
   );
   const run = await order.submit(null);
-  await scheduler.advance('1s').then(() => run.signal('cancel', true));
-  expect(await endOf(run)).toBe('SUCCEEDED charge refund');
+  // The charge's own webhook would have the same journal.
+  if (winner === 'a signal') await scheduler.advance('1s').then(() => run.signal('cancel', true));
+  expect(await endOf(run)).toBe(`${state} charge refund`);
 });
 
 test.each([

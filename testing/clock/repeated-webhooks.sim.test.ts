@@ -155,3 +155,21 @@ test('a signal that was rejected before a compensation was resumed still refuses
   await reasonOf(compensated);
   await expect(compensated.retry()).rejects.toThrow('has rejected a signal');
 });
+
+test.each(['pay', 'order'])('%s does not succeed on a webhook that has beaten a charging child', async (task) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const charge = scheduler.durable('charge', async (_input: null, run) => {
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    await run.sleep('poll', { ms: 60_000 });
+  });
+  const untilPaid = scheduler.durable('pay', (_input: null, run) =>
+    Promise.race([run.call('charge', charge, null), run.waitFor('paid')]),
+  );
+  scheduler.durable('order', (_input: null, run) =>
+    run.call('pay', untilPaid, null).then(() => run.step('ship', act('ship'))),
+  );
+  const run = await scheduler.task(task).submit(null);
+  await pay(await openRunOf(scheduler, 'pay'));
+  expect(await endOf(run)).toBe('FAILED charge refund');
+  expect(await reasonOf(run)).toContain('may be about work of');
+});

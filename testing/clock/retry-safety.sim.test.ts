@@ -304,7 +304,8 @@ test('an unread signal that may be about a compensated step reaches the retry on
   await first.signal('paid', 'old', { key: 'event' });
   await expect(retry(first)).rejects.toThrow(/"unread:paid" came after .* send it again/);
   const second = await first.retry({ repeat: ['unread:paid'] });
-  await second.signal('paid', 'new', { key: 'event' });
+  await expect(second.signal('paid', 'old', { key: 'event' })).rejects.toMatchObject({ code: 'taken' });
+  await second.signal('paid', 'new', { key: 'another event' });
   expect(await second.result()).toEqual(['new', undefined]);
 });
 

@@ -8,40 +8,40 @@ import type { SignalMessage } from '../waits.js';
  * Finds a signal that may confirm an effect which the run has compensated. For example, a charge loses its response, the
  * function catches the error and waits for the provider's webhook, and would ship although the charge was refunded.
  *
- * A signal is *stale* if it was sent between the start of a step that failed in doubt and the end of its compensation,
- * and its wait was called together with that step or after its failure. A name that the function had read before it
- * called the step is the input of a loop, and is never stale. A child that has compensated a step counts like such a step.
+ * A signal is *stale* if it was sent between the first start of a step that failed in doubt and the end of its
+ * compensation. It does not matter where the function awaits it. A name that the function had read before it called the
+ * step is the input of a loop, and is never stale. A child that has compensated a step counts like such a step.
  */
 export class StaleSignals {
   /** Why the run must fail, if it must. */
   reason: string | undefined;
-  /** The steps and children that have failed in doubt, and the waits that have taken a signal, by the turn of the call. */
-  readonly #callsByTurn = new Map<number, { failures: Operation[]; waits: Operation[] }>();
   /** The position of the first signal of each name. */
   readonly #firstPositions = new Map<string, number>();
+  /** The steps and children that have failed in doubt. */
   readonly #failures: Operation[] = [];
-  #lastWait: Operation | undefined;
+  /** The waits that have taken a signal, and that were awaited when the run had a failure. */
+  readonly #checked: Operation[] = [];
+  /** The other waits that have taken a signal. A listener stays here, because it only sets a flag. */
+  readonly #unchecked = new Set<Operation>();
 
-  /** Called after the turn that has delivered an outcome. */
+  /** Called after the turn that has delivered an outcome, and for a child that ends after the function. */
   delivered(operation: Operation): void {
-    const { signalName, outcome, previousEffect, previousReversal, readers, isKept } = operation;
+    const { signalName, outcome, isKept } = operation;
     if (isCompensatedFailure(operation)) {
-      const { failures, waits } = this.#calledWith(operation);
-      failures.push(operation);
       this.#failures.push(operation);
-      for (const wait of waits) this.#check(operation, wait);
-      if (operation.isCancelledLoser && this.#lastWait !== undefined) this.#check(operation, this.#lastWait);
+      for (const wait of this.#checked) this.#check(operation, wait);
     }
-    if (signalName === undefined || outcome.value === undefined) return;
-    getOrInsert(this.#firstPositions, signalName, () => operation.position);
-    // A listener only sets a flag.
-    if (outcome.sentMs === undefined || isKept || !readers.wasAwaited) return;
-    const { failures, waits } = this.#calledWith(operation);
-    waits.push(operation);
-    this.#lastWait = operation;
-    for (const failure of failures) this.#check(failure, operation);
-    for (const earlier of [previousEffect, previousReversal])
-      if (earlier !== undefined && isCompensatedFailure(earlier)) this.#check(earlier, operation);
+    if (signalName !== undefined && outcome.value !== undefined) {
+      getOrInsert(this.#firstPositions, signalName, () => operation.position);
+      if (outcome.sentMs !== undefined && !isKept) this.#unchecked.add(operation);
+    }
+    if (this.#failures.length === 0) return;
+    for (const wait of this.#unchecked) {
+      if (!wait.readers.wasAwaited) continue;
+      this.#unchecked.delete(wait);
+      this.#checked.push(wait);
+      for (const failure of this.#failures) this.#check(failure, wait);
+    }
   }
 
   /** Returns why the run must not pass these buffered signals to a new journal, which would not know of the compensation. */
@@ -53,23 +53,21 @@ export class StaleSignals {
     return undefined;
   }
 
-  #calledWith({ calledInTurn }: Operation): { failures: Operation[]; waits: Operation[] } {
-    return getOrInsert(this.#callsByTurn, calledInTurn, () => ({ failures: [], waits: [] }));
-  }
-
   #check(failure: Operation, wait: Operation): void {
     if (this.#isStale(failure, wait.signalName ?? '', wait.outcome.sentMs ?? -Infinity))
       this.reason ??= staleSignalReason(`the signal of ${labelOf(wait)}`, failure);
   }
 
   #isStale(
-    { started, outcome, hasUndo, compensation, calledInTurn }: Operation,
+    { firstStartedMs, earlier, outcome, hasUndo, compensation, calledInTurn }: Operation,
     name: string,
     sentMs: number,
   ): boolean {
     const isOwnCompensation = hasUndo && outcome.error !== undefined;
     const reversedMs = isOwnCompensation ? (compensation?.ended?.atMs ?? Infinity) : outcome.atMs;
-    if (sentMs <= (started?.atMs ?? Infinity) || sentMs > reversedMs) return false;
+    // An earlier run may have had the effect under the same key.
+    const startedMs = earlier?.isOwed === true ? -Infinity : (firstStartedMs ?? Infinity);
+    if (sentMs <= startedMs || sentMs > reversedMs) return false;
     return (this.#firstPositions.get(name) ?? Infinity) >= calledInTurn;
   }
 }
