@@ -106,7 +106,12 @@ const client = actor(understood, {
     },
     cancelled: (context, _state, { executionId }) => emit(context, { type: 'cancellation-accepted', executionId }),
     'not-cancelled': () => undefined,
-    'not-retried': (context) => retry(context),
+    'not-retried'(context, _state, { reason }) {
+      const message = context.answerTag as Request;
+      // No scripted signal reports a payment.
+      const request = { ...(message.request as SchedulerRequest), keepOthers: true };
+      retry(context, reason.includes('has rejected a signal') ? { ...message, request } : message);
+    },
     'journal-needed'(context, _state, { run: { executionId }, retryId }) {
       const last = { ...((context.answerTag as Request).request as SchedulerRequest), hasJournal: true };
       continueCopy(context, { type: 'read-journal', executionId }, { retryId, at: 0, records: [], messages: [], last });

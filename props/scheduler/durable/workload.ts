@@ -107,7 +107,8 @@ function drawRetriedRun(random: Random, id: string, n: number): readonly WorkIte
   const signals = drawSignals(random, n, 4).map((signal, m) => {
     const executionId = keyed && oneIn(random, 2) ? dedupedRunId(id, 'k') : runId;
     const atMs = random.between(0, m < 3 ? 100 : 3_000);
-    return request(atMs, executionId, { type: 'signal', executionId, signal }, ['unknown-run', 'ended']);
+    // A run whose first attempt is lost before it is known to be durable refuses signals, and fails. Its retry needs them.
+    return request(atMs, executionId, { type: 'signal', executionId, signal }, ['unknown-run', 'ended', 'not-durable']);
   });
   const retries = ['a', 'b'].map((submissionId) =>
     request(random.between(0, 2_000), runId, {

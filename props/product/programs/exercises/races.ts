@@ -100,7 +100,8 @@ export async function racingSignals(scheduler: Scheduler): Promise<void> {
   for (const item of [6, 7, END]) await run.signal('item', item);
   await resultsOf([run]);
   expect('a signal for a failed run', await outcomeOf(run.signal('item', 8)), 'TaskRejected');
-  const retries = await race(3, () => run.retry({ fromFailedStep: true }));
+  expect('a retry after that rejection', await outcomeOf(run.retry()), 'TaskRejected');
+  const retries = await race(3, () => run.retry({ fromFailedStep: true, keepOthers: true }));
   const read = await itemAt(retries, 0).result();
   expect('the retries and the calls of their step', [new Set(retries.map(({ id }) => id)).size, tries], [1, 2]);
   const sorted = (raced: number[]): number[] => raced.sort((left, right) => left - right);
