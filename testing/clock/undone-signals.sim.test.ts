@@ -184,7 +184,7 @@ test('a signal does not keep the step of a cancelled workflow alive', async () =
   const run = await order.submit(null);
   await scheduler.advance(500).then(() => order.pause());
   await scheduler.advance(1_000);
-  await expect(scheduler.run(`${run.id}+ship`).signal('paid', 1)).rejects.toMatchObject({ code: 'not-durable' });
+  await expect(scheduler.run(`${run.id}+ship`).signal('paid', 1)).rejects.toMatchObject({ code: 'unknown-run' });
   await run.cancel().then(() => scheduler.advance(1_000).then(() => order.resume()));
   expect(await endOf(run)).toBe('CANCELLED charge refund');
 });
