@@ -4,7 +4,7 @@ import { checkCrashes } from '../../testing/durable/check-crashes.js';
 import { defining, delay, fail, ONCE, trialOf, type Body } from '../../testing/durable/trial.fixture.js';
 import type { DurableContext } from './context.js';
 import { TestJournal } from './port.fixture.js';
-import { at, ledgerOf, shopOf, type Order, type Shop } from './races/shop.fixture.js';
+import { at, ledgerOf, shopOf, type Order, type Shop } from '../../testing/durable/ledger.fixture.js';
 
 const CANCEL = { signals: [at('cancel', 500)] };
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { delay, fail } from '../../../testing/durable/trial.fixture.js';
-import { at, ledgerOf, type Order, type Shop } from './shop.fixture.js';
+import { at, ledgerOf, type Order, type Shop } from '../../../testing/durable/ledger.fixture.js';
 
 describe('a signal after a caught failure', () => {
   const paid = ({ run }: Shop) => run.waitFor('paid');

@@ -1,5 +1,5 @@
-import { delay, fail, ONCE, trialOf, type Body } from '../../../testing/durable/trial.fixture.js';
-import { PermanentFailure } from '../../errors.js';
+import { delay, fail, ONCE, trialOf, type Body } from './trial.fixture.js';
+import { PermanentFailure } from '../../tasks/index.js';
 
 export interface Shop {
   readonly run: Parameters<Body>[0];
