@@ -184,7 +184,7 @@ const LATE = 'came after the failure or after a compensated step';
 const NEW_KEY =
   'Check the effects. If they should happen again with new keys, name those steps in `repeat` (--repeat), and any earlier step that they have reversed';
 const SEND_AGAIN =
-  'Name each such signal in repeat, and send it again to the new run, with another key, if it still applies';
+  'Name each such signal in repeat, and send it again to the new run, with another key, if it still applies. Otherwise that run neither reads nor refunds it, even if the failed run was not compensated';
 const OBSTACLES = {
   effect: `${LATE}, and may have had an effect that was not undone. Check the effects. If one has reversed an earlier step, as a refund does, name both in \`repeat\` (--repeat): both then happen again, with new keys. If a step will do the same work as before, pass \`keepOthers\` (--keep-others): it is then called again with the same key`,
   newKey: `may have had an effect that was not undone, and cannot keep its key. ${NEW_KEY}`,
