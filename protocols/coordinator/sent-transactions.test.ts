@@ -11,6 +11,9 @@ import {
   validateRequestId,
 } from './sent-transactions.js';
 
+const problemWith = (requestId) =>
+  validateRequestId({ node: 'n1' }, ['n2'], noSentTransactions(), { requestId, compare: [], then: [], else: [] });
+
 /** Runs the test in a turn of node n1, so that it gets the runtime's own `uniqueId`. */
 function inTurn(test) {
   const results = [];
@@ -52,14 +55,14 @@ it.each(['', '#1'])('an id of uniqueId() with the suffix "%s" is recognised afte
 });
 
 it.each(['n2-1-1', 'n1-2-1', 'n1-1.abc-1', 'n2-1-1#1'])('%s is of another incarnation, so it may be old', (id) => {
-  expect(validateRequestId({ node: 'n1' }, ['n2'], id)).toBeUndefined();
+  expect(problemWith(id)).toBeUndefined();
   expect(inTurn(({ attempt, isInDoubt }) => [isInDoubt(id), attempt(id, 5)])).toEqual([true, UNKNOWN_POSITION]);
 });
 
 it.each(['', 'order-7', 'order-2024-17', 'order-n1-1-7', 'client#7', 'n1-1-7x'])(
   'the chosen id "%s" is refused',
   (id) => {
-    expect(validateRequestId({ node: 'n1' }, ['n2'], id)).toContain('context.uniqueId()');
+    expect(problemWith(id)).toContain('context.uniqueId()');
   },
 );
 

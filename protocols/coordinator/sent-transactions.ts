@@ -1,6 +1,7 @@
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
-import { positionIn, UNKNOWN_POSITION, type CoordinatorAnswer } from './messages.js';
+import { fingerprintOf } from '../../runtime/schema/plain-value.js';
+import { positionIn, UNKNOWN_POSITION, type CoordinatorAnswer, type CoordinatorRequest } from './messages.js';
 
 /**
  * The `txn` messages without a position that a node's actors have sent. The store cannot tell a late retry of one from a
@@ -11,6 +12,8 @@ export interface SentTransactions {
   /** By request id. When `recent` is full, it replaces `older`. */
   recent: Map<string, Sent>;
   older: Map<string, Sent>;
+  /** The digests of the latest transactions, by request id, oldest first. */
+  readonly digests: Map<string, string>;
   /** The start of this incarnation's ids. It is empty until it is first needed. */
   ownPrefix: string;
   /** An id is a stem and a growing number, so one number covers all the dropped ids of a stem. */
@@ -26,6 +29,7 @@ interface Sent {
   attempts: number;
 }
 
+type Transaction = Omit<Extract<CoordinatorRequest, { type: 'txn' }>, 'type'>;
 type Ids = Pick<Context<never>, 'uniqueId'>;
 
 const RECENT_MAX = 10_000;
@@ -35,22 +39,42 @@ const STEMS_MAX = 10_000;
 const UNIQUE_ID = /^(?<prefix>(?<node>.+)-\d{1,16}(?:\.\w{1,7})?-)(?:(?<client>\d{1,15})#)?(?<digits>\d{1,15})$/;
 
 export function noSentTransactions(): SentTransactions {
-  return { recent: new Map(), older: new Map(), ownPrefix: '', droppedNumberMax: new Map(), droppedClientMax: 0 };
+  return {
+    recent: new Map(),
+    older: new Map(),
+    digests: new Map(),
+    ownPrefix: '',
+    droppedNumberMax: new Map(),
+    droppedClientMax: 0,
+  };
 }
 
 /**
  * No bounded table can tell whether an id that the caller chose is new, so such an id is refused from its first use.
+ * So is an id that comes again with another transaction, for which the store would repeat the first result.
  * Also report the problem with `warnOfBug`, because the sender may not read the reply.
  */
 export function validateRequestId(
   context: Pick<Context<never>, 'node'>,
   members: readonly NodeId[],
-  requestId: string,
+  table: SentTransactions,
+  transaction: Transaction,
 ): string | undefined {
+  const { requestId } = transaction;
   if (positionIn(requestId) !== undefined) return undefined;
   const node = UNIQUE_ID.exec(requestId)?.groups?.['node'] ?? '';
-  if (node === context.node || members.includes(node)) return undefined;
+  if (node === context.node || members.includes(node)) return findReuse(table, transaction);
   return `requestId ${JSON.stringify(requestId)} of a txn is not from context.uniqueId() on a member, so it is refused, because a late retry could take effect twice; use context.uniqueId() in an actor, and coordinatorClient(node).txn() in async code`;
+}
+
+function findReuse({ digests }: SentTransactions, transaction: Transaction): string | undefined {
+  const { requestId, compare, then, else: otherwise } = transaction;
+  const value = fingerprintOf([compare, then, otherwise]);
+  if ((digests.get(requestId) ?? value) !== value)
+    return `requestId ${JSON.stringify(requestId)} belongs to another txn, so this one is refused; take a new id for each transaction`;
+  digests.set(requestId, value);
+  if (digests.size > RECENT_MAX) digests.delete(digests.keys().next().value!);
+  return undefined;
 }
 
 /** Records an attempt, and returns the position to send with it. Returns undefined if the id has a position of its own. */

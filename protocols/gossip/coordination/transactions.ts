@@ -33,6 +33,12 @@ type Failure = Extract<CoordinatorAnswer, { type: 'failed' }>;
 /** Runs a transaction against the local replica, without consulting other replicas. */
 export function onTxn(context: CoordinatorContext, state: CoordinatorState, txn: Received<'txn'>): Change[] {
   const { requestId } = txn;
+  const detail = state.sent && validateRequestId(context, state.peers.all, state.sent, txn);
+  if (detail !== undefined) {
+    warnOfBug(context, 'request-id', detail);
+    reply(context, { type: 'failed', requestId, error: 'invalid', detail });
+    return [];
+  }
   if (replyIfDuplicate(context, state, requestId, 'txn-done')) return [];
   const problem = refuseIfLate(context, state, requestId) ?? validateRequest(state, txn);
   if (problem !== undefined) {
@@ -120,11 +126,6 @@ function refuseIfLate(context: CoordinatorContext, state: CoordinatorState, requ
   if (isLate(positionIn(requestId), forgottenRevision))
     return { type: 'failed', requestId, error: 'unavailable', detail: LATE_REQUEST };
   if (sent === undefined) return undefined;
-  const problem = validateRequestId(context, state.peers.all, requestId);
-  if (problem !== undefined) {
-    warnOfBug(context, 'request-id', problem);
-    return { type: 'failed', requestId, error: 'invalid', detail: problem };
-  }
   const after = recordAttempt(context, sent, requestId, replica.revision);
   return isLate(after, forgottenRevision) ? doubtAbout(context, sent, requestId) : undefined;
 }

@@ -31,7 +31,9 @@ export function executeForClient(
   const reply = context.replyTo();
   const under = member.pending.get(requestId);
   const problem =
-    verb === 'txn' && member.probing !== 'off' ? validateRequestId(context, member.members, requestId) : undefined;
+    command.kind === 'txn' && verb === 'txn' && member.probing !== 'off'
+      ? validateRequestId(context, member.members, member.sent, command)
+      : undefined;
   if (problem !== undefined) {
     warnOfBug(context, 'request-id', problem);
     failAll(context, [reply], requestId, 'invalid', problem);

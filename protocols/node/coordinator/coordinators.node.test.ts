@@ -50,8 +50,8 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
   });
 
   test('a txn message is applied only if its id is surely new', async () => {
-    const send = (requestId: string) =>
-      nodes[0].ask('coordinator', { type: 'txn', requestId, compare: [], then: [putOf('by-id')], else: [] }, PATIENT);
+    const send = (requestId: string, key = 'by-id') =>
+      nodes[0].ask('coordinator', { type: 'txn', requestId, compare: [], then: [putOf(key)], else: [] }, PATIENT);
     expect(await send('order-7')).toMatchObject({ error: 'invalid', detail: expect.stringContaining('uniqueId()') });
     const inDoubt = { error: 'unknown', isFinal: true, detail: expect.stringContaining('from another node') };
     expect(await send('n2-1-900')).toMatchObject(inDoubt);
@@ -59,6 +59,7 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
     const prefix = nodes[0].stateOf('coordinator', ({ sent }) => sent.ownPrefix);
     for (let n = 0; n < 2; n++) expect(await send(`${prefix}900`)).toMatchObject({ type: 'txn-done' });
     expect(await a.get('by-id', PATIENT)).toMatchObject({ version: 1 });
+    expect(await send(`${prefix}900`, 'other')).toMatchObject({ error: 'invalid' });
   });
 
   test('serves every subscription to a client from node.connect', async () => {

@@ -115,7 +115,7 @@ function onTransaction(turn: CoordinatorTurn, message: CoordinatorMessageOf<'txn
   const { requestId, compare, then, else: otherwise } = message;
   const continuation = { for: 'txn', replyTo: context.replyTo(), requestId } as const;
   const isDeployed = state.options.isDeployed === true;
-  const problem = isDeployed ? validateRequestId(context, state.options.members, requestId) : undefined;
+  const problem = isDeployed ? validateRequestId(context, state.options.members, state.sent, message) : undefined;
   if (problem !== undefined) {
     warnOfBug(context, 'request-id', problem);
     return failClient(turn, continuation.replyTo, requestId, 'invalid', problem);
