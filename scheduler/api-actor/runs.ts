@@ -17,7 +17,7 @@ import type { RunContinuation } from './continuations.js';
 import { cancelsItself } from '../model/durable/durable-run.js';
 import { attachInput, inputAmong, readInput } from '../store/inputs.js';
 import { expandedRun } from '../model/values/opaque.js';
-import { hasMessage, probeInbox } from '../store/inbox.js';
+import { hasMessage, readAnyMessage } from '../store/inbox.js';
 import { cancelPlaced, cancelWithSignals, type Cancellation } from '../store/end-run.js';
 
 export const NO_SUCH_RUN = 'there is no such execution';
@@ -38,7 +38,7 @@ function readRun(context: ApiContext, state: ApiState, request: RunContinuation,
     if (isOrderQueue(at)) reads.push({ kind: 'get', key: orderLockOf(queueOf(at)) });
   }
   if (request.kind === 'show') reads.unshift(readInput(request.executionId));
-  else reads.unshift(readSuccessor(request.executionId), probeInbox(request.executionId, 0));
+  else reads.unshift(readSuccessor(request.executionId), readAnyMessage(request.executionId));
   readStore(context, state.store, reads, request);
 }
 

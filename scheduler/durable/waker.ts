@@ -25,7 +25,7 @@ import {
   messageIn,
   CANCEL_CHILD,
   CANCEL_MESSAGE,
-  probeInbox,
+  readAnyMessage,
   putMarker,
   RUN_ENDED,
 } from '../store/inbox.js';
@@ -164,7 +164,7 @@ function isFor({ executionId, keys }: WakeContinuation, marker: string): boolean
 function furtherReads(wake: WakeContinuation): readonly Operation[] {
   const { executionId, after = 0 } = wake;
   if (isFor(wake, RUN_ENDED)) return readUnread(executionId, after);
-  if (isFor(wake, CANCEL_CHILD)) return [probeInbox(executionId, 0)];
+  if (isFor(wake, CANCEL_CHILD)) return [readAnyMessage(executionId)];
   const sort = { by: 'create', order: 'descending' } as const;
   if (wake.readsInbox === true) {
     const newest: Operation = { kind: 'range', prefix: inboxPrefix(executionId), limit: 1, sort };

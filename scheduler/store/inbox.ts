@@ -161,6 +161,11 @@ export function probeInbox(runId: string, after: number): Operation {
   return { kind: 'range', prefix: inboxPrefix(runId), limit: 1, keysOnly: true, minCreateRevision: after + 1 };
 }
 
+/** Finds one message, if there is any. Unlike `probeInbox`, it works with gossip, where plain runs are cancelled too. */
+export function readAnyMessage(runId: string): Operation {
+  return { kind: 'range', prefix: inboxPrefix(runId), limit: 1 };
+}
+
 /** Reads a page of the messages after `after`, or with `upTo`, all messages up to that sequence. */
 export function readInbox(runId: string, after: number, upTo?: number): Operation {
   const bounds = upTo === undefined ? { limit: PAGE } : { limit: 0, maxCreateRevision: upTo };

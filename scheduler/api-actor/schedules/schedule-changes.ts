@@ -29,7 +29,7 @@ import { scheduleToStore, validateSubmissionId } from '../submit/create.js';
 import type { ChangeContinuation, RunNowContinuation, WaitingRun, Reply, SweepContinuation } from '../continuations.js';
 import { hasStarted } from '../../model/run/attempt-effect.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
-import { hasMessage, probeInbox } from '../../store/inbox.js';
+import { hasMessage, readAnyMessage } from '../../store/inbox.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../../store/pages.js';
 import { placeIn } from '../../store/places.js';
 import { cancellation } from '../runs.js';
@@ -168,7 +168,7 @@ function proceed(context: ApiContext, { store }: ApiState, sweep: SweepContinuat
   if (mayReply && reply !== null) respond(context, reply, reply.message);
   const next = mayReply ? { ...sweep, reply: null } : sweep;
   if (run !== undefined)
-    readStore(context, store, [probeInbox(run.executionId, 0), ...lookupOperations(run.executionId, run.at)], {
+    readStore(context, store, [readAnyMessage(run.executionId), ...lookupOperations(run.executionId, run.at)], {
       ...next,
       step: 'read',
     });

@@ -38,7 +38,7 @@ import {
 } from './transaction.js';
 import { readStore, transact, type Transaction } from '../../../protocols/recipes/client/client.js';
 import { lastPartOf, openKey, scheduleKey, waitsUntilMs } from '../../store/keys.js';
-import { hasMessage, probeInbox } from '../../store/inbox.js';
+import { hasMessage, readAnyMessage } from '../../store/inbox.js';
 import { entriesOf, type Change } from '../../../protocols/recipes/client/mirror.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, placeIn, type StoredPlaced } from '../../store/places.js';
@@ -347,7 +347,7 @@ export function planLost(
   const replaces = schedule !== undefined && isReplacing(cronOf(schedule));
   if (at !== undefined && (isWaiting || replaces)) {
     const wait: WaitingContinuation = { kind: 'last-waits', taskId: plan.taskId, ...(replaces && { replaces }) };
-    readStore(context, state.store, [readPlace(at), probeInbox(planning.openRunId, 0)], wait);
+    readStore(context, state.store, [readPlace(at), readAnyMessage(planning.openRunId)], wait);
   }
   if (cursor !== undefined) planning.awaitedRevision = Math.max(planning.awaitedRevision, cursor.modRevision);
   assert(runs.length === 2 * plan.executionIds.length, 'a rejected plan must read two keys per run');
