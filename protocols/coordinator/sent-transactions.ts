@@ -18,7 +18,7 @@ export interface SentTransactions {
   ownPrefix: string;
   /** An id is a stem and a growing number, so one number covers all the dropped ids of a stem. */
   readonly droppedNumberMax: Map<string, number>;
-  /** The stems of store clients up to this number may have been dropped in turn. */
+  /** The highest number of a store client whose entry was removed from `droppedNumberMax`. */
   droppedClientMax: number;
 }
 

@@ -4,7 +4,6 @@ import { saveHardState } from '../log/durability.js';
 import { isUpToDate } from '../log/log.js';
 import type { RaftMessageOf } from '../messages.js';
 import { observeRaft } from '../observations.js';
-import { isDeployed } from '../parameters.js';
 import { answeringPeer, memberAddress, sendingMember, type RaftState, type RaftTurn } from '../state.js';
 import { countVote } from './election.js';
 import { postponeElection } from './election-timer.js';
@@ -34,7 +33,7 @@ export function onRequestVote(turn: RaftTurn, message: RaftMessageOf<'request-vo
 
 /** A candidate of release 0.5.0 would not wait for the opening entry, so its voters wait instead. */
 function mayLeadFromBackup(turn: RaftTurn, candidate: string): boolean {
-  return isDeployed(turn.state.parameters) && isUnreported(turn, candidate) && waitsForPeers(turn);
+  return isUnreported(turn, candidate) && waitsForPeers(turn);
 }
 
 /**
