@@ -1,6 +1,7 @@
 export { validateInput } from '../definitions/validate/validate-definition.js';
 export {
   childRunId,
+  firstRunIdOf,
   isChildRunId,
   isLaterScope,
   runIdOfScope,

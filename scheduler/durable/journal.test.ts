@@ -4,7 +4,8 @@ import { MAIL } from '../api-actor/member.fixture.js';
 import { childRunId, scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { workerLost } from '../model/run/run.js';
-import { messageIdOf, putMessage } from '../store/inbox.js';
+import { rememberedKey } from '../retention/remembered-key.js';
+import { childEndOf, messageIdOf, putMessage } from '../store/inbox.js';
 import { doneKey, KEYS, signalKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { randomStream } from '../../runtime/random.js';
@@ -140,8 +141,13 @@ it('a run that has lost too many workers says that it was not compensated', () =
   expect(run).toMatchObject({ state: 'FAILED', undo: { state: 'UNDO_FAILED' } });
   // It may have shipped, so the sender of a payment must not refund it.
   const member = new DurableMember(4);
-  member.write([put(doneKey('order=a'), run)]);
-  expect(member.signal('order=a', 'paid')).toMatchObject({ code: 'uncompensated' });
+  for (const record of [run, rememberedKey(run, 86_400_000)]) {
+    member.write([put(doneKey('order=a'), record)]);
+    expect(member.signal('order=a', 'paid')).toMatchObject({ code: 'uncompensated' });
+  }
+  // Nor may its parent compensate, or ask for a refund.
+  const parent = { executionId: 'basket=b', step: 'pay' };
+  expect(childEndOf({ ...run, parent })?.body).toMatchObject({ value: { areKept: true } });
 });
 
 it.each(['order@1000.1', 'order@1000.1+step', 'order=a+step', 'order~a'])(

@@ -50,9 +50,10 @@ test.each(['a', 'a+1'])(
   },
 );
 
-test('a durable step does not get a signal that the same step of an earlier run has had', () => {
+test.each(['retry-run', 'submit'])('after %s, a step does not get a signal that the earlier run has had', (type) => {
   const member = new DurableMember(4);
-  const task = flowOf('steps: [{ id: a, run: { function: pay }, retry: { maxAttempts: 1 } }]');
+  const flow = flowOf('steps: [{ id: a, run: { function: pay }, retry: { maxAttempts: 1 } }]');
+  const task = type === 'submit' ? { ...flow, dedupeKey: 'k', dedupeWhileOpen: true } : flow;
   const codes = [];
   let answer = member.request({ type: 'submit', submissionId: '1', task });
   for (const id of ['2', '3', '4']) {
@@ -65,7 +66,11 @@ test('a durable step does not get a signal that the same step of an earlier run 
     codes.push((member.signal(`${executionId}+a`, id, 1, { key: 'e1' }) as { readonly code?: string }).code);
     end({ kind: 'failed' });
     member.passMs(2_000, 20);
-    answer = member.request({ type: 'retry-run', executionId, submissionId: id, fresh: true });
+    answer = member.request(
+      type === 'submit'
+        ? { type, submissionId: id, task }
+        : { type: 'retry-run', executionId, submissionId: id, fresh: true },
+    );
   }
   expect(codes).toEqual([undefined, 'taken', 'taken']);
 });

@@ -1,7 +1,7 @@
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
-import { hasKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
+import { mayHaveKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
 import { dedupedRunId, rootRunIdOf, submittedRunId, taskIdOf } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { SchedulerOptions } from '../options.js';
@@ -79,11 +79,11 @@ export function rememberedKey(run: RunRecord, keepMs: number, clusterVersion?: n
     history: [],
     result: hadResult ? { notKept: 'the run has expired' } : null,
     finishedMs: finishedMs + keepMs - EXPIRY_OFFSET_MS,
-    // An older member cannot read the mark.
-    ...(clusterVersion !== OLDEST_VERSION &&
-      isToBeRemembered(executionId) &&
-      mayBeReversed(run) && { isKeptLonger: true }),
-    ...(state !== 'SUCCEEDED' && hasKeptEffects(run) && { leftEffects: KEPT_EFFECTS }),
+    // An older member cannot read these marks.
+    ...(clusterVersion !== OLDEST_VERSION && {
+      ...(isToBeRemembered(executionId) && mayBeReversed(run) && { isKeptLonger: true }),
+      ...(state !== 'SUCCEEDED' && mayHaveKeptEffects(run) && { leftEffects: KEPT_EFFECTS }),
+    }),
   };
 }
 

@@ -7,7 +7,7 @@ import {
   type StoredMessage,
 } from '../model/durable/protocol.js';
 import { mayHaveHappened, wasCutOff, wasGivenBack } from '../model/run/attempt-effect.js';
-import { hasKeptEffects, looseEndsOf, reasonOf } from '../model/run/run.js';
+import { mayHaveKeptEffects, looseEndsOf, reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
 import { storedValue } from '../model/values/value-types.js';
@@ -77,7 +77,7 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const reason = last === undefined ? '' : reasonOf(last);
   const failure = state === 'FAILED' && last ? reason : `it was cancelled${looseEndsOf(reason)}`;
   const left = leftEffectsOf(after);
-  const areKept = hasKeptEffects(after);
+  const areKept = mayHaveKeptEffects(after);
   const marks = markOfSuccess(after, left) + (areKept ? ' FINAL' : '');
   const error = state === 'SUCCEEDED' ? [marks, ...(left?.labels ?? [])].join('\n') : failure;
   const doubt = undo?.state === 'UNDO_FAILED' ? undo.state : wasCutOff(after) ? 'CUT_OFF' : undefined;

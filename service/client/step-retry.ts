@@ -2,6 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import {
   CANCEL_MESSAGE,
   childRunId,
+  firstRunIdOf,
   hasUnreadSignal,
   scopeOf,
   stableScope,
@@ -158,6 +159,9 @@ export class RetryJournals {
     await this.#copy(this.retryId, { records: inAppends(journals[0].records)[0] ?? [] });
     await this.#requireSameRetry(journals[0]);
     await mapInBatches(journals, (journal) => this.#write(journal));
+    // A child may have rejected a signal since the plan. From here on, its signals go to the run that replaces it.
+    const late = await mapInBatches(journals.slice(1), ({ failed }) => this.#rejections(failed));
+    if (late.flat().length > 0 && this.request.keepOthers !== true) throw new Refusal(late.flat().join('. Also, '));
   }
 
   /** The journal of the run that resumes a failed compensation. */
@@ -166,14 +170,8 @@ export class RetryJournals {
     const source = (undo === undefined && resumes) || run;
     const { old } = await this.#read(source);
     if (old.length === 0) throw lost(source.executionId);
-    await mapInBatches(readFailedRun(old, false).calls, async ({ child, outcome }) => {
-      const last = child && outcome?.error ? await this.#compensated(await this.#find(child.runId)) : null;
-      // A child that had lost its workers could not tell its parent so.
-      if (last && hasKeptEffects(last) && outcome?.isUndoFailed)
-        throw new Refusal(
-          `its child ${last.executionId} has kept its effects, so this run must not compensate; settle both by hand`,
-        );
-    });
+    const failed = readFailedRun(old, false).calls.flatMap(({ child, outcome }) => (outcome?.error && child) || []);
+    await mapInBatches(failed, async ({ runId }) => this.#compensated(await this.#find(runId)));
     const inbox = (await this.#read(run)).unread.flatMap(({ message, isOmitted }) => (isOmitted ? [] : message));
     const messages = inbox.filter(({ body }) => body.kind === 'signal');
     // The journal may only know of a failure, and the new run must not end as one if this run was cancelled.
@@ -288,7 +286,7 @@ export class RetryJournals {
 
   /** Writes the journal, the unread signals and the signal keys of one run. */
   async #write(journal: RetriedJournal): Promise<void> {
-    const { nextId, records, messages } = journal;
+    const { failed, nextId, records, messages } = journal;
     let at = 0;
     for (const part of inAppends(records)) {
       await this.#copy(nextId, { at, records: part });
@@ -296,6 +294,8 @@ export class RetryJournals {
     }
     for (const message of messages) await this.#copy(nextId, { messages: [message] });
     for (const keys of signalKeysOf(journal)) await this.#copy(nextId, keys);
+    if (nextId !== this.retryId)
+      await this.#copy(nextId, { replaces: [...new Set([firstRunIdOf(failed), ...signalledIdsOf(failed)])] });
   }
 
   async #copy(executionId: string, part: Partial<Extract<SchedulerRequest, { type: 'copy-journal' }>>): Promise<void> {

@@ -5,7 +5,8 @@ export const sendMail = async (
 ): Promise<string> => 'm1';
 export const payments = {
   charge: async (_cents: number, _options: { orderId?: string; idempotencyKey: string }): Promise<string> => 'c1',
-  refund: async (_options: { orderId: string; idempotencyKey: string }): Promise<void> => undefined,
+  refund: async (_options: { orderId?: string; paymentId?: string; idempotencyKey: string }): Promise<void> =>
+    undefined,
 };
 export const reports = {
   get: async (_id: string): Promise<{ status: string; url: string }> => ({ status: 'ready', url: 'report.csv' }),

@@ -3,14 +3,14 @@ import { readStore, transact, type Completed, type Transaction } from '../../../
 import { packedText } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { entriesIn } from '../../durable/unread-signals.js';
-import { firstRunIdOf } from '../../model/durable/durable-run.js';
+import { firstRunIdOf, mayBeDurable } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { hasReusableKey } from '../../model/task.js';
 import type { RequestOf } from '../../requests/messages.js';
 import { reject, callerOf, respond, type Submitter } from '../../requests/responses.js';
-import { keyMsOf } from '../../retention/remembered-key.js';
+import { isToBeRemembered, keyMsOf } from '../../retention/remembered-key.js';
 import {
   isLaterWork,
   KEEP_OTHERS,
@@ -52,7 +52,7 @@ export function copyJournal(
   request: RequestOf<'copy-journal'>,
   caller = callerOf(context),
 ): void {
-  const { executionId, retryId, at, records, messages, signalKeys = [], signalKeysOf } = request;
+  const { executionId, retryId, at, records, messages, signalKeys = [], signalKeysOf, replaces = [] } = request;
   if (wouldOverfill(state.store)) {
     const measuring = { kind: 'copy-journal', waiting: request, ...caller } as const;
     return transact(context, state.store, { compare: [], then: [], else: [] }, measuring);
@@ -74,8 +74,15 @@ export function copyJournal(
     const isStart = executionId === retryId && at === 0;
     then.push(isStart ? { kind: 'txn', compare: [isAbsent(key)], then: [write], else: [] } : write);
   }
+  const successor: ExpiringKey = { executionId, untilMs: untilMs + successorMs(state), whileOpen: true };
+  for (const id of replaces) then.push(put(successorKey(id), successor));
   for (const { id, atMs, body } of messages) then.push(put(inboxKey(executionId, id), { atMs, body }));
   transact(context, state.store, beforeRetry(retryId, then), { kind: 'copy-journal', ...caller });
+}
+
+/** A failed run's id leads to its retry for longer than the store keeps that run, which would ask a sender to refund. */
+function successorMs({ options }: ApiState): number {
+  return 2 * options.retentionMs;
 }
 
 /** Once the retry exists, only its worker may write. */
@@ -193,9 +200,10 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
   // A plain dedupe key lasts as long again. A reusable one does not, but its duplicates must find the retry while it
   // lasts. A signal's key then still leads to the run that got the signal, and from there to this retry.
-  const [keyMs, idMs] = hasReusableKey(task)
+  const [keyMs, markerMs] = hasReusableKey(task)
     ? [task.dedupeForMs ?? 0, longKeyMs(state)]
-    : [keyMsOf(run, state.options), 0];
+    : [keyMsOf(run, state.options), isToBeRemembered(firstId) ? keyMsOf(run, state.options) : 0];
+  const idMs = Math.max(markerMs, mayBeDurable(run) ? successorMs(state) : 0);
   const successors = [...ids].map((id) =>
     put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),
   );

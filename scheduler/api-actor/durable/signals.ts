@@ -14,7 +14,7 @@ import { familyIdOf, markedAsDurable } from '../../model/durable/durable-run.js'
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
-import { hasKeptEffects } from '../../model/run/run.js';
+import { mayHaveKeptEffects } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { validateUserKey } from '../../model/user-key.js';
 import { bytesOfValue } from '../../model/values/opaque.js';
@@ -254,9 +254,7 @@ function lookedUp(
 /** Senders refund a payment when they get `ended`. A run whose steps stay in effect may still be retried, so it gets another code. */
 function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' {
   if (run?.state === 'SUCCEEDED') return 'succeeded';
-  // A run that has lost all its workers could not say whether it is past a point of no return.
-  const isUnknown = run?.undo?.state === 'UNDO_FAILED' && run.undo.outcome === 'lost';
-  return isUnknown || (run !== undefined && hasKeptEffects(run)) ? 'uncompensated' : 'ended';
+  return run !== undefined && mayHaveKeptEffects(run) ? 'uncompensated' : 'ended';
 }
 
 /** Adds the facts about an open run that decide how long the signal's key is remembered. */

@@ -164,9 +164,17 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
           ...(state.clusterVersion > OLDEST_VERSION && { isAddress: true }),
         };
   const ofPlainRun = openKey(dedupedRunId(task.id, task.dedupeKey));
-  createQueued(context, state, submission, {
-    compare: [...noSchedule, ...compare, isAbsent(ofPlainRun)],
-    // A comparison does not see the writes of its own batch. Naming the key keeps that run's creation out of the batch.
-    then: [put(ofKey, taken), { kind: 'get', key: ofPlainRun, keysOnly: true }],
-  });
+  // The families of a workflow's steps derive from this field.
+  const hasFamily = task.executor.kind === 'workflow' && state.clusterVersion > OLDEST_VERSION;
+  const execution = { ...submission.execution, ...(hasFamily && { familyId: familyIdOf(submission.execution) }) };
+  createQueued(
+    context,
+    state,
+    { ...submission, execution },
+    {
+      compare: [...noSchedule, ...compare, isAbsent(ofPlainRun)],
+      // A comparison does not see the writes of its own batch. Naming the key keeps that run's creation out of the batch.
+      then: [put(ofKey, taken), { kind: 'get', key: ofPlainRun, keysOnly: true }],
+    },
+  );
 }

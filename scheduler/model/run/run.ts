@@ -217,6 +217,11 @@ export function hasKeptEffects({ leftEffects, past }: RunRecord): boolean {
   return leftEffects?.areKept === true || past?.isFinal === true;
 }
 
+/** Also true if the run has lost too many workers, and so could not say whether it is past a point of no return. */
+export function mayHaveKeptEffects(run: RunRecord): boolean {
+  return hasKeptEffects(run) || (run.undo?.state === 'UNDO_FAILED' && run.undo.outcome === 'lost');
+}
+
 function assertMayFollow(run: RunRecord, state: RunState): void {
   if (mayFollow(run.state, state)) return;
   assert(false, `${run.executionId}: invalid transition from ${run.state} to ${state}`);
