@@ -7,6 +7,7 @@ import { positionIn, UNKNOWN_POSITION, type CoordinatorAnswer, type CoordinatorR
  * The `txn` messages without a position that a node's actors have sent. The store cannot tell a late retry of one from a
  * first attempt. The node's coordinator can, but only for the ids that `context.uniqueId()` has returned on this node
  * since it started. It gives every attempt the position of the first. Any other id may be old. See `isLate`.
+ * A coordinator that fails must therefore halt its node, because an empty table would take those ids for new.
  */
 export interface SentTransactions {
   /** By request id. When `recent` is full, it replaces `older`. */

@@ -1,3 +1,4 @@
+import { ESCALATE } from '../../runtime/actor/actor.js';
 import { addressOf, localEdgeOf, type NodeId } from '../../runtime/actor/address.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { COORDINATOR_ACTOR, type Coordinator, type CoordinatorCluster } from '../coordinator/index.js';
@@ -58,6 +59,7 @@ export const etcdCoordinator: Coordinator = Object.freeze({
           options: { ...(member as object | null), namespace: namespaceOf(prefix) },
           changesBy: addressOf(node, ETCD_CHANGES_ACTOR),
         },
+        supervision: ESCALATE,
       },
     ];
   },

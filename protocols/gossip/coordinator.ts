@@ -1,4 +1,4 @@
-import type { ActorSpec } from '../../runtime/actor/actor.js';
+import { ESCALATE, type ActorSpec } from '../../runtime/actor/actor.js';
 import type { NodeId } from '../../runtime/actor/address.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { COORDINATOR_ACTOR, type Coordinator, type CoordinatorCluster, type Guarantees } from '../coordinator/index.js';
@@ -38,6 +38,7 @@ export const gossipCoordinator: Coordinator = Object.freeze({
         definition: gossipCoordinatorActor,
         params: { node, members: cluster.members, options },
         deployedParams: () => ({ isDeployed: true }),
+        supervision: ESCALATE,
       },
     ];
   },

@@ -1,3 +1,4 @@
+import { ESCALATE } from '../../runtime/actor/actor.js';
 import type { NodeId } from '../../runtime/actor/address.js';
 import { assert } from '../../runtime/assert.js';
 import { validateOptionNames } from '../../runtime/parsing/did-you-mean.js';
@@ -50,7 +51,7 @@ export const leaseCoordinator: Coordinator = Object.freeze({
     assert(stores.length > 0, 'the lease coordinator needs a store node; name one in `stores`');
     const { member = null } = leaseOptions(options);
     const params = { stores, members: cluster.members, options: member };
-    return [{ name: COORDINATOR_ACTOR, definition: leaseMember, params, deployedParams }];
+    return [{ name: COORDINATOR_ACTOR, definition: leaseMember, params, deployedParams, supervision: ESCALATE }];
   },
   storeActors(_node: NodeId, { stores }: CoordinatorCluster, options: Plain) {
     assert(stores.length <= 1, 'several store nodes need replicatedLeaseCoordinator of orrery/lease-replicated');

@@ -1,4 +1,4 @@
-import { actor, type Actor, type ActorSpec } from '../../runtime/actor/actor.js';
+import { actor, ESCALATE, type Actor, type ActorSpec } from '../../runtime/actor/actor.js';
 import { isWithin, type Address } from '../../runtime/actor/address.js';
 import type { Context } from '../../runtime/actor/context.js';
 import { onElectionDue, onVotesDue } from './election/election.js';
@@ -200,7 +200,7 @@ export function raftMember(
     params,
     // A `stateMachine` starts the precautions of `isDeployed` with its own switch to cluster version 15.
     deployedParams: (host) => ({ isDeployed: extension === undefined, ...firstStartFor(params, host) }),
-    supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
+    supervision: ESCALATE,
   };
 }
 

@@ -101,6 +101,9 @@ export interface Supervision {
   readonly withinMs: number;
 }
 
+/** For an actor that must not lose its state unless its node restarts too. */
+export const ESCALATE: Supervision = Object.freeze({ strategy: 'escalate', maxRestarts: 0, withinMs: 0 });
+
 /**
  * Defines an actor's messages, state and handlers. The runtime holds the state, and handlers may mutate it in place. A
  * handler runs synchronously to completion, and must do all its I/O through the context.

@@ -86,13 +86,17 @@ export function halfDoneReason(effect: Operation): string {
   return `the function ended, but ${labelOf(effect)} belongs to code that has lost a race or a Promise.all halfway, and was not compensated; throw an error to compensate the run, or race only the waits to keep its steps`;
 }
 
+function lackOf({ isFinal }: Operation): string {
+  return isFinal ? 'cannot be undone' : 'has no undo';
+}
+
 export function stoppedHalfwayReason(step: Operation): string {
-  return `the function ended, but ${labelOf(step)} has no undo, and belongs to code that lost a race or a Promise.all and was stopped halfway; await that code, or give the step undo: 'harmless' if it needs nothing after it, like a reminder`;
+  return `the function ended, but ${labelOf(step)} ${lackOf(step)}, and belongs to code that lost a race or a Promise.all and was stopped halfway; await that code, or give the step undo: 'harmless' if it needs nothing after it, like a reminder`;
 }
 
 export function unclaimedReason(loser: Operation, next?: Operation): string {
   const start = next === undefined ? 'the function ended, but' : `${labelOf(next)} was not started, because`;
-  return `${start} ${labelOf(loser)} has lost a race, has no undo, and may have had its effect; await it again, use timeoutMs instead of a race, or give a lookup or a mail undo: 'harmless'`;
+  return `${start} ${labelOf(loser)} has lost a race, ${lackOf(loser)}, and may have had its effect; await it again, use timeoutMs instead of a race, or give a lookup or a mail undo: 'harmless'`;
 }
 
 export function cancelledLoserReason(child: Operation): string {

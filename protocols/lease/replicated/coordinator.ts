@@ -1,4 +1,4 @@
-import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { ESCALATE, type ActorSpec } from '../../../runtime/actor/actor.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
 import { assert } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
@@ -50,6 +50,8 @@ function storeActors({ stores }: CoordinatorCluster, options: Plain): readonly A
     raftTimeoutMs: forwardTimeoutMs + 1000,
     ...given,
   };
-  const supervision = { strategy: 'escalate', maxRestarts: 0, withinMs: 0 } as const;
-  return [member, { name: LEASE_STORE_ACTOR, definition: replicatedLeaseServer, params: params as Plain, supervision }];
+  return [
+    member,
+    { name: LEASE_STORE_ACTOR, definition: replicatedLeaseServer, params: params as Plain, supervision: ESCALATE },
+  ];
 }

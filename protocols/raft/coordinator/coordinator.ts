@@ -1,4 +1,4 @@
-import type { ActorSpec } from '../../../runtime/actor/actor.js';
+import { ESCALATE, type ActorSpec } from '../../../runtime/actor/actor.js';
 import type { NodeId } from '../../../runtime/actor/address.js';
 import type { Plain } from '../../../runtime/schema/data.js';
 import { COORDINATOR_ACTOR, type Coordinator, type CoordinatorCluster } from '../../coordinator/index.js';
@@ -63,7 +63,7 @@ function memberActors({ members }: CoordinatorCluster, options: Plain): readonly
       definition: raftCoordinatorActor,
       params: parameters,
       deployedParams: () => ({ isDeployed: true }),
-      supervision: { strategy: 'escalate', maxRestarts: 0, withinMs: 0 },
+      supervision: ESCALATE,
     },
   ];
 }
