@@ -31,6 +31,10 @@ export type SignalContinuation = Caller & {
   readonly addressedTo: string;
   /** See `familyIdOf`. For a signal without a submission, it is known once a run was found. */
   readonly familyId?: string;
+  /** The run to retry if the one that was found fails: that run itself, its topmost parent or its workflow. */
+  readonly topId?: string;
+  /** Set while `topId` is read for a child or step that has failed. It is `retried` once `topId` names a retry. */
+  readonly readsTop?: 'first' | 'retried';
   readonly areKeysFull?: true;
   /** Set while the rejection of a late signal is being recorded. */
   readonly lateReason?: string;
@@ -88,8 +92,10 @@ export type RetryKeyContinuation = Submitter & {
   readonly firstId: string;
   readonly holderId: string;
   readonly rivalId: string;
+  /** See `signalledIdsOf`. */
+  readonly signalledIds: readonly string[];
   /** The facts about the failed run that may refuse the retry. Absent if the caller has confirmed it. */
-  readonly doubted?: { readonly createdMs: number; readonly signalledIds: readonly string[] };
+  readonly doubted?: { readonly createdMs: number };
 };
 
 export type JournalContinuation = Caller & {

@@ -23,6 +23,7 @@ import {
   journalKey,
   openKey,
   submissionsPrefix,
+  successorKey,
   TIME_DIGITS,
 } from '../store/keys.js';
 import { foundIn, isAbsent, isUnchanged, put } from '../store/operations.js';
@@ -113,6 +114,16 @@ function withChanges(
     compare.push(isAbsent(keys.open), isAbsent(keys.done));
     then.push(...putInPlace(child, 1, 0));
     then.push(put(listed + hashOf(child.executionId), child.executionId));
+    // The function sees `retryOf` as its `run.id`, so signals for that id must reach this child.
+    if (retryOf !== undefined && task.durable === true)
+      then.push(
+        put(successorKey(retryOf), {
+          executionId: child.executionId,
+          untilMs: nowMs,
+          whileOpen: true,
+          ...(marksSagas && { isAddress: true }),
+        }),
+      );
     reads.push(readKey(keys.open), readKey(keys.done));
   }
   for (const queue of positions.keys()) {

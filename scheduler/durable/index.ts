@@ -1,7 +1,6 @@
 export { validateInput } from '../definitions/validate/validate-definition.js';
 export {
   childRunId,
-  firstRunIdOf,
   isChildRunId,
   isLaterScope,
   runIdOfScope,

@@ -36,8 +36,6 @@ export const durableRequests = {
     at: t.int,
     records: t.array(t.plain),
     messages: t.array(inboxMessageType),
-    /** The ids of the failed children whose signals and cancellations go to this run from now on. */
-    replaces: t.optional(t.array(t.string)),
     /** The hashes of signal keys that the run must remember. */
     signalKeys: t.optional(t.array(t.string)),
     /** Instead of writing the other fields, copies the signal keys of `runId`, except those with these hashes. */

@@ -73,7 +73,8 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
     ...(key.whileOpen === true || key.isAddress === true ? [isAbsent(openKey(key.executionId))] : []),
   ];
   // A long run can have thousands of signal keys. Renewing them spares each scan a transaction for every key.
-  const isRenewed = key.whileOpen === true && isSignalDedupeKey(entry.key);
+  // A link to a retry is renewed too, so that it outlasts a retry of any length.
+  const isRenewed = key.whileOpen === true && (key.isAddress === true || isSignalDedupeKey(entry.key));
   if (!isRenewed) return { kind: 'txn', compare, then: removals, else: [] };
   const { executionId } = key;
   const untilMs = round.nowMs + DURABLE_LIMITS.signalKeyMs;

@@ -36,7 +36,7 @@ export function isToBeRemembered(runId: string): boolean {
  * A submission with a forgotten key starts a run with the old idempotency keys. Services would then skip a charge that
  * the first run has refunded, and the order would ship. So such a key is kept this many times longer.
  */
-const REVERSED_KEY_FACTOR = 100;
+export const REVERSED_KEY_FACTOR = 100;
 
 /** Whether a run may have reversed some of its effects: it says so, or has steps and has not succeeded. */
 function mayBeReversed({ state, task, steps, isKeptLonger }: RunRecord): boolean {

@@ -10,7 +10,7 @@ import { storedValue } from '../model/values/value-types.js';
 import type { RequestOf } from '../requests/messages.js';
 import { randomStream } from '../../runtime/random.js';
 import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
-import { firstRunIdOf, isChildRunId } from '../model/durable/durable-run.js';
+import { firstRunIdOf, isChildRunId, runIdOfScope } from '../model/durable/durable-run.js';
 import { isSameExceptRemoved } from '../model/workflow/sub-workflows.js';
 
 /*
@@ -31,12 +31,12 @@ export function supersededReason(laterId: string): string {
 
 /** The function may know of a payment without its signal, for example from its input. */
 export function rejectedSignalReason(runId: string): string {
-  return `${runId} has rejected a signal, whose sender may have refunded a payment. If the run does not rely on that payment, ${KEEP_OTHERS}`;
+  return `${runId} has rejected a signal for itself or a child, whose sender may have refunded a payment. If the run does not rely on that payment, ${KEEP_OTHERS}`;
 }
 
 /** The runs whose rejected signals concern the retry of `run`. Signals do not go to a run that resumes a compensation. */
 export function signalledIdsOf({ executionId, resumes }: RunRecord): string[] {
-  return resumes === undefined ? [executionId] : [executionId, resumes.executionId];
+  return [...new Set([executionId, ...(resumes ? [resumes.executionId, runIdOfScope(resumes.scope)] : [])])];
 }
 
 /** Whether a run with the same key came after `run`, and may do or have done its work. */

@@ -12,7 +12,10 @@ const expiringKeyType = t.object({
   untilMs: t.int,
   /** If set, the dedupe key lasts until its run finishes. Cleanup starts checking the run at `untilMs`. */
   whileOpen: t.optional(t.bool),
-  /** The dedupe key is free from `untilMs`, but the record stays while the run is open, so that signals find the run. */
+  /**
+   * Signals need the record to find the run. A dedupe key is free from `untilMs`, but its record stays while the run is
+   * open. With `whileOpen`, the record is a link to a retry, and stays for at least a day after that.
+   */
   isAddress: t.optional(t.bool),
   /** Written by release 0.5.0, for a run that was not known to be durable. Its inbox is deleted together with this record. */
   hasInbox: t.optional(t.bool),

@@ -7,7 +7,14 @@ import {
   type RunRecord,
 } from '../../scheduler/model/index.js';
 import type { PlaceInList } from '../../scheduler/requests/index.js';
-import { freshRetryId, isLaterWork, resumedCompensationId, supersededReason } from '../../scheduler/retries/index.js';
+import {
+  freshRetryId,
+  isLaterWork,
+  rejectedSignalReason,
+  resumedCompensationId,
+  signalledIdsOf,
+  supersededReason,
+} from '../../scheduler/retries/index.js';
 import { resultOrThrow, runFinder, type AskScheduler } from './replies.js';
 import type { Listed } from './run-search.js';
 
@@ -23,6 +30,15 @@ export async function findRetry(find: FindRun, run: RunRecord): Promise<RunRecor
   if (!isTerminal(run.state) || run.stepsBefore !== undefined) return null;
   const continued = run.state === 'SUCCEEDED' ? null : await find(resumedCompensationId(run) ?? stepRetryId(run));
   return continued ?? find(freshRetryId(run));
+}
+
+/** Resolves with a reason to doubt the retry if the run, or one of its children or steps, has rejected a signal. */
+export async function whyRejected(ask: AskScheduler, run: RunRecord): Promise<string[]> {
+  for (const executionId of resumedCompensationId(run) === undefined ? signalledIdsOf(run) : []) {
+    const inbox = resultOrThrow(await ask({ type: 'read-inbox', executionId }));
+    if ('hasRejected' in inbox) return [rejectedSignalReason(executionId)];
+  }
+  return [];
 }
 
 const PAGE_RUNS = 100;

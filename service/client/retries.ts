@@ -18,7 +18,7 @@ import {
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import { isObject, planWorkflow } from '../../scheduler/workflows/index.js';
-import { findRetry, NO_RUN_TO_RETRY, whySuperseded } from './find-retry.js';
+import { findRetry, NO_RUN_TO_RETRY, whyRejected, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import {
   failure,
@@ -105,7 +105,9 @@ async function planOf(
   const superseded = request.fresh === true ? undefined : await whySuperseded(ask, run);
   const earlier = await earlierRetry(ask, run, request);
   if (earlier !== null) return earlier;
+  const rejected = request.fresh === true ? [] : await whyRejected(ask, run);
   if (isAfresh) {
+    refuseIf(whyRefused([], request, rejected));
     refuseIf(superseded && `${superseded}; check that run, or ${OR_FRESH}`);
     const hasJournal = hasNewInput && run.task.durable === true;
     const left = hasJournal ? (await new RetryJournals(ask, stepRetryId(run), request).plan(run)).effects : [];
@@ -117,7 +119,7 @@ async function planOf(
     run.task.durable === true
       ? await planDurable(ask, send, request)
       : { steps: await stepsOf(ask, run, request), request };
-  const doubts = [...(plan.doubts ?? [])];
+  const doubts = [...(plan.doubts ?? []), ...rejected];
   if (superseded !== undefined) doubts.push(`${superseded}. If that was other work, ${KEEP_OTHERS}`);
   // Like a step in a `catch` block, the task may be an alert or a refund.
   const hasReacted = run.state === 'FAILED' && run.task.onFailure?.executor.kind === 'function';

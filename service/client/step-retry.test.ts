@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { KEPT_EFFECTS, type RunRecord } from '../../scheduler/model/index.js';
+import { type RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
@@ -63,7 +63,7 @@ test('a compensated call is not repeated while the compensation of its child has
   expect(await retried([parent, child], records, ['c'])).toBe('accepted');
 });
 
-test("a run's compensation is not resumed if the retry of its child has kept its effects", async () => {
+test("a run's compensation is resumed only after that of its child", async () => {
   const child: RunRecord = { ...failed('child'), undo: UNDO_FAILED };
   const next = { ...failed('child'), executionId: resumedCompensationId(child)! };
   const parent: RunRecord = { ...failed('parent'), undo: UNDO_FAILED };
@@ -79,7 +79,7 @@ test("a run's compensation is not resumed if the retry of its child has kept its
     },
   ];
   expect(await retried([parent, child, next], records)).toBe('accepted');
-  expect(await retried([parent, child, { ...next, leftEffects: KEPT_EFFECTS }], records)).toContain('kept its effects');
+  expect(await retried([parent, child], records)).toContain('retry that child first');
 });
 
 test('a compensated workflow step is not repeated if it is a durable function whose compensation has failed', async () => {

@@ -2,7 +2,6 @@ import { plainEqual } from '../../protocols/store/index.js';
 import {
   CANCEL_MESSAGE,
   childRunId,
-  firstRunIdOf,
   hasUnreadSignal,
   scopeOf,
   stableScope,
@@ -25,10 +24,8 @@ import {
   namedSteps,
   nameOf,
   OR_FRESH,
-  rejectedSignalReason,
   resumedCompensationId,
   SAME_SIGNALS,
-  signalledIdsOf,
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
@@ -141,7 +138,7 @@ export class RetryJournals {
         ...planned.flatMap((one) => one.journals ?? []),
       ],
       steps: [...planned.flatMap(({ steps }) => steps), ...waits],
-      doubts: [...doubts, ...(await this.#rejections(run)), ...planned.flatMap((one) => one.doubts ?? [])],
+      doubts: [...doubts, ...planned.flatMap((one) => one.doubts ?? [])],
       hasUndone,
       effects: [
         ...cut.effects.keys(),
@@ -159,9 +156,6 @@ export class RetryJournals {
     await this.#copy(this.retryId, { records: inAppends(journals[0].records)[0] ?? [] });
     await this.#requireSameRetry(journals[0]);
     await mapInBatches(journals, (journal) => this.#write(journal));
-    // A child may have rejected a signal since the plan. From here on, its signals go to the run that replaces it.
-    const late = await mapInBatches(journals.slice(1), ({ failed }) => this.#rejections(failed));
-    if (late.flat().length > 0 && this.request.keepOthers !== true) throw new Refusal(late.flat().join('. Also, '));
   }
 
   /** The journal of the run that resumes a failed compensation. */
@@ -239,14 +233,6 @@ export class RetryJournals {
     throw new Refusal(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  async #rejections(run: RunRecord): Promise<string[]> {
-    const reasons = await mapInBatches(signalledIdsOf(run), async (executionId) => {
-      const { hasRejected } = await this.#send({ type: 'read-inbox', executionId }, 'inbox');
-      return hasRejected === true ? rejectedSignalReason(executionId) : [];
-    });
-    return reasons.flat();
-  }
-
   async #inbox(executionId: string): Promise<InboxMessage[]> {
     const all: InboxMessage[] = [];
     for (;;) {
@@ -286,7 +272,7 @@ export class RetryJournals {
 
   /** Writes the journal, the unread signals and the signal keys of one run. */
   async #write(journal: RetriedJournal): Promise<void> {
-    const { failed, nextId, records, messages } = journal;
+    const { nextId, records, messages } = journal;
     let at = 0;
     for (const part of inAppends(records)) {
       await this.#copy(nextId, { at, records: part });
@@ -294,8 +280,6 @@ export class RetryJournals {
     }
     for (const message of messages) await this.#copy(nextId, { messages: [message] });
     for (const keys of signalKeysOf(journal)) await this.#copy(nextId, keys);
-    if (nextId !== this.retryId)
-      await this.#copy(nextId, { replaces: [...new Set([firstRunIdOf(failed), ...signalledIdsOf(failed)])] });
   }
 
   async #copy(executionId: string, part: Partial<Extract<SchedulerRequest, { type: 'copy-journal' }>>): Promise<void> {

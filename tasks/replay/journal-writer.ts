@@ -197,7 +197,8 @@ export class JournalWriter {
     for (const { record, change } of this.#queued) {
       // A single record always fits, so the usual append of one record is not measured.
       if (this.#queued.length > 1) left.length -= jsonLength(record) + 1;
-      if (change !== undefined) left.changes--;
+      // A child that continues another also writes a link from that one.
+      if (change !== undefined) left.changes -= 'child' in change && 'retryOf' in change.child ? 2 : 1;
       if (change !== undefined && 'child' in change) left.childrenLength -= change.child.length + 1;
       if (count > 0 && Math.min(left.length, left.changes, left.childrenLength) < 0) break;
       count++;

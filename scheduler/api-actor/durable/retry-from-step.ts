@@ -3,6 +3,7 @@ import { readStore, transact, type Completed, type Transaction } from '../../../
 import { packedText } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { entriesIn } from '../../durable/unread-signals.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { firstRunIdOf, mayBeDurable } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { dedupedRunId } from '../../model/run/ids.js';
@@ -52,7 +53,7 @@ export function copyJournal(
   request: RequestOf<'copy-journal'>,
   caller = callerOf(context),
 ): void {
-  const { executionId, retryId, at, records, messages, signalKeys = [], signalKeysOf, replaces = [] } = request;
+  const { executionId, retryId, at, records, messages, signalKeys = [], signalKeysOf } = request;
   if (wouldOverfill(state.store)) {
     const measuring = { kind: 'copy-journal', waiting: request, ...caller } as const;
     return transact(context, state.store, { compare: [], then: [], else: [] }, measuring);
@@ -74,15 +75,8 @@ export function copyJournal(
     const isStart = executionId === retryId && at === 0;
     then.push(isStart ? { kind: 'txn', compare: [isAbsent(key)], then: [write], else: [] } : write);
   }
-  const successor: ExpiringKey = { executionId, untilMs: untilMs + successorMs(state), whileOpen: true };
-  for (const id of replaces) then.push(put(successorKey(id), successor));
   for (const { id, atMs, body } of messages) then.push(put(inboxKey(executionId, id), { atMs, body }));
   transact(context, state.store, beforeRetry(retryId, then), { kind: 'copy-journal', ...caller });
-}
-
-/** A failed run's id leads to its retry for longer than the store keeps that run, which would ask a sender to refund. */
-function successorMs({ options }: ApiState): number {
-  return 2 * options.retentionMs;
 }
 
 /** Once the retry exists, only its worker may write. */
@@ -142,8 +136,14 @@ export function createSuccessor(
   execution: RunRecord,
 ): void {
   const firstId = firstRunIdOf(failed);
-  const ids = { failedId: failed.executionId, firstId, holderId: firstId, rivalId };
-  const doubts = !isConfirmed && { doubted: { createdMs: failed.createdMs, signalledIds: signalledIdsOf(failed) } };
+  const ids = {
+    failedId: failed.executionId,
+    firstId,
+    holderId: firstId,
+    rivalId,
+    signalledIds: signalledIdsOf(failed),
+  };
+  const doubts = !isConfirmed && { doubted: { createdMs: failed.createdMs } };
   readKey(context, state, { kind: 'retry-key', execution, ...ids, ...doubts, submissionId, replyTo });
 }
 
@@ -160,16 +160,19 @@ function readKey(context: ApiContext, { store }: ApiState, request: RetryKeyCont
 }
 
 /** The records that can appear after the client has planned the retry: a rejected signal, and a later run with its key. */
-function doubtKeysOf({ execution: run, holderId, rivalId, doubted }: RetryKeyContinuation): string[] {
+function doubtKeysOf({ execution: run, holderId, rivalId, signalledIds, doubted }: RetryKeyContinuation): string[] {
   if (doubted === undefined) return [];
   const holderIds = run.task.dedupeKey === '' ? [] : [...new Set([holderId, keyIdOf(run)])];
-  return [...doubted.signalledIds.map(rejectedKey), ...holderIds.filter((id) => id !== rivalId).map(doneKey)];
+  return [...signalledIds.map(rejectedKey), ...holderIds.filter((id) => id !== rivalId).map(doneKey)];
 }
 
 /** @param entries The entries under `doubtKeysOf`. */
-function whyDoubted({ doubted }: RetryKeyContinuation, entries: readonly (KeyValue | undefined)[]): string | undefined {
+function whyDoubted(
+  { signalledIds, doubted }: RetryKeyContinuation,
+  entries: readonly (KeyValue | undefined)[],
+): string | undefined {
   if (doubted === undefined) return undefined;
-  const rejectingId = doubted.signalledIds.find((_id, index) => entries[index] !== undefined);
+  const rejectingId = signalledIds.find((_id, index) => entries[index] !== undefined);
   if (rejectingId !== undefined) return rejectedSignalReason(rejectingId);
   const runs = entries.flatMap((entry) => (entry && runIn(entry)?.value) ?? []);
   const later = runs.find((other) => isLaterWork(other, doubted));
@@ -197,15 +200,19 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   if (isNew && reason !== undefined)
     return respond(context, request, { type: 'not-retried', executionId: failedId, reason });
   const record: ExpiringKey = { executionId, untilMs: createdMs, whileOpen: true };
-  const ids = new Set([failedId, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
+  const ids = new Set([...request.signalledIds, firstId, ...(task.dedupeKey === '' ? [] : [keyId])]);
   // A plain dedupe key lasts as long again. A reusable one does not, but its duplicates must find the retry while it
   // lasts. A signal's key then still leads to the run that got the signal, and from there to this retry.
   const [keyMs, markerMs] = hasReusableKey(task)
     ? [task.dedupeForMs ?? 0, longKeyMs(state)]
     : [keyMsOf(run, state.options), isToBeRemembered(firstId) ? keyMsOf(run, state.options) : 0];
-  const idMs = Math.max(markerMs, mayBeDurable(run) ? successorMs(state) : 0);
+  // A link must outlast the failed run, which would otherwise ask the sender of a signal for a refund.
+  const takesSignals = mayBeDurable(run) || task.executor.kind === 'workflow';
+  const idMs = Math.max(markerMs, takesSignals ? 2 * state.options.retentionMs : 0);
+  const isAddress = takesSignals && state.clusterVersion !== OLDEST_VERSION;
+  const ofId = { ...record, untilMs: createdMs + idMs, ...(isAddress && { isAddress }) };
   const successors = [...ids].map((id) =>
-    put(successorKey(id), { ...record, untilMs: createdMs + (id === keyId ? keyMs : idMs) }),
+    put(successorKey(id), id === keyId ? { ...record, untilMs: createdMs + keyMs } : ofId),
   );
   createManualRun(context, state, request, run, {
     compare: [

@@ -6,7 +6,7 @@ import { clusterMs } from '../../clock/cluster-time-user.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
 import { LONG_SIGNAL, REPEATABLE_SIGNAL, REQUIRED_SIGNAL } from '../../model/durable/protocol.js';
-import { dedupedRunId, isResubmissionId, rootRunIdOf, taskIdOf } from '../../model/run/ids.js';
+import { dedupedRunId, isResubmissionId, taskIdOf } from '../../model/run/ids.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { LIMITS } from '../../model/limits.js';
 import { hasReusableKey, type TaskDefinition } from '../../model/task.js';
@@ -14,6 +14,7 @@ import { hashOf } from '../../model/user-key.js';
 import { jsonLength, storedValue } from '../../model/values/value-types.js';
 import type { Signal } from '../../requests/durable.js';
 import { askToRetry, fail, reject, respond } from '../../requests/responses.js';
+import { REVERSED_KEY_FACTOR } from '../../retention/remembered-key.js';
 import { expiringKeyIn, type ExpiringKey } from '../../store/expiring-key.js';
 import { closeInbox, messageIdOf, putMessage } from '../../store/inbox.js';
 import {
@@ -160,11 +161,10 @@ export function rejectAsLate(
   reason: string,
   revision: number,
 ): void {
-  const { executionId, familyId = executionId, areKeysFull } = request;
-  const keys = [...rejectionsOf(request), rejectedKey(rootRunIdOf(executionId))];
-  const untilMs = clusterMs(context, state) + (areKeysFull ? DURABLE_LIMITS.signalKeyMs : longKeyMs(state));
+  const { executionId, familyId = executionId, topId = executionId, areKeysFull } = request;
+  const lasting = (ms: number): ExpiringKey => ({ executionId, untilMs: clusterMs(context, state) + ms });
   // A run that has taken this one's place since then may have accepted a repetition.
-  const compare = [successorKey(executionId), expiringKey(familyId)].map((key): Compare => ({
+  const compare = [successorKey(topId), expiringKey(familyId)].map((key): Compare => ({
     key,
     target: 'mod',
     operator: '<',
@@ -172,7 +172,10 @@ export function rejectAsLate(
   }));
   // Another member may have stored a copy just before the run stopped.
   compare.push(...[...receiptsOf(request), ...familyKeysOf(request)].map(isAbsent));
-  const then = keys.map((key) => put(key, { executionId, untilMs } satisfies ExpiringKey));
+  const keyMs = areKeysFull ? DURABLE_LIMITS.signalKeyMs : longKeyMs(state);
+  const then = rejectionsOf(request).map((key) => put(key, lasting(keyMs)));
+  // The archive lets a run be retried long after its key has expired.
+  then.push(put(rejectedKey(topId), lasting(REVERSED_KEY_FACTOR * longKeyMs(state))));
   transactTogether(context, state.store, 'signals', { compare, then, else: [] }, { ...request, lateReason: reason });
 }
 
@@ -336,7 +339,8 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
   let bytes = 0;
   let size = 0;
   for (const [index, request] of waiting.slice(0, Math.min(room, batchLimit(context, GROUP_MAX))).entries()) {
-    const own = receiptsToWrite(state, request);
+    // An earlier run of the family may reject a repetition of the signal at the same time.
+    const own = [...receiptsToWrite(state, request), ...rejectionsOf(request).slice(-1)];
     const writes = [...messageWrites(state, request, atMs, index), ...submissionWrites(state, request, atMs, index)];
     for (const write of writes) if (write.kind === 'put') bytes += plainSizeBytes(write.value);
     if (own.some((key) => receipts.includes(key)) || then.length + writes.length > WRITES_MAX) break;
@@ -366,7 +370,7 @@ function writeGroup(context: ApiContext, state: ApiState, executionId: string): 
   transactTogether(context, state.store, 'signals', transaction, { kind: 'signal-group', executionId, group });
 }
 
-/** Responds to the group, and writes the next one. Returns the signals whose run has ended meanwhile. */
+/** Responds to the group, and writes the next one. Returns the signals that were rejected, or whose run has ended, meanwhile. */
 export function settleGroup(
   context: ApiContext,
   state: ApiState,
@@ -374,7 +378,7 @@ export function settleGroup(
 ): readonly SignalContinuation[] {
   const { executionId, group } = settled.continuation;
   const line = state.signalLines.get(executionId)!;
-  let late: SignalContinuation[] = [];
+  const late: SignalContinuation[] = [];
   if (settled.kind === 'failed') {
     for (const request of group) fail(context, request.submission ?? request, settled);
     for (const request of line.waiting.splice(0)) askToRetry(context, request);
@@ -386,11 +390,12 @@ export function settleGroup(
     const again: SignalContinuation[] = [];
     for (const request of group) {
       const receipt = found.find(({ key }) => receiptsOf(request).includes(key));
-      if (kind === 'lost' && receipt === undefined) again.push(request);
+      if (found.some(({ key }) => rejectionsOf(request).includes(key))) late.push(request);
+      else if (kind === 'lost' && receipt === undefined) again.push(request);
       else confirm(context, request, expiringKeyIn(receipt)?.executionId ?? executionId, kind === 'lost');
     }
     line.waiting.unshift(...again);
-    if (kind === 'lost' && foundIn(results[0]!) === undefined) late = line.waiting.splice(0);
+    if (kind === 'lost' && foundIn(results[0]!) === undefined) late.push(...line.waiting.splice(0));
   }
   writeGroup(context, state, executionId);
   return late;

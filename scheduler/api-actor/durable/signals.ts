@@ -10,9 +10,9 @@ import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { isPlain } from '../../../runtime/schema/data.js';
 import { ancestryOf, ownerOf, withRoom } from '../../capacity/runs.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { familyIdOf, markedAsDurable } from '../../model/durable/durable-run.js';
+import { familyIdOf, isChildRunId, markedAsDurable } from '../../model/durable/durable-run.js';
 import { DURABLE_LIMITS } from '../../model/durable/limits.js';
-import { dedupedRunId, taskIdOf } from '../../model/run/ids.js';
+import { dedupedRunId, rootRunIdOf, taskIdOf } from '../../model/run/ids.js';
 import { isSubmissionKey, KEY_FORM, LIMITS } from '../../model/limits.js';
 import { mayHaveKeptEffects } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
@@ -32,10 +32,12 @@ import {
   type Submitter,
 } from '../../requests/responses.js';
 import { keysAreFull } from '../../retention/key-space.js';
-import { expiringKeyIn } from '../../store/expiring-key.js';
+import { hasStarted } from '../../model/run/attempt-effect.js';
+import { runIn } from '../../store/stored-run.js';
+import { expiringKeyIn, readSuccessor } from '../../store/expiring-key.js';
 import { findRun, LOOKUPS_MAX, lookupOperations } from '../../store/find-run.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
-import { expiringKey, KEYS, signalKey, successorKey } from '../../store/keys.js';
+import { doneKey, expiringKey, KEYS, signalKey, successorKey } from '../../store/keys.js';
 import { foundIn, isUnchanged } from '../../store/operations.js';
 import { decodePlaced, rewriteWaiting } from '../../store/places.js';
 import type { CreateContinuation, SignalContinuation, SignalGroupContinuation } from '../continuations.js';
@@ -176,8 +178,9 @@ function lookUp(context: ApiContext, { store }: ApiState, request: SignalContinu
 }
 
 export function signalSettled(context: ApiContext, state: ApiState, settled: Completed<SignalContinuation>): void {
-  const { isMeasuring, isMarking, lateReason, ...request } = settled.continuation;
+  const { isMeasuring, isMarking, lateReason, readsTop, ...request } = settled.continuation;
   if (isMarking) lookUp(context, state, request);
+  else if (readsTop) topRead(context, state, request, readsTop === 'retried', settled);
   else if (isMeasuring) {
     const holders = foundIn(settled.results[0]!)?.value;
     const reserveHolders = Array.isArray(holders) ? (holders as readonly string[]) : [];
@@ -209,6 +212,7 @@ function lookedUp(
   const request = {
     ...given,
     ...(familyId !== undefined && { familyId }),
+    ...(run && { topId: rootRunIdOf(ancestryOf(run).root) }),
     ...(keysFull && { areKeysFull: true as const }),
   };
   if (keysToRead(request).length > entries.length) return lookUp(context, state, request);
@@ -245,16 +249,51 @@ function lookedUp(
   if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
   const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
   const code = done === undefined ? 'unknown-run' : codeOfEnded(run);
+  if (code === 'ended' && (request.topId ?? executionId) !== executionId)
+    return readTop(context, state, request, 'first');
   if (code === 'ended') return rejectAsLate(context, state, request, reason, revision);
   // A run that holds a key, or retries another, may have left the history. It may have succeeded.
   const hasEnded = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
   respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code, reason }) });
 }
 
+function readTop(
+  context: ApiContext,
+  { store }: ApiState,
+  request: SignalContinuation,
+  readsTop: 'first' | 'retried',
+): void {
+  const { topId = '' } = request;
+  readStore(context, store, [readSuccessor(topId), { kind: 'get', key: doneKey(topId) }], { ...request, readsTop });
+}
+
+/** A retry of the top run may do the work of a failed child or step again. So the latest such retry decides the code. */
+function topRead(
+  context: ApiContext,
+  state: ApiState,
+  request: SignalContinuation,
+  isRetried: boolean,
+  { results, revision }: Completed<SignalContinuation>,
+): void {
+  const { executionId, topId } = request;
+  const [successor, done] = results.map(foundIn);
+  const nextId = expiringKeyIn(successor)?.executionId;
+  if (nextId !== undefined) return readTop(context, state, { ...request, topId: nextId }, 'retried');
+  const code = !isRetried ? 'ended' : done === undefined ? 'unknown-run' : codeOfEnded(runIn(done)?.value);
+  const reason = `the run has already ended${isRetried ? `, and ${topId} has retried its work` : ''}`;
+  if (code === 'ended') rejectAsLate(context, state, request, reason, revision);
+  else respond(context, request, { type: 'not-signalled', executionId, code, reason });
+}
+
 /** Senders refund a payment when they get `ended`. A run whose steps stay in effect may still be retried, so it gets another code. */
-function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' {
-  if (run?.state === 'SUCCEEDED') return 'succeeded';
-  return run !== undefined && mayHaveKeptEffects(run) ? 'uncompensated' : 'ended';
+function codeOfEnded(run: RunRecord | undefined): 'ended' | 'succeeded' | 'uncompensated' | 'unknown-run' {
+  if (run === undefined) return 'unknown-run';
+  if (run.state === 'SUCCEEDED') return 'succeeded';
+  // A child learns only when it starts whether the one that it continues has shipped.
+  const isUnaware = run.parent !== undefined && run.retryOf !== undefined && !hasStarted(run);
+  if (isUnaware || mayHaveKeptEffects(run)) return 'uncompensated';
+  // The receipt of a child does not name its parent, which may have been retried.
+  return run.parent === undefined && isChildRunId(run.executionId) ? 'unknown-run' : 'ended';
 }
 
 /** Adds the facts about an open run that decide how long the signal's key is remembered. */

@@ -172,7 +172,7 @@ function takeOrJoin(context: ApiContext, state: ApiState, lookup: KeyContinuatio
     state,
     { ...submission, execution },
     {
-      compare: [...noSchedule, ...compare, isAbsent(ofPlainRun)],
+      compare: [...noSchedule, ...compare, ...[ofPlainRun, ...receiptsToCheck(submission)].map(isAbsent)],
       // A comparison does not see the writes of its own batch. Naming the key keeps that run's creation out of the batch.
       then: [put(ofKey, taken), { kind: 'get', key: ofPlainRun, keysOnly: true }],
     },

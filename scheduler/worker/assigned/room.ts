@@ -122,7 +122,10 @@ export function failedIfTooLarge(store: StoreClient, attempt: AssignedAttempt, r
 export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: RunRecord): RunRecord {
   if (isTerminal(after.state)) {
     if (after.room === undefined) return after;
-    const { room: _room, ...ended } = after;
+    const { room, ...ended } = after;
+    // A late signal for a failed descendant must find its top run.
+    if (room.ancestry !== undefined && after.state !== 'SUCCEEDED')
+      return { ...ended, room: { ancestry: room.ancestry } };
     return ended;
   }
   if (attempt.growth === undefined) return withRoom(after);
