@@ -1,9 +1,9 @@
 #!/usr/bin/env node
-import { statSync } from 'node:fs';
-import { createRequire, enableCompileCache } from 'node:module';
 import { EXIT } from '../terminal/exit-code.js';
-import { BUNDLED_COMMANDS } from './bundled-commands.js';
+import { BUNDLED_COMMANDS, loadBundle } from './bundled-commands.js';
 import type * as CommandLine from './command-line.js';
+
+const args = process.argv.slice(2);
 
 /**
  * Handles write errors on stdout and stderr. A closed pipe (for example `| head`) is not an error and leaves the exit
@@ -35,18 +35,23 @@ function reportUnsettledAwait(): void {
   process.exitCode = EXIT.wrongUse;
 }
 
-function loadBundle(): typeof CommandLine {
-  // The cache holds executable code, so it is next to the bundle and not in the shared temporary folder. Only the
-  // package's owner writes it, because the owner could not delete a folder that root has made.
-  const isOwner = statSync(import.meta.dirname).uid === (process.getuid?.() ?? 0);
-  if (isOwner) enableCompileCache(`${import.meta.dirname}/bundle/cache`);
-  return createRequire(import.meta.url)('./bundle/command-line.cjs') as typeof CommandLine;
+function loadBundled(): typeof CommandLine {
+  // Each subcommand runs other functions, so each has its own cache.
+  const words = args.slice(0, 2).filter((word) => /^[a-z][a-z-]*$/.test(word));
+  const bundle = loadBundle(`${import.meta.dirname}/bundle/command-line.cjs`, words.join('-'));
+  // A call that fails or prints help has compiled too little.
+  if (!args.includes('--help') && !args.includes('-h')) {
+    process.on('exit', (code) => {
+      if (code === EXIT.fine) bundle.saveCache();
+    });
+  }
+  return bundle.exports as typeof CommandLine;
 }
 
 // `orrery node` reloads its configuration on SIGHUP, but installs that handler only after its modules have loaded.
 // Catch the signal until then, because by default it would terminate the process.
-if (process.argv[2] === 'node') (await import('../service/process/sighup.js')).holdHangUps();
+if (args[0] === 'node') (await import('../service/process/sighup.js')).holdHangUps();
 process.on('exit', reportUnsettledAwait);
 handleOutputErrors();
-const { runCommandLine } = BUNDLED_COMMANDS.has(process.argv[2]) ? loadBundle() : await import('./command-line.js');
-await runCommandLine(process.argv.slice(2));
+const { runCommandLine } = BUNDLED_COMMANDS.has(args[0]) ? loadBundled() : await import('./command-line.js');
+await runCommandLine(args);
