@@ -44,7 +44,7 @@ export interface StateMachine<State> {
   summary?(state: State): Plain;
   /**
    * Whether the state shows that all members run cluster version 15. They then tell each other how far they have got,
-   * which exposes a member that runs on a backup.
+   * which exposes a member that runs on a backup. They also hash large entries faster.
    */
   hasVersion15?(state: State): boolean;
   /**

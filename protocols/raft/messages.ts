@@ -9,6 +9,7 @@ const entryType = t.object({
   command: t.plain,
   configuration: t.optional(configurationType),
   session: t.optional(sessionOperationType),
+  hashesWords: t.optional(t.bool),
 });
 
 const watermarkType = t.object({ disk: t.string, incarnation: t.string, term: t.int, index: t.int });

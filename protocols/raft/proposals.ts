@@ -28,6 +28,8 @@ type Request = RaftMessageOf<'propose' | 'register-session' | 'change-configurat
 const REQUEST_ID_LENGTH_MAX = 256;
 /** The maximum number of callers waiting for the same request. */
 const CALLERS_MAX = 16;
+/** From this size on, the faster hash saves more than it costs to look up the cluster version. */
+const LARGE_ENTRY_BYTES = 16 * 1024;
 
 /**
  * Handles a proposal. The leader appends and replicates the proposal immediately (§5.3); any other member forwards it
@@ -47,7 +49,9 @@ export function onPropose(turn: RaftTurn, proposed: RaftMessageOf<'propose'>): v
       ? `command has about ${bytes} bytes; the limit is ${maxCommandBytes}`
       : (findNotPlain(command, 'command') ?? validateSession(message));
   const inSession = session === undefined ? {} : { session: { kind: 'propose', ...session } as const };
-  const isAppended = request(turn, message, bytes, problem, { term: state.term, requestId, command, ...inSession });
+  const hashesWords = bytes >= LARGE_ENTRY_BYTES && turn.machine.hasVersion15?.(state.replica.machine) === true;
+  const entry = { term: state.term, requestId, command, ...inSession, ...(hashesWords && { hashesWords }) };
+  const isAppended = request(turn, message, bytes, problem, entry);
   if (isAppended && packed !== undefined) state.originals.set(lastIndex(state.log), proposed.command);
 }
 

@@ -15,7 +15,11 @@ export class Digest {
   /** A batch has many strings of a similar length, and a buffer for each would cost as much as it saves. */
   #scratch: Uint8Array | undefined;
 
-  constructor(seed = 0) {
+  /** @param hashesWords Hashes long strings four bytes at a time, which is faster and gives another hash. */
+  constructor(
+    seed = 0,
+    private readonly hashesWords = false,
+  ) {
     this.low = (0x811c9dc5 ^ seed) | 0;
     this.high = (0x9747b28c ^ Math.floor(seed / 0x1_0000_0000)) | 0;
   }
@@ -44,7 +48,8 @@ export class Digest {
     const { length } = value;
     this.word(length);
     this.bytes += 2;
-    const ascii = length >= LONG_STRING ? this.#asciiOf(value) : undefined;
+    if (length >= LONG_STRING && this.hashesWords) return this.#addWords(value);
+    const ascii = length >= LONG_STRING ? this.#utf8Of(value, length) : undefined;
     if (ascii !== undefined) return this.octets(ascii);
     let { low, high } = this;
     for (let i = 0; i < length; i++) {
@@ -131,10 +136,27 @@ export class Digest {
     this.bytes += bytes.length;
   }
 
-  #asciiOf(text: string): Uint8Array | undefined {
-    if (this.#scratch === undefined || this.#scratch.length < text.length) this.#scratch = new Uint8Array(text.length);
-    const bytes = this.#scratch.subarray(0, text.length);
-    return new TextEncoder().encodeInto(text, bytes).read === text.length ? bytes : undefined;
+  #addWords(text: string): void {
+    const bytes = this.#utf8Of(text, text.length) ?? this.#utf8Of(text, 3 * text.length)!;
+    const view = new DataView(bytes.buffer);
+    const end = bytes.length & ~3;
+    let { low, high } = this;
+    for (let at = 0; at < end; at += 4) {
+      const word = view.getInt32(at, true);
+      low = Math.imul(low ^ word, 0x01000193) ^ (high >>> 15);
+      high = Math.imul(high ^ word, 0x5bd1e995) ^ (low >>> 13);
+    }
+    this.low = low;
+    this.high = high;
+    for (let at = end; at < bytes.length; at++) this.word(bytes[at]!);
+    this.bytes += text.length;
+  }
+
+  /** Returns undefined if the string needs more than `bytesMax` bytes. The next call overwrites the result. */
+  #utf8Of(text: string, bytesMax: number): Uint8Array | undefined {
+    if (this.#scratch === undefined || this.#scratch.length < bytesMax) this.#scratch = new Uint8Array(bytesMax);
+    const { read, written } = new TextEncoder().encodeInto(text, this.#scratch.subarray(0, bytesMax));
+    return read === text.length ? this.#scratch.subarray(0, written) : undefined;
   }
 
   private number(value: number): void {

@@ -13,6 +13,8 @@ export interface LogEntry {
   readonly configuration?: Configuration;
   /** Set if the entry opens a client session or is a proposal in one (thesis, §6.3). */
   readonly session?: SessionOperation;
+  /** Selects the faster hash of `Digest`. The leader decides, because all members must get the same prefix hash. */
+  readonly hashesWords?: boolean;
 }
 
 /**
@@ -80,7 +82,7 @@ export function requestBytesAt({ firstIndex, entries, sizes }: RaftLog, index: n
 export function appendEntry(log: RaftLog, entry: LogEntry): number {
   if (!(entry.term >= lastTerm(log)))
     throw new AssertionFailure(`terms must not decrease along the log: ${entry.term} after ${lastTerm(log)}`);
-  const digest = new Digest(prefixHashAt(log, lastIndex(log)));
+  const digest = new Digest(prefixHashAt(log, lastIndex(log)), entry.hashesWords);
   digest.integer(entry.term);
   digest.text(entry.requestId);
   digest.plain(entry.command);

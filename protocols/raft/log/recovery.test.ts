@@ -203,3 +203,28 @@ function cut(write: Extract<StorageWrite, { kind: 'snapshot' }>): StorageWrite {
   const value = write.value as { readonly image: Uint8Array };
   return { ...write, value: { ...value, image: value.image.slice(0, -1) } };
 }
+
+it.each([
+  { hasVersion15: true, length: 20_000, hashesWords: true },
+  { hasVersion15: true, length: 1_000, hashesWords: undefined },
+  { hasVersion15: false, length: 20_000, hashesWords: undefined },
+])(
+  'an entry has one hash on the leader, on a follower and after a crash: %j',
+  ({ hasVersion15, length, hashesWords }) => {
+    const machine = { init: () => ({}), apply: () => ({ result: null }), query: () => null };
+    const leader = new MemberUnderTest(undefined, undefined, {}, false, {
+      ...machine,
+      hasVersion15: () => hasVersion15,
+    });
+    leader.lead().ask(1, { type: 'propose', requestId: 'a', command: 'x'.repeat(length) });
+    leader.sync();
+    const { entries, prefixHashes } = leader.state.log;
+    expect(entries.at(-1)).toMatchObject({ requestId: 'a' });
+    expect(entries.at(-1)?.hashesWords).toBe(hashesWords);
+    expect(leader.crashed().state.log.prefixHashes).toEqual(prefixHashes);
+    // A follower may not have applied the new version yet.
+    const follower = new MemberUnderTest(undefined, undefined, {}, false, machine);
+    hearLeader(follower, 0, entries, 0);
+    expect(follower.state.log.prefixHashes).toEqual(prefixHashes);
+  },
+);
