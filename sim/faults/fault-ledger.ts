@@ -43,11 +43,14 @@ export class FaultLedger implements WorldControl {
   private readonly seedHash: number;
   /** The value of `saltAt` for the stage that is being applied. */
   private salt = 0;
+  /** The times at which the fault that is being started is due to end. */
+  private endsUs: readonly number[] = [];
 
   constructor(
     private readonly plan: FaultPlan,
     private readonly setup: Setup,
     seed: number,
+    private readonly healUs: number,
     private readonly saltAt?: (atUs: number) => number,
   ) {
     this.seedHash = hashText(`seed ${seed}`);
@@ -160,7 +163,7 @@ export class FaultLedger implements WorldControl {
     const senders = this.links.get(rule.name) ?? new Set();
     for (const from of rule.from) senders.add(from);
     this.links.set(rule.name, senders);
-    this.commands.push({ kind: 'add-link-rule', rule });
+    this.commands.push({ kind: 'add-link-rule', rule: { ...rule, endsUs: this.endsUs } });
   }
 
   removeLinkRules(name: string): void {
@@ -259,11 +262,18 @@ export class FaultLedger implements WorldControl {
     this.onBegin?.(due);
     this.record(planned.name, entry.name, 'do', nowUs, due.observer);
     if (entry.mayHalt) for (const node of target.nodes) this.mayHalt.add(node);
+    this.endsUs = this.endsOf(planned, nowUs);
     entry.begin(this, target, planned.params, planned.name);
     if (!entry.lasts) return;
     this.active.push(due);
     this.schedule.planEnd(due, nowUs);
     if (entry.proceed !== undefined) this.proceed({ ...due, cursor: 0 }, nowUs);
+  }
+
+  private endsOf({ forMs, outlastsHealing }: PlannedFault, nowUs: number): readonly number[] {
+    if (outlastsHealing === true) return [];
+    if (forMs === undefined) return [this.healUs];
+    return [this.healUs, nowUs + Math.round(forMs * 1000)].sort((a, b) => a - b);
   }
 
   private proceed(due: DueFault, nowUs: number): void {

@@ -32,13 +32,14 @@ export class ActiveRule {
   readonly broken = new Map<number, BrokenConnection>();
   /** For each receiver, the time at which the link's send queue will be empty. */
   readonly busyUntilUs = new Map<number, number>();
+  private readonly endsUs: readonly number[];
   private readonly typeHash: number | undefined;
   private readonly occurrence: number | undefined;
   private readonly mostPerLink: number;
   private readonly hits = new Map<number, number>();
 
   constructor(
-    { name, effect, type, occurrence, mostPerLink = Infinity }: LinkRule,
+    { name, effect, type, occurrence, mostPerLink = Infinity, endsUs = [] }: LinkRule,
     seedHash: number,
     readonly sinceUs: number,
     /** Contains 1 at the index of each affected receiver. All senders share this array. */
@@ -50,6 +51,12 @@ export class ActiveRule {
     this.typeHash = type === undefined ? undefined : hashText(type);
     this.occurrence = occurrence;
     this.mostPerLink = mostPerLink;
+    this.endsUs = endsUs;
+  }
+
+  /** The next time at which the fault is due to end, or Infinity. */
+  nextEndUs(nowUs: number): number {
+    return this.endsUs.find((endUs) => endUs >= nowUs) ?? Infinity;
   }
 
   /** Whether the rule applies to this message type. */

@@ -98,7 +98,8 @@ function queueUp(rule: ActiveRule, effect: Effect<'bandwidth'>, passage: Passage
   }
   const leavesUs = busyUntilUs + Math.ceil((bytes * 1_000_000) / bytesPerS);
   rule.busyUntilUs.set(to, leavesUs);
-  passage.extraUs += leavesUs - nowUs;
+  // The link has its normal speed again when the fault ends, so the rest of the queue leaves then.
+  passage.waitUntil(Math.min(leavesUs, rule.nextEndUs(nowUs)));
 }
 
 /** The time from detecting a dead connection to having a new one. */

@@ -53,7 +53,8 @@ describe('bandwidth', () => {
   it('queues messages in order and drops those that do not fit', () => {
     const result = run([fault('bandwidth', AB, { bytesPerS: 10_000, queueBytes: 500 })], FLAT);
     const arrived = deliveries(result, 'a', 'b').filter(sentDuring);
-    const gaps = arrived.slice(1).map(({ atUs }, index) => atUs - arrived[index]!.atUs);
+    const limited = arrived.filter(({ atUs }) => atUs < 404_000);
+    const gaps = limited.slice(1).map(({ atUs }, index) => atUs - limited[index]!.atUs);
     expect(Math.min(...gaps.slice(12))).toBeGreaterThan(4_000);
     expect(Math.max(...gaps.slice(12))).toBeLessThan(10_000);
     expect(Math.max(...tookUs(result, sentDuring))).toBeLessThanOrEqual(4_000 + 50_000 + 10_000);
@@ -61,6 +62,20 @@ describe('bandwidth', () => {
     expect(lost.length + arrived.length).toBe(100);
     expect(lost.length).toBeGreaterThan(50);
     expect(new Set(tookUs(result, sentAfter))).toEqual(new Set([4_000]));
+  });
+
+  const narrow = (forMs: number) => fault('bandwidth', AB, { bytesPerS: 1_000, queueBytes: 100_000 }, 200, forMs);
+
+  it.each([
+    ['it ends', [narrow(200)], 400_000],
+    ['two overlapping limits end', [narrow(200), { ...narrow(200), name: 'bandwidth-2' }], 400_000],
+    ['the fault phase ends', [narrow(5_000)], 600_000],
+  ])('sends its queue at the normal speed when %s', (_title, faults, endUs) => {
+    const arrived = deliveries(run(faults, FLAT), 'a', 'b').filter(sentDuring);
+    expect(arrived.length).toBe(100);
+    expect(arrived.at(-1)!.atUs).toBe(endUs + 4_000);
+    const order = arrived.map(({ sentAtUs }) => sentAtUs);
+    expect(order).toEqual(order.toSorted((m, n) => m - n));
   });
 
   it('has little effect and drops nothing if it is high enough', () => {

@@ -13,6 +13,8 @@ export interface LinkRule {
   readonly occurrence?: number;
   /** Stops after hitting this many messages on each link. */
   readonly mostPerLink?: number;
+  /** The times at which the fault is due to end, in ascending order. Healing can spare some of its links. */
+  readonly endsUs?: readonly number[];
 }
 
 export type LinkEffect =

@@ -98,7 +98,7 @@ export class World {
     saltAt?: (atUs: number) => number,
   ) {
     const { scenario, setup, plan, timing } = prepared;
-    this.ledger = new FaultLedger(plan, setup, prepared.randomSeed, saltAt);
+    this.ledger = new FaultLedger(plan, setup, prepared.randomSeed, timing.faultUs, saltAt);
     this.core = [...prepared.core, ...prepared.unlessHit.map(({ node }) => node)];
     this.livenessSkipReason = this.whyNotOwed();
     this.usage = settings.trackUsage === true ? new Usage() : undefined;
