@@ -4,6 +4,7 @@ import { taskOf } from '../application/application.js';
 import { expectedOf } from '../application/expected.js';
 import type { Effect } from '../application/observations.js';
 import { type History } from './history.js';
+import { mayRaceAgain } from './races.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
 import { isUndo, isWithin, parsePath, undoOf } from '../application/path.js';
@@ -30,7 +31,10 @@ export function* effectsHappenOnce(history: History, excuses: Excuses): Iterable
     const count = excuses('effect before a restore', history.isRewound(path))
       ? new Set(effects.map(({ key }) => key.replace('%20new', ''))).size
       : effects.length;
-    const allowedRepeats = excuses('effect before a retry', isRepeated) ? program.repairs : 0;
+    const mayRepeat =
+      excuses('effect before a retry', isRepeated) ||
+      excuses('harmless effect before a retry', history.isRetried(path) && mayRaceAgain(history, path));
+    const allowedRepeats = mayRepeat ? program.repairs : 0;
     if (count > 1 + allowedRepeats)
       yield `${path} had its effect under the keys ${effects.map(({ key }) => key).join(' and ')}`;
     if (via === 'rollback') yield `${path} ran, although its transaction was rolled back`;

@@ -1,5 +1,6 @@
 // Checks that each call that did not succeed had a reason. Each exported function yields a message for each violation.
 import type { History } from './history.js';
+import { isRefusedForRace } from './races.js';
 import type { Excuses } from '../../exemptions.js';
 
 /** A node warns of a full store within this time, because it checks the size every second. */
@@ -15,7 +16,10 @@ function mayBePlain(history: History, fromMs: number, toMs: number): boolean {
   return deploys.at(-1)?.release === 'plain' || !history.isCalm(fromMs, toMs);
 }
 
-/** A valid call is rejected only if the store is full, its run has left the history, or its handler is plain. */
+/**
+ * A valid call is rejected only if the store is full, its run has left the history, or its handler is plain. A retry is
+ * also refused if a race has moved its cut back before an effect.
+ */
 export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
   const warnedMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
   for (const { call, path, failure, value, atMs, tookMs } of history.all('called')) {
@@ -30,6 +34,7 @@ export function* rejectionsAreJustified(history: History, excuses: Excuses): Ite
     const mayBeFull = history.application.capacityBytes !== undefined && addsData && isWarned;
     const mayBeGone = ['logs', 'retry', 'repeat'].includes(call) && history.hasGap;
     if (excuses('full store or gap', mayBeFull || mayBeGone)) continue;
+    if (call === 'retry' && excuses('retry after a race', isRefusedForRace(history, path, String(value)))) continue;
     if (failure === 'rejected') yield `${call} of ${path} was refused: ${String(value)}`;
   }
 }

@@ -1,0 +1,72 @@
+// Says which work a race can put after the cut of a retry (docs/scheduler/retries.md). The step or child of a generated
+// race is harmless, and it moves the cut in two cases. It has lost, and so may have been open while later work started.
+// Or other work was compensated, which may have taken the harmless result as its key.
+import type { Statement } from '../application/application.js';
+import { describe } from '../application/values.js';
+import { isUndo, rootOf } from '../application/path.js';
+import type { History } from './history.js';
+
+interface Placed {
+  readonly path: string;
+  readonly statement: Statement;
+}
+
+/** Yields the statements of `run`, and those of their branches and children. */
+function* placedIn(statements: readonly Statement[], run: string): Iterable<Placed> {
+  for (const [index, statement] of statements.entries()) yield* placedAt(statement, `${run}/${index}`);
+}
+
+function* placedAt(statement: Statement, path: string): Iterable<Placed> {
+  yield { path, statement };
+  if (statement.kind === 'call') yield* placedIn(statement.child.statements, path);
+  if (statement.kind === 'try') yield* placedAt(statement.body, path);
+  if ('branches' in statement)
+    for (const [index, branch] of statement.branches.entries()) yield* placedAt(branch, `${path}.${index}`);
+}
+
+function statementsOf(history: History, path: string): Placed[] {
+  return [...placedIn(history.jobOf(path).program.statements, rootOf(path))];
+}
+
+/** Whether `path` is in the statement `first`, or in a later one of the same function. */
+function isAtOrAfter(path: string, first: string): boolean {
+  const start = first.lastIndexOf('/') + 1;
+  return path.startsWith(first.slice(0, start)) && parseInt(path.slice(start)) >= parseInt(first.slice(start));
+}
+
+function mayFollowCut(history: History, path: string): boolean {
+  const hasCompensated = history.attemptsOf(rootOf(path)).some((attempt) => isUndo(attempt.path));
+  return statementsOf(history, path).some(({ path: race, statement }) => {
+    if (statement.kind !== 'race' || !isAtOrAfter(path, race)) return false;
+    const sleep = describe(statement.branches.findIndex(({ kind }) => kind === 'sleep'));
+    return hasCompensated || history.all('value-seen').some((seen) => seen.path === race && seen.value === sleep);
+  });
+}
+
+/** Whether the work is the harmless entrant of a race, and a retry may repeat it with a new key. */
+export function mayRaceAgain(history: History, path: string): boolean {
+  const isEntrant = statementsOf(history, path).some(
+    ({ path: race, statement }) => statement.kind === 'race' && path.startsWith(`${race}.`),
+  );
+  return isEntrant && mayFollowCut(history, path);
+}
+
+/** Whether a retry of `run` was refused for calls after the cut, and a race can have put each of them there. */
+export function isRefusedForRace(history: History, run: string, refusal: string): boolean {
+  const lists = refusal.match(/"[^"]+"(, "[^"]+")*(?=( and \d+ more)? came after the failure)/g) ?? [];
+  const names = lists.flatMap((list) => JSON.parse(`[${list}]`) as string[]);
+  return (
+    names.length > 0 && names.every((name) => pathsOf(history, run, name).some((path) => mayFollowCut(history, path)))
+  );
+}
+
+/** The paths that a name in a refusal can mean. Most calls have their path as their name, but not waits and loops. */
+function pathsOf(history: History, run: string, name: string): string[] {
+  const own = name.replace(/^.* > /, '');
+  if (own.startsWith(`${run}/`)) return [own];
+  const hasName = ({ statement }: Placed): boolean =>
+    statement.kind === 'wait' ? own.includes(statement.signal) : statement.kind === 'loop' && own.startsWith('item');
+  return statementsOf(history, run)
+    .filter(hasName)
+    .map(({ path }) => path);
+}
