@@ -6,6 +6,7 @@ import {
   membersOf,
   RAFT_ACTOR,
   type Configuration,
+  type RaftParameters,
   type RaftState,
 } from '../../protocols/raft/index.js';
 import type { Journal } from './workloads/journal.js';
@@ -91,24 +92,42 @@ export function coreConverges(): Monitor {
   });
 }
 
+/** A `maxUncommittedBytes` up to this size admits one request at a time. */
+const ONE_REQUEST_BYTES = 100;
+/** Such a group commits a request about every 10 ms. It counts as busy at half that rate. */
+const BUSY_PER_SECOND = 50;
+const BUSY_SECONDS = 5;
+
+/** Whether the group may commit only one request per round trip, and has done so in each of the run's last seconds. */
+function isDrainingBacklog({ setup, simulatedMs }: EndOfRun, completedMs: readonly number[]): boolean {
+  const { maxUncommittedBytes = Infinity } = (setup.nodes[0]?.params ?? {}) as Partial<RaftParameters>;
+  if (maxUncommittedBytes > ONE_REQUEST_BYTES) return false;
+  const bySecondsAgo = Map.groupBy(completedMs, (atMs) => Math.floor((simulatedMs - atMs) / 1000));
+  const counts = Array.from({ length: BUSY_SECONDS }, (_, ago) => bySecondsAgo.get(ago)?.length ?? 0);
+  return counts.every((count) => count >= BUSY_PER_SECOND);
+}
+
 /**
  * Checks that every client operation completes once the faults are healed. This includes operations proposed after
- * healing. There is one exception: if a session expires, its client may abandon an operation without learning the
- * outcome.
+ * healing. There are two exceptions. If a session expires, its client may abandon an operation without learning the
+ * outcome. And after a long outage, a group that commits one request at a time may have more of them than fit in the run.
  */
 export function operationsComplete(): Monitor {
   const open = new Set<string>();
+  const completedMs: number[] = [];
   return withExemptions((excuses) => ({
     watches: OPERATION_TYPES,
-    observe({ observation }) {
+    observe({ observation, atUs }) {
       if (observation.type === 'client-invoked') open.add(String(observation['id']));
+      if (observation.type === 'client-completed') completedMs.push(atUs / 1000);
       if (observation.type === 'client-completed' || observation.type === 'client-abandoned') {
         excuses('expired session', observation.type === 'client-abandoned');
         open.delete(String(observation['id']));
       }
       return undefined;
     },
-    end() {
+    end(end) {
+      if (excuses('backlog', open.size > 0 && isDrainingBacklog(end, completedMs))) return undefined;
       for (const id of open) return `${id} and ${open.size - 1} other operations were never completed`;
       return undefined;
     },
