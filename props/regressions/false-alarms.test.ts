@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { registersConverge } from '../gossip/convergence.js';
+import { gossipSafety } from '../gossip/index.js';
 import { verdictOn, violationIn } from '../planted/made-up-run.fixture.js';
 import { withListProperties } from '../scheduler/clients/listings.js';
 import { mayBeRemoved } from '../scheduler/clients/responses.js';
@@ -138,4 +139,44 @@ test('reports-need-the-lease rejects a late snooze that the auditors saw', () =>
     });
   expect(violationAt(15)).toBeUndefined();
   expect(violationAt(25)).toContain('at revision 25');
+});
+
+// Tombstones last 24 s, so a deletion at 1 s has until 19 s to reach each replica.
+test.each([
+  ['never got the deletion', 0, { arrivesMs: undefined }],
+  ['got the deletion too late', 0, { arrivesMs: 19_001 }],
+  ['got the deletion in time', 1, { arrivesMs: 18_999 }],
+  ['is late, but the tombstone is still there', 1, { isCollected: false }],
+  ['is late, but never held that version', 1, { counter: 0 }],
+  ['is late, but another has sent the version', 1, { from: 'n3' }],
+])('versions-grow, if a replica that resurrects a register %s', (_title, violations, change) => {
+  const { arrivesMs, isCollected = true, counter = 1, from = 'n2' } = change as Record<string, never>;
+  const live = { key: 'k', counter: 1, writer: 'n1', deleted: false };
+  const tombstone = { ...live, counter: 2, deleted: true };
+  const seen = [
+    ['n1', 0, 'register-written', live],
+    ['n2', 1, 'register-merged', { ...live, from: 'n1' }],
+    ['n1', 1_000, 'register-written', tombstone],
+    arrivesMs && ['n2', arrivesMs, 'register-merged', { ...tombstone, from: 'n1' }],
+    isCollected && ['n1', 25_000, 'register-collected', { ...tombstone, tombstoneMs: 24_000 }],
+    ['n1', 25_001, 'register-merged', { ...live, counter, from }],
+  ].filter(Boolean) as Observed[];
+  const { violation, exemptions } = verdictOn({ always: gossipSafety }, 'versions-grow', { seen });
+  expect(violation === undefined ? 0 : 1).toBe(violations);
+  expect(exemptions?.['replica missed a deletion']?.excused).toBe(1 - violations);
+});
+
+test.each([
+  ['a tombstone that it has collected', 0, { isCollected: true, deleted: true }],
+  ['a tombstone that it has not collected', 1, { isCollected: false, deleted: true }],
+  ['the version of a collected tombstone with a value', 1, { isCollected: true, deleted: false }],
+])('versions-are-written-once, if a node repeats %s', (_title, violations, { isCollected, deleted }) => {
+  const tombstone = { key: 'k', counter: 2, writer: 'n1', deleted: true };
+  const seen: Observed[] = [
+    ['n1', 0, 'register-written', tombstone],
+    [isCollected ? 'n1' : 'n2', 25_000, 'register-collected', tombstone],
+    ['n1', 26_000, 'register-written', { ...tombstone, deleted }],
+  ];
+  const violation = violationIn({ always: gossipSafety }, 'versions-are-written-once', { seen });
+  expect(violation === undefined ? 0 : 1).toBe(violations);
 });

@@ -72,6 +72,8 @@ export type RegisterObservation =
     } & VersionFields)
   | ({
       readonly type: 'register-merged';
+      /** The replica that has sent the version. */
+      readonly from: string;
       /** The counter and writer of the version that was replaced, or 0 and '' if there was none. */
       readonly replacedCounter: number;
       readonly replacedWriter: string;

@@ -81,9 +81,13 @@ export class Group {
     }
   }
 
+  monitorOf(check: Check): Monitor | undefined {
+    return this.monitors.find(([other]) => other === check)?.[1];
+  }
+
   end(check: Check, end: EndOfRun): void {
     try {
-      check.returned(this, this.monitors.find(([other]) => other === check)?.[1].end?.(end));
+      check.returned(this, this.monitorOf(check)?.end?.(end));
     } catch (error) {
       check.threw(this, error);
     }
@@ -110,6 +114,14 @@ export abstract class Groups implements Observer {
       end: (end) => {
         for (const group of this.groups) group.end(check, end);
         return check.report();
+      },
+      exemptionCounts: () => {
+        const counts = this.groups.flatMap((group) =>
+          Object.entries(group.monitorOf(check)?.exemptionCounts?.() ?? {}).map(
+            ([name, count]) => [group.name === undefined ? name : `${name} in ${group.name}`, count] as const,
+          ),
+        );
+        return Object.fromEntries(counts);
       },
     };
   }

@@ -338,6 +338,7 @@ function observeMerge(context: ExchangeContext, batch: Batch, mine: Register | u
   const { key, counter, writer, deleted } = theirs;
   observe(context, {
     type: 'register-merged',
+    from: nodeOf(context.sender),
     key,
     counter,
     writer,
