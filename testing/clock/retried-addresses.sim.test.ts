@@ -186,9 +186,13 @@ test('run.id still leads to a retry that has waited for days', async () => {
 describe.each(['starts', 'has started'])('while the next run with the key %s', (when) => {
   test.each([0, 1])('a webhook that comes twice is not both refunded and shipped, in order %i', async (first) => {
     const { scheduler, order, run, ledger } = await prepaid(1_000, undefined, { dedupeForMs: 500 });
-    if (when === 'has started') await order.submit(null, { key: 'o1' });
+    const next = when === 'has started' && (await order.submit(null, { key: 'o1' }));
+    await scheduler.advance(next ? 100 : 0);
     const signal = { name: 'paid', payload: 'e1', key: 'e1' };
-    const senders = [() => pay(run), () => codeOf(order.submitWithSignal(null, signal, { key: 'o1' }))];
+    const senders = [
+      () => pay(run),
+      () => (next ? pay(next) : codeOf(order.submitWithSignal(null, signal, { key: 'o1' }))),
+    ];
     const codes = await Promise.all([senders[first]!(), senders[1 - first]!()]);
     await scheduler.advance('1m');
     expect(codes.includes('ended')).toBe(!ledger.includes('ship'));

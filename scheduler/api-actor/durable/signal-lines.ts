@@ -1,5 +1,5 @@
 import type { Compare, Operation, OperationResult } from '../../../protocols/coordinator/index.js';
-import { batchLimit, type Settled } from '../../../protocols/recipes/client/client.js';
+import { batchLimit, transact, type Settled } from '../../../protocols/recipes/client/client.js';
 import { BATCH_BYTES, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
@@ -176,7 +176,8 @@ export function rejectAsLate(
   const then = rejectionsOf(request).map((key) => put(key, lasting(keyMs)));
   // The archive lets a run be retried long after its key has expired.
   then.push(put(rejectedKey(topId), lasting(REVERSED_KEY_FACTOR * longKeyMs(state))));
-  transactTogether(context, state.store, 'signals', { compare, then, else: [] }, { ...request, lateReason: reason });
+  // In a batch, the comparisons would not see a copy of the signal that the same batch stores.
+  transact(context, state.store, { compare, then, else: [] }, { ...request, lateReason: reason });
 }
 
 export function respondAsLate(context: ApiContext, request: SignalContinuation, reason: string): void {
