@@ -25,7 +25,8 @@ import {
  * calls were open.
  *
  * A service may use a random value as a key, and any later call may have seen that value. So the retry draws it again
- * if work after it was undone. That changes an outcome too, so the cut moves back to the draw.
+ * if work after it was undone. That changes an outcome too, so the cut moves back to the draw. The result of a
+ * harmless step may be such a key as well, so that step counts as undone if later work was undone and runs again.
  *
  * A signal may report a payment, which has no `undo` of its own. So any undone work may have reversed it, unless
  * the function has left that to `undoSignal`.
@@ -55,6 +56,13 @@ export function cutOf(
   const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
   const [isRepeated, hasOwnUndo] = [repeatsUndone(run, lastOf(left.filter(isWork))), awaitsUndoSignal(left)];
+  const repeatedUntil = lastOf(calls.filter((call) => isWork(call) && call.isUndone === true && isRepeated(call)));
+  const mayBeKey = ({ outcome, turn = Infinity, isUndone }: Call): boolean =>
+    outcome?.isHarmless === true && (outcome.value ?? null) !== null && !isUndone && turn <= repeatedUntil;
+  if (calls.some(mayBeKey)) {
+    const marked = calls.map((call): Call => (mayBeKey(call) ? { ...call, isUndone: true } : call));
+    return cutOf({ ...run, calls: marked }, request, children);
+  }
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
   const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
   const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
