@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { whyRefused } from '../../../scheduler/retries/index.js';
 import { effectsHappenOnce } from './effects.js';
-import { History } from './history.js';
+import { called, violationsOf } from './history.fixture.js';
 import { rejectionsAreJustified } from './refusals.js';
 
 const step = { kind: 'step' };
@@ -15,29 +15,13 @@ const WON = { 'value-seen': [{ path: 'j0/2', value: '1' }] };
 const WON_AND_COMPENSATED = { ...WON, 'work-started': [{ path: 'j0/6!', key: 'undo' }] };
 const LOST_IN_CHILD = { 'value-seen': [{ path: 'j0/0/1', value: '0' }] };
 
-function violations(check, seen, body = statements) {
-  const job = {
-    kind: 'job',
-    id: 'j0',
-    story: { kind: 'repair' },
-    program: { task: 'a', statements: body, repairs: 1 },
-  };
-  const setup = {
-    nodes: [{ params: JSON.stringify({ tasks: [{ name: 'a', kind: 'durable' }], archive: 'absent' }) }],
-    workload: [{ message: { value: JSON.stringify(job) } }],
-  };
-  const history = new History(new Map(Object.entries(seen)), { setup } as never);
-  return [...check(history, (_name, isExcused) => isExcused)];
-}
-
-const retry = (fields = {}) => ({
-  called: [{ call: 'retry', path: 'j0', atMs: 0, tookMs: 0, failure: '', ...fields }],
-});
+const violations = (check, seen, body = statements) => violationsOf(check, seen, {}, { statements: body });
+const retry = (refusal = '') => ({ called: [called('retry', refusal, refusal && 'rejected')] });
 const effects = (path, count) => ({ effect: Array.from({ length: count }, (_, key) => ({ path, key })) });
 
 function refusal(names, obstacle = 'effect') {
   const steps = names.map((name) => ({ path: name.split(' > '), obstacle }));
-  return retry({ failure: 'rejected', value: `TaskRejected: a~j0: ${whyRefused(steps, {} as never)}` });
+  return retry(`TaskRejected: a~j0: ${whyRefused(steps, {} as never)}`);
 }
 
 test.each([

@@ -51,13 +51,9 @@ export function mayRaceAgain(history: History, path: string): boolean {
   return isEntrant && mayFollowCut(history, path);
 }
 
-/** Whether a retry of `run` was refused for calls after the cut, and a race can have put each of them there. */
-export function isRefusedForRace(history: History, run: string, refusal: string): boolean {
-  const lists = refusal.match(/"[^"]+"(, "[^"]+")*(?=( and \d+ more)? came after the failure)/g) ?? [];
-  const names = lists.flatMap((list) => JSON.parse(`[${list}]`) as string[]);
-  return (
-    names.length > 0 && names.every((name) => pathsOf(history, run, name).some((path) => mayFollowCut(history, path)))
-  );
+/** Whether a race can have put a call after the cut. `name` is the call's name in the refusal of a retry of `run`. */
+export function followsRace(history: History, run: string, name: string): boolean {
+  return pathsOf(history, run, name).some((path) => mayFollowCut(history, path));
 }
 
 /** The paths that a name in a refusal can mean. Most calls have their path as their name, but not waits and loops. */

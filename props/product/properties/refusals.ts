@@ -1,6 +1,7 @@
 // Checks that each call that did not succeed had a reason. Each exported function yields a message for each violation.
 import type { History } from './history.js';
-import { isRefusedForRace } from './races.js';
+import { followsRace } from './races.js';
+import { followsRepeatedStep, needsNewKey, type RefusedRetry } from './workflow-retries.js';
 import type { Excuses } from '../../exemptions.js';
 
 /** A node warns of a full store within this time, because it checks the size every second. */
@@ -16,13 +17,30 @@ function mayBePlain(history: History, fromMs: number, toMs: number): boolean {
   return deploys.at(-1)?.release === 'plain' || !history.isCalm(fromMs, toMs);
 }
 
+/** The steps that a refusal lists directly before `reason`. */
+function namesBefore(reason: string, refusal: unknown): string[] {
+  const lists = String(refusal).match(new RegExp(`"[^"]+"(, "[^"]+")*(?=( and \\d+ more)? ${reason})`, 'g')) ?? [];
+  return lists.flatMap((list) => JSON.parse(`[${list}]`) as string[]);
+}
+
+/** Whether a retry was refused for effects after its cut, and each effect that the refusal names can be one. */
+function isRefusedForLaterEffects(history: History, retry: RefusedRetry): boolean {
+  const isLate = (name: string): boolean =>
+    followsRace(history, retry.path, name) || followsRepeatedStep(history, retry, name);
+  const late = namesBefore('came after the failure', retry.value);
+  const newKeys = namesBefore('may have had an effect that was not undone, and cannot keep', retry.value);
+  if (late.length + newKeys.length === 0) return false;
+  return late.every(isLate) && newKeys.every((name) => needsNewKey(history, retry, name));
+}
+
 /**
  * A valid call is rejected only if the store is full, its run has left the history, or its handler is plain. A retry is
- * also refused if a race has moved its cut back before an effect.
+ * also refused for an effect after its cut, which a race or a workflow's dependencies can put there.
  */
 export function* rejectionsAreJustified(history: History, excuses: Excuses): Iterable<string> {
   const warnedMs = history.all('logged').find(({ message }) => message === 'state-large')?.atMs;
-  for (const { call, path, failure, value, atMs, tookMs } of history.all('called')) {
+  for (const called of history.all('called')) {
+    const { call, path, failure, value, atMs, tookMs } = called;
     if (failure === 'not-durable' && !mayBePlain(history, atMs - tookMs, atMs))
       yield `${call} of ${path} was refused: ${String(value)}`;
     // A run that has ended rejects signals. `onlyEndedRunsRefuse` checks those.
@@ -34,7 +52,7 @@ export function* rejectionsAreJustified(history: History, excuses: Excuses): Ite
     const mayBeFull = history.application.capacityBytes !== undefined && addsData && isWarned;
     const mayBeGone = ['logs', 'retry', 'repeat'].includes(call) && history.hasGap;
     if (excuses('full store or gap', mayBeFull || mayBeGone)) continue;
-    if (call === 'retry' && excuses('retry after a race', isRefusedForRace(history, path, String(value)))) continue;
+    if (call === 'retry' && excuses('effect after the cut', isRefusedForLaterEffects(history, called))) continue;
     if (failure === 'rejected') yield `${call} of ${path} was refused: ${String(value)}`;
   }
 }
@@ -57,11 +75,13 @@ export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterab
     const isRefusedCancel = value === false;
     if (excuses('compensating saga', isRefusedCancel && mayBeCompensating(history, path))) continue;
     if (!isRefusedCancel && failure !== 'rejected') continue;
+    const hasSucceeded = history.succeeded('result', path)[0]?.value.state === 'SUCCEEDED';
     if (call === 'signal' && String(value).includes('is being compensated')) {
-      const first = history.succeeded('result', path)[0]?.value;
-      if (first?.state === 'SUCCEEDED') yield `${path} refused a signal as if it were compensated, but succeeded`;
+      if (hasSucceeded) yield `${path} refused a signal as if it were compensated, but succeeded`;
       continue;
     }
+    // The repeat of such a signal is refused for its key. A proxy may have swallowed the first refusal.
+    if (call === 'signal' && String(value).includes('its sender may have refunded it') && !hasSucceeded) continue;
     // A call's start is computed with the process's clock, and its end is the simulator's time. They can differ by 1
     // ms.
     const state = history.succeeded('state', path).find(({ startMs }) => startMs > atMs - 1)?.value;

@@ -7,6 +7,7 @@ import {
   inThread,
   Snooze,
   type BatchContext,
+  type HandlerContext,
   type RunFailure,
   type Scheduler,
   type Task,
@@ -18,7 +19,7 @@ import { compare, report } from '../../application/observations.js';
 import { describe } from '../../application/values.js';
 import { application } from '../environment.js';
 import { cart, Interpreter } from './durable.js';
-import { handle, type Input } from './work.js';
+import { handle, readInput, type Input } from './work.js';
 import { defineWorkflow } from './workflow.js';
 
 /** Stands for any class instance that a schema returns. */
@@ -115,7 +116,7 @@ function handleBatch(inputs: Input[], { runs, signal }: BatchContext): Promise<u
 }
 
 /** Stands in for a durable function in the release `plain`. It must never get a run that has started, and the next release must fail the runs that it gets. */
-function waitForNextRelease({ path }: Input): never {
-  report({ type: 'plain-handler-called', path });
+function waitForNextRelease(input: Input, { dueAt }: HandlerContext): never {
+  report({ type: 'plain-handler-called', path: readInput(input, dueAt).path });
   throw new Snooze({ ms: 2_000 });
 }
