@@ -56,19 +56,11 @@ export function cutOf(
   const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
   const [isRepeated, hasOwnUndo] = [repeatsUndone(run, lastOf(left.filter(isWork))), awaitsUndoSignal(left)];
-  const repeatedUntil = lastOf(calls.filter((call) => isWork(call) && call.isUndone === true && isRepeated(call)));
-  const mayBeKey = ({ outcome, turn = Infinity, isUndone }: Call): boolean =>
-    outcome?.isHarmless === true && (outcome.value ?? null) !== null && !isUndone && turn <= repeatedUntil;
-  if (calls.some(mayBeKey)) {
-    const marked = calls.map((call): Call => (mayBeKey(call) ? { ...call, isUndone: true } : call));
-    return cutOf({ ...run, calls: marked }, request, children);
-  }
+  const marked = withPossibleKeysUndone(calls, isRepeated);
+  if (marked !== calls) return cutOf({ ...run, calls: marked }, request, children);
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
-  const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
-  const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
-  const concurrent = calls.filter((call) => precedesChange(call) && !precedesJoin(call));
-  const mayHaveReversed = concurrent.some((call) => call.isUndone !== true && !call.isHarmless && mayHaveEffect(call));
-  const [turn, precedesOutcome] = mayHaveReversed ? [concurrentTurn, precedesJoin] : [changedTurn, precedesChange];
+  const turn = beforeConcurrentEffects(run, changedTurn);
+  const precedesOutcome = precedes(calls, turn);
   const undoneUntil = lastOf(
     calls.filter((call) => isWork(call) && (call.isUndone ?? children.get(call.id)?.hasUndone)),
   );
@@ -124,6 +116,24 @@ export function cutOf(
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
   const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed && !step.late);
   return { replayed, startsOver, steps, effects };
+}
+
+/** Moves the cut from `changedTurn` to the last join or caught failure, if a call since then may have been a refund. */
+function beforeConcurrentEffects(run: FailedRun, changedTurn: number): number {
+  const { calls, caughtTurn } = run;
+  const concurrentTurn = Math.min(changedTurn, Math.max(caughtTurn, lastJoin(run, changedTurn) + 1));
+  const [precedesChange, precedesJoin] = [precedes(calls, changedTurn), precedes(calls, concurrentTurn)];
+  const concurrent = calls.filter((call) => precedesChange(call) && !precedesJoin(call));
+  const mayHaveReversed = concurrent.some((call) => call.isUndone !== true && !call.isHarmless && mayHaveEffect(call));
+  return mayHaveReversed ? concurrentTurn : changedTurn;
+}
+
+/** Marks the harmless steps whose results precede undone work that runs again. Returns `calls` if there are none. */
+function withPossibleKeysUndone(calls: readonly Call[], isRepeated: (call: Call) => boolean): readonly Call[] {
+  const until = lastOf(calls.filter((call) => isWork(call) && call.isUndone === true && isRepeated(call)));
+  const mayBeKey = ({ outcome, turn = Infinity, isUndone }: Call): boolean =>
+    outcome?.isHarmless === true && (outcome.value ?? null) !== null && !isUndone && turn <= until;
+  return calls.some(mayBeKey) ? calls.map((call) => (mayBeKey(call) ? { ...call, isUndone: true } : call)) : calls;
 }
 
 /** Returns a test for the undone calls that run again. Standing work, called until `standsUntil`, may have replaced the others. */

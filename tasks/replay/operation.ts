@@ -196,7 +196,8 @@ export class Operation {
     // In a retry, only the new child can say what has become of the effects of the earlier one.
     const hasChildReported = ended !== undefined && (ended.error === undefined || ended.innerEffects !== undefined);
     if (earlier?.keepsEffects && !hasChildReported) return true;
-    return this.isFinal && this.mayHaveEffect && !this.hasLeftNothing;
+    const isInDoubt = ended === undefined && this.mayHaveHappened;
+    return this.isFinal && (this.mayHaveEffect || isInDoubt) && !this.hasLeftNothing;
   }
 
   /** Whether it is a step or child that waits for its first start, and is no loser. */

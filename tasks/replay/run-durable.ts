@@ -169,7 +169,7 @@ class Execution {
     await begin();
     await this.#deliver();
     await this.#applyAll(port.records);
-    if (port.isResumed) this.#runnable.doubtSteps();
+    if (port.isResumed) this.#runnable.doubtSteps(this.#stopped);
     for (const id of this.#waits.takeObsolete()) this.#writer.discardMessage(id);
     while (this.#outcome === undefined) {
       this.#changes.reset();

@@ -80,11 +80,15 @@ export class Runnable {
     return unmade && this.#operations.values().some(mustWaitForLosers) ? unmade : undefined;
   }
 
-  /** Marks the steps that an earlier execution may have started before it lost its worker. */
-  doubtSteps(): void {
+  /**
+   * Marks the steps that an earlier execution may have started before it lost its worker. No step starts after a stop.
+   * So if that has ruled out a point of no return, the compensation may have begun, and must go on.
+   */
+  doubtSteps(stopped: Stopped | undefined): void {
     this.#awaitsLosers = this.parts.childrenToStop().length > 0;
-    for (const operation of this.#operations)
-      operation.mayHaveHappened = operation.kind === 'step' && !this.#mustWait(operation);
+    const mayBeFinal = stopped === undefined || stopped.mayBeFinal === true;
+    for (const one of this.#operations)
+      one.mayHaveHappened = one.kind === 'step' && !this.#mustWait(one) && (mayBeFinal || !one.isFinal);
   }
 
   /** Applies a `child-cancelled` record. */
@@ -122,7 +126,8 @@ export class Runnable {
       if (started?.taskId !== undefined) continue;
       this.#operations.delete(operation);
       this.parts.waits.remove(operation);
-      if (kind === 'step' && (attempts > 0 || operation.mayHaveHappened || (started ?? request.undo) !== undefined))
+      const needsRecord = attempts > 0 || operation.mayHaveHappened || operation.isFinal;
+      if (kind === 'step' && (needsRecord || (started ?? request.undo) !== undefined))
         this.parts.launcher.endUnfinished(operation, STOP_MESSAGES[cause]);
     }
   }

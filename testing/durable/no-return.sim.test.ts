@@ -1,7 +1,7 @@
-import { test } from 'vitest';
+import { describe, test } from 'vitest';
 import type { DurableContext, Scheduler } from '../../tasks/index.js';
 import { checkCrashes, type Effect } from '../index.js';
-import { fail } from './trial.fixture.js';
+import { delay, fail } from './trial.fixture.js';
 
 const signals = [0, 500].map((atMs) => ({ name: 'paid', payload: `e${atMs}`, atMs }));
 
@@ -30,3 +30,43 @@ test.each([
   const cancel = input === 'is cancelled' && { cancelAtMs: 300_000 };
   await checkCrashes({ define, input, signals, ...cancel, check: ({ effects }) => effects.join() === ledger });
 });
+
+describe.each(['is cancelled', 'misses its deadline', 'has a step that fails', 'gets a signal'])(
+  'an order that %s before it ships',
+  (how) => {
+    const GATES = {
+      lookup: (run: DurableContext) => run.step('lookup', () => delay(3_000)),
+      'harmless step': (run: DurableContext) => run.step('mail', () => delay(3_000), { undo: 'harmless' }),
+      sleep: (run: DurableContext) => run.sleep('pack', { ms: 1_000 }),
+    };
+
+    test.each(Object.entries(GATES))('finishes a refund that it has started, after a %s', async (_name, gate) => {
+      const defineOrder = (scheduler: Scheduler, effect: Effect) =>
+        scheduler.durable('order', (_input: null, run) => {
+          run.allowUnread('stop');
+          const fulfil = async () => {
+            await run.step('charge', ({ idempotencyKey }) => effect('charge', idempotencyKey), {
+              undo: (_charge, { idempotencyKey }) => effect('refund', idempotencyKey),
+            });
+            await gate(run);
+            await run.step('ship', ({ idempotencyKey }) => effect('ship', idempotencyKey), { undo: 'impossible' });
+          };
+          const stop = () => fail('stopped');
+          if (how === 'is cancelled') return fulfil();
+          if (how === 'gets a signal') return Promise.race([fulfil(), run.waitFor('stop').then(stop)]);
+          if (how === 'misses its deadline')
+            return Promise.race([fulfil(), run.sleep('end', { ms: 1_000 }).then(stop)]);
+          const options = { undo: 'harmless', retry: { maxAttempts: 1 } } as const;
+          return Promise.all([fulfil(), run.step('check', () => delay(1_000).then(stop), options)]);
+        });
+      await checkCrashes({
+        define: defineOrder,
+        input: null,
+        ...(how === 'is cancelled' && { cancelAtMs: 1_000 }),
+        ...(how === 'gets a signal' && { signals: [{ name: 'stop', payload: null, atMs: 1_000 }] }),
+        compare: () => true,
+        check: ({ effects, undo }) => !effects.includes('refund') || undo === 'UNDONE',
+      });
+    });
+  },
+);
