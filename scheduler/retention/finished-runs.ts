@@ -5,7 +5,7 @@ import { rootRunIdOf } from '../model/run/ids.js';
 import { endedRunsIn, type EndedRun } from '../store/ended-runs.js';
 import { LARGE_BYTES } from '../store/inputs.js';
 import { finishedMsOf, KEYS } from '../store/keys.js';
-import { isToBeRemembered } from './remembered-key.js';
+import { mayLeaveMarker } from './remembered-key.js';
 
 /** A smaller run takes hardly more space than its receipt. A run without input or result counts about 1,000 bytes. */
 export const SHRINKABLE_BYTES = 1_500;
@@ -99,10 +99,11 @@ function indexEntryOf(entry: KeyValue, runs: readonly EndedRun[]): IndexEntry {
   const finishedMs = finishedMsOf(entry.key);
   const sagas = runs.filter(({ isForUndo }) => isForUndo).map(({ executionId }) => rootRunIdOf(executionId));
   const listed = { entry, finishedMs, sagas, count: 0, bytes: 0, keyedCount: 0, shrinkableBytes: 0, largeBytes: 0 };
-  for (const { executionId, bytes, isForUndo } of runs) {
+  for (const run of runs) {
+    const { bytes, isForUndo } = run;
     listed.count++;
     listed.bytes += bytes;
-    if (isToBeRemembered(executionId)) listed.keyedCount++;
+    if (mayLeaveMarker(run)) listed.keyedCount++;
     if (bytes >= SHRINKABLE_BYTES) listed.shrinkableBytes += bytes;
     if (bytes >= LARGE_BYTES && !isForUndo) listed.largeBytes += bytes;
   }

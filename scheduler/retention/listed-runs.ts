@@ -8,7 +8,14 @@ import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packRun } from '../store/packed-run.js';
 import { opaqueRunIn } from '../store/stored-run.js';
 import { SHRINKABLE_BYTES } from './finished-runs.js';
-import { isRememberedKey, isToBeRemembered, keyMsOf, receiptOf, rememberedKey } from './remembered-key.js';
+import {
+  forgottenMs,
+  isRememberedKey,
+  markerMsOf,
+  mayLeaveMarker,
+  receiptOf,
+  rememberedKey,
+} from './remembered-key.js';
 import type { Removal } from './selection.js';
 import type { RetentionState } from './state.js';
 import type { RunRecord } from '../model/run/records.js';
@@ -17,9 +24,10 @@ import type { RunRecord } from '../model/run/records.js';
 const RECEIPT_BYTES = 400;
 
 /** Whether a removal replaces this run with a marker or a receipt. The run's record must then be read first. */
-export function isReplaced({ action }: Removal, { executionId, bytes, isForUndo }: EndedRun): boolean {
+export function isReplaced({ action }: Removal, run: EndedRun): boolean {
+  const { bytes, isForUndo } = run;
   if (action === 'delete' || (action === 'offload' && isForUndo)) return false;
-  if (action === 'mark') return isToBeRemembered(executionId);
+  if (action === 'mark') return mayLeaveMarker(run);
   return bytes >= (action === 'shrink' ? SHRINKABLE_BYTES : LARGE_BYTES);
 }
 
@@ -81,7 +89,9 @@ function changesOf(
   const { entry, action } = removal;
   const staysListed = action === 'shrink' || action === 'offload';
   const stubOf = (run: RunRecord): RunRecord =>
-    staysListed ? receiptOf(run, options, clusterVersion) : rememberedKey(run, keyMsOf(run, options), clusterVersion);
+    staysListed
+      ? receiptOf(run, options, clusterVersion)
+      : rememberedKey(run, markerMsOf(run, options), clusterVersion);
   const [compare, then, lines]: [Compare[], Operation[], string[]] = [[], [], []];
   for (const run of runs) {
     const { executionId } = run;
@@ -92,7 +102,9 @@ function changesOf(
       if (record === undefined || record.createRevision > entry.createRevision) continue;
       compare.push(isUnchanged(key, record.modRevision));
       const stub = replacementOf(record, stubOf);
-      if (stub !== undefined) then.push(put(key, packRun(stub) ?? stub));
+      const isExpired = action === 'mark' && stub !== undefined && forgottenMs(stub) <= finishedMsOf(entry.key);
+      if (isExpired) then.push({ kind: 'delete', key });
+      else if (stub !== undefined) then.push(put(key, packRun(stub) ?? stub));
       // The conductor may not have passed on a recent run's unread signals yet, so its inbox stays with the receipt.
       then.push(...deleteAttachments(run, staysListed));
       const bytes = RECEIPT_BYTES + 2 * (stub?.reason?.length ?? 0);

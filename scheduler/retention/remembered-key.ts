@@ -1,10 +1,11 @@
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { DEFAULT_RETRY, DEFAULT_SIMULATE } from '../model/task.js';
+import { DEFAULT_RETRY, DEFAULT_SIMULATE, hasReusableKey } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
 import { mayHaveKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
 import { dedupedRunId, rootRunIdOf, submittedRunId, taskIdOf } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { SchedulerOptions } from '../options.js';
+import type { EndedRun } from '../store/ended-runs.js';
 import { bytesOfValue } from '../model/values/opaque.js';
 import { storedValue, typedResult } from '../model/values/value-types.js';
 
@@ -30,6 +31,25 @@ export function isToBeRemembered(runId: string): boolean {
   if (!mayBe || rootRunIdOf(runId) !== runId) return false;
   const id = taskIdOf(runId);
   return runId.startsWith(dedupedRunId(id, '')) || runId.startsWith(submittedRunId(id, DEFINITION));
+}
+
+/** Whether the run's record must be read to decide whether it leaves a marker. */
+export function mayLeaveMarker({ executionId, isDurable }: EndedRun): boolean {
+  return isToBeRemembered(executionId) || (isDurable && isRetryId(executionId));
+}
+
+function isRetryId(runId: string): boolean {
+  return /=(resumed|retry)-[\da-f]{32}$/.test(runId);
+}
+
+/**
+ * How long after its end a run's marker lasts, or 0 if it leaves none. A durable run's key leads to its latest retry,
+ * whose state tells the sender of a late signal whether to refund. So that retry leaves a marker too.
+ */
+export function markerMsOf(run: RunRecord, options: SchedulerOptions): number {
+  const { executionId, task } = run;
+  const holdsKey = task.durable === true && task.dedupeKey !== '' && !hasReusableKey(task) && isRetryId(executionId);
+  return holdsKey || isToBeRemembered(executionId) ? keyMsOf(run, options) : 0;
 }
 
 /**
@@ -114,7 +134,7 @@ function shortReasonOf({ state, undo, history }: RunRecord): string | undefined 
 
 /** How long after its end a removed run must still be recognised. */
 function rememberedForMs(run: RunRecord, options: SchedulerOptions): number {
-  return Math.max(isToBeRemembered(run.executionId) ? keyMsOf(run, options) : 0, options.retentionLeastMs);
+  return Math.max(markerMsOf(run, options), options.retentionLeastMs);
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   isRecentReceipt,
   isRememberedKey,
   isToBeRemembered,
+  markerMsOf,
   keyMsOf,
   rememberedKey,
 } from './remembered-key.js';
@@ -291,8 +292,9 @@ function leftOf(
 ): RunRecord | undefined {
   if (keyEndMsOf(options, run) < nowMs) return undefined;
   if (isRememberedKey(run) || run.finishedMs >= runsFromMs) return run;
-  if (!isToBeRemembered(run.executionId)) return undefined;
-  const key = rememberedKey(run, keyMsOf(run, options), clusterVersion);
+  const markerMs = markerMsOf(run, options);
+  if (markerMs === 0) return undefined;
+  const key = rememberedKey(run, markerMs, clusterVersion);
   return forgottenMs(key) >= nowMs ? key : undefined;
 }
 

@@ -198,3 +198,32 @@ describe.each(['starts', 'has started'])('while the next run with the key %s', (
     expect(codes.includes('ended')).toBe(!ledger.includes('ship'));
   });
 });
+
+test.each([
+  [{}, false, 'ended'],
+  [{ fresh: true }, false, 'ended'],
+  [{}, true, 'succeeded'],
+])('a key answers as its retry with %j, after the store has dropped that; paid: %s', async (how, isPaid, code) => {
+  const { scheduler, order } = await prepaid(1_000, { history: { hours: 24 } });
+  const run = await order.submit(null, { key: 'o2' });
+  const retry = await reasonOf(run).then(() => run.retry(how));
+  if (isPaid) await pay(retry, 'e0');
+  await reasonOf(retry).then(() => scheduler.advance('10d'));
+  expect(await codeOf(order.signal('o2', 'paid', 1, { key: 'e1' }))).toBe(code);
+  expect(await codeOf(order.submitWithSignal(null, { name: 'paid', payload: 1, key: 'e2' }, { key: 'o2' }))).toBe(code);
+});
+
+test('the retry of a run without a key leaves nothing behind', async () => {
+  const { scheduler, run } = await prepaid(1_000, { history: { hours: 24 } });
+  const retry = await run.retry();
+  await reasonOf(retry).then(() => scheduler.advance('25h'));
+  expect(await pay(retry)).toBe('unknown-run');
+});
+
+test('the id of a remembered retry leads to the retry that has shipped', async () => {
+  const { scheduler, order } = await prepaid(1_000, { history: { hours: 24 } });
+  const runs: Run<unknown>[] = [await order.submit(null, { key: 'o2' })];
+  for (const fresh of [true, true]) runs.push(await reasonOf(runs.at(-1)!).then(() => runs.at(-1)!.retry({ fresh })));
+  await pay(runs[2]!, 'e0').then(() => scheduler.advance('10d'));
+  expect(await pay(runs[1]!)).toBe('succeeded');
+});

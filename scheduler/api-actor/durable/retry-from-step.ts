@@ -205,7 +205,10 @@ export function retryKeyRead(context: ApiContext, state: ApiState, settled: Comp
   // lasts. A signal's key then still leads to the run that got the signal, and from there to this retry.
   const [keyMs, markerMs] = hasReusableKey(task)
     ? [task.dedupeForMs ?? 0, longKeyMs(state)]
-    : [keyMsOf(run, state.options), isToBeRemembered(firstId) ? keyMsOf(run, state.options) : 0];
+    : [
+        keyMsOf(run, state.options),
+        isToBeRemembered(firstId) || task.dedupeKey !== '' ? keyMsOf(run, state.options) : 0,
+      ];
   // A link must outlast the failed run, which would otherwise ask the sender of a signal for a refund.
   const takesSignals = mayBeDurable(run) || task.executor.kind === 'workflow';
   const idMs = Math.max(markerMs, takesSignals ? 2 * state.options.retentionMs : 0);
