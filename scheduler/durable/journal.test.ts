@@ -5,8 +5,10 @@ import { childRunId, scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
 import { workerLost } from '../model/run/run.js';
 import { rememberedKey } from '../retention/remembered-key.js';
-import { childEndOf, messageIdOf, putMessage } from '../store/inbox.js';
-import { doneKey, KEYS, signalKey } from '../store/keys.js';
+import { groupsOf } from '../../protocols/recipes/client/merge.js';
+import { MERGE_ENDS } from '../store/ended-runs.js';
+import { CANCEL_CHILD, childEndOf, messageIdOf, putMarker, putMessage, sendChildEnd } from '../store/inbox.js';
+import { doneKey, KEYS, signalKey, wakeKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { randomStream } from '../../runtime/random.js';
 import { afterDurableEnd, withHints } from './attempt-end.js';
@@ -103,6 +105,26 @@ it("a parent frees the only slot for its child, and is woken by the child's resu
   const body = { kind: 'child-ended', executionId, step: 'ship', state: 'SUCCEEDED', value: 7, error: '' };
   const reply = member.call(member.attemptOf('order=a')!, { kind: 'inbox', after: 0, wait: false })();
   expect(reply).toMatchObject({ messages: [{ body }] });
+});
+
+it('children that end in one transaction leave one wake marker for each parent, and replace no other marker', () => {
+  const ends = ['order=a', 'order=b', 'order=a'].map((parentId, n) =>
+    sendChildEnd(parentId, `mail=${n}`, { atMs: 0, body: { kind: 'cancel', reason: '' } }),
+  );
+  const parts = [...ends, [putMarker('order=a', CANCEL_CHILD)]].map((then) => ({
+    transaction: { compare: [], then, else: [] },
+    continuation: {},
+    merging: MERGE_ENDS,
+  }));
+  const keys = groupsOf(parts).flatMap(({ transaction }) =>
+    transaction.then.flatMap((one) => ('key' in one ? one.key : [])),
+  );
+  expect(keys.filter((key) => key.startsWith(KEYS.durable))).toHaveLength(3);
+  expect(keys.filter((key) => key.startsWith(KEYS.wakes))).toEqual([
+    expect.stringMatching(/\/order=a$/),
+    expect.stringMatching(/\/order=b$/),
+    wakeKey(CANCEL_CHILD, 'order=a'),
+  ]);
 });
 
 it('a parent hears of a cancelled child only when its handler has stopped', () => {

@@ -6,6 +6,7 @@ import { isTerminal } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { bytesOfValue } from '../model/values/opaque.js';
 import { storedValue } from '../model/values/value-types.js';
+import { CHILD_ENDED } from './inbox.js';
 import { endedKey, KEYS } from './keys.js';
 import { put } from './operations.js';
 import { detachedBytesOf } from './inputs.js';
@@ -42,7 +43,7 @@ export function isNeededForUndo({ canBeUndone, task, result, resultTypes }: RunR
 }
 
 /** How a lane merges the transactions that end runs. */
-export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended });
+export const MERGE_ENDS: Merging = Object.freeze({ joinedPrefix: KEYS.ended, markerPrefix: KEYS.wakes + CHILD_ENDED });
 
 /** Extends the transaction that stores `after`, so that it lists the run in the index if the run has ended. */
 export function withEndListed(transaction: Transaction, after: RunRecord): Transaction {

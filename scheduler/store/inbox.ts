@@ -31,6 +31,8 @@ export const CANCEL_MESSAGE = 'cancel';
 export const CANCEL_CHILD = 'cancel-child';
 /** The name of the marker that asks the conductor to deal with the messages of a run that has ended. */
 export const RUN_ENDED = 'ended';
+/** The start of the name of a marker for a child's end. Children that end in one transaction share one such marker. */
+export const CHILD_ENDED = 'child-';
 const PAGE = 32;
 /** A page ends after the sequence that takes it beyond this size. */
 const PAGE_BYTES = 1024 * 1024;
@@ -105,7 +107,8 @@ function leftEffectsOf({ leftEffects, continued, retryOf, snooze, history }: Run
 }
 
 export function sendChildEnd(parentId: string, childId: string, message: StoredMessage): readonly Operation[] {
-  return putMessage(parentId, messageIdOf(message.atMs, hashOf(childId)), message);
+  const hash = hashOf(childId);
+  return [put(inboxKey(parentId, messageIdOf(message.atMs, hash)), message), putMarker(parentId, CHILD_ENDED + hash)];
 }
 
 /** Add this to the transaction that ends a run. */

@@ -137,6 +137,11 @@ export interface Batch<C> {
 export interface Merging {
   /** The puts under this prefix must have string values. They become one put of the joined strings, at the last key. */
   readonly joinedPrefix?: string;
+  /**
+   * A put under this prefix only says that something has happened to the subject that its key names after the last `/`.
+   * Only the first such put for each subject is kept.
+   */
+  readonly markerPrefix?: string;
 }
 
 export const MERGE: Merging = Object.freeze({});

@@ -205,6 +205,17 @@ test('a merged transaction has each guard once, no reads, and one joined put', (
   ]);
 });
 
+test('a merged transaction keeps one marker for each subject', () => {
+  const owner = new Owner(emptyStore());
+  const merging = { markerPrefix: 'wake/' };
+  for (const key of ['wake/1/a', 'wake/2/b', 'wake/3/a', 'other/4/a', 'other/5/a'])
+    owner.merge({ compare: [], then: [put(key)], else: [] }, 0, merging);
+  owner.endMoment();
+  expect(owner.asked.map(({ question }) => question.then)).toEqual([
+    ['wake/1/a', 'wake/2/b', 'other/4/a', 'other/5/a'].map((key) => put(key)),
+  ]);
+});
+
 test('transactions that arrive together are sent together, even if they fill more than one batch', () => {
   const owner = new Owner(emptyStore());
   for (let index = 0; index < 100; index++) owner.transact(`k${index}`, index);

@@ -13,6 +13,8 @@ import type { Part, Transaction } from './client.js';
  */
 const OPERATIONS_MAX = 62;
 
+type Put = Extract<Operation, { kind: 'put' }>;
+
 /** Parts that are sent as one transaction. A group of several parts has no `else` branch. */
 export interface Group<C> {
   readonly parts: readonly Part<C>[];
@@ -34,11 +36,12 @@ function groupAt<C>(parts: readonly Part<C>[], from: number): Group<C> {
   const first = parts[from]!;
   const { merging } = first;
   if (merging === undefined || from === parts.length - 1) return alone(first);
-  const { joinedPrefix } = merging;
+  const { joinedPrefix, markerPrefix } = merging;
   const compare: Compare[] = [];
   const byKey = new Map<string, Compare>();
   const then: Operation[] = [];
-  const joined: Extract<Operation, { kind: 'put' }>[] = [];
+  const joined: Put[] = [];
+  const markedSubjects = new Set<string>();
   let end = from;
   for (; end < parts.length && parts[end]!.merging === merging; end++) {
     const own = parts[end]!.transaction;
@@ -51,8 +54,9 @@ function groupAt<C>(parts: readonly Part<C>[], from: number): Group<C> {
       compare.push(one);
     }
     for (const write of own.then) {
-      if (joinedPrefix !== undefined && write.kind === 'put' && write.key.startsWith(joinedPrefix)) joined.push(write);
-      else then.push(write);
+      if (write.kind !== 'put') then.push(write);
+      else if (isUnder(joinedPrefix, write)) joined.push(write);
+      else if (!isUnder(markerPrefix, write) || addSubject(markedSubjects, write)) then.push(write);
     }
   }
   if (end - from < 2) return alone(first);
@@ -61,6 +65,16 @@ function groupAt<C>(parts: readonly Part<C>[], from: number): Group<C> {
     then.push({ ...last, value: joined.map(({ value }) => value as string).join('') });
   }
   return { parts: parts.slice(from, end), transaction: { compare, then, else: [] } };
+}
+
+function isUnder(prefix: string | undefined, { key }: Put): boolean {
+  return prefix !== undefined && key.startsWith(prefix);
+}
+
+/** Returns false if `subjects` already has the marker's subject. */
+function addSubject(subjects: Set<string>, { key }: Put): boolean {
+  const { size } = subjects;
+  return subjects.add(key.slice(key.lastIndexOf('/') + 1)).size > size;
 }
 
 function isPlainWrite({ kind }: Operation): boolean {
