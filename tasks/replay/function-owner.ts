@@ -1,3 +1,4 @@
+import { nextTurn, virtualTime } from '../../runtime/node/real-time.js';
 import { ownerOfRunningCode, type CodeOwner } from '../../service/process/user-code.js';
 import type { Races } from './races/races.js';
 
@@ -7,6 +8,8 @@ type Emit = (event: string | symbol, ...args: unknown[]) => boolean;
 const owners = new WeakMap<object, FunctionOwner>();
 /** The `process.emit` that this module has installed. */
 let installed: Emit | undefined;
+/** The pending result of `rejectionsReported` in real time. */
+let reported: Promise<void> | undefined;
 
 /**
  * Owns the code of a durable function outside its steps, and hides that code's unhandled rejections from Node.
@@ -30,6 +33,18 @@ export class FunctionOwner implements CodeOwner {
   failed(): boolean {
     return false;
   }
+}
+
+/**
+ * Resolves once Node has reported the unhandled rejections and the late handlers so far, which it does only after the
+ * current turn of the event loop.
+ *
+ * Functions that end together are resumed together, so that their runs share the writes of their ends, and the next
+ * runs start together too. A virtual clock may drop its timers with a simulated process, so it shares none.
+ */
+export function rejectionsReported(): Promise<void> {
+  if (virtualTime() !== undefined) return nextTurn();
+  return (reported ??= nextTurn().then(() => (reported = undefined)));
 }
 
 /**

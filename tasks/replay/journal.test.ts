@@ -339,3 +339,11 @@ test('a compensation does not run once its omitted result is lost, and a retry c
   expect(await journal.execute(saga(undo))).toMatchObject({ undo: { state: 'UNDO_FAILED' } });
   expect(undo.mock.calls).toEqual([['small', expect.anything()]]);
 });
+
+test('runs whose functions return together end in one turn of the event loop, so that they can share a write', async () => {
+  const ended: unknown[] = [];
+  const outcomes = [1, 2, 3].map((value) => new TestJournal().execute(() => value).then(() => ended.push(value)));
+  await outcomes[0];
+  await new Promise((resolve) => process.nextTick(resolve));
+  expect(ended).toEqual([1, 2, 3]);
+});

@@ -5,6 +5,7 @@ import { Changes } from './changes.js';
 import { Compensations } from './compensations.js';
 import type { DurableContext, DurableFunction } from './context.js';
 import { Deliveries } from './deliveries.js';
+import { rejectionsReported } from './function-owner.js';
 import { JournalWriter } from './journal-writer.js';
 import { Launcher } from './launcher.js';
 import type { Operation } from './operation.js';
@@ -327,8 +328,7 @@ class Execution {
   }
 
   #mismatch(recorded: string, awaited: Iterable<Operation> = this.#open.values()): void {
-    const end = this.#stopped === undefined ? this.#function.end : undefined;
-    this.#pause(mismatchReason(recorded, awaited, end));
+    this.#pause(mismatchReason(recorded, awaited, this.#stopped === undefined ? this.#function.end : undefined));
   }
 
   /**
@@ -377,8 +377,7 @@ class Execution {
     if (this.#isOver()) return;
     if (this.#function.end !== undefined && !this.#hasWaitedForRejections) {
       this.#hasWaitedForRejections = true;
-      // Node reports an unhandled rejection, or a late handler, only after the turn.
-      return nextTurn();
+      return rejectionsReported();
     }
 
     // Stop the run if it must stop. If it goes on, compensate the unwanted effects first (see `Compensations`).
