@@ -21,7 +21,6 @@ import {
   idKeys,
   inboxKey,
   journalKey,
-  openKey,
   submissionsPrefix,
   successorKey,
   TIME_DIGITS,
@@ -46,6 +45,8 @@ const RECORDS_DEPTH = LIMITS.storedDepth + 6;
 const RECORD_BYTES = LIMITS.valueBytes + 8_192;
 
 interface Circumstances {
+  /** The run's `openKey`. */
+  readonly open: string;
   readonly nowMs: number;
   /** The first position that may be free in the queues of the children's order keys. */
   readonly positionMs: number;
@@ -69,7 +70,7 @@ export function appendTransaction(
   const packed = packedText(records, DURABLE_LIMITS.appendLength);
   const error = validateRecords(append, packed !== undefined);
   if (error !== undefined) return error;
-  const open = openKey(executionId);
+  const { open } = circumstances;
   const key = journalKey(executionId, at);
   const write = {
     compare: [isUnchanged(open, assignment.revision), isAbsent(key)],

@@ -78,6 +78,7 @@ function append(
 ): void {
   const nowMs = attemptTimeMs(context, state, attempt);
   const circumstances = {
+    open: (attempt.openKey ??= openKey(call.executionId)),
     nowMs,
     positionMs: positionMs ?? nowMs,
     heldBytes: heldBytesOf(attempt),

@@ -98,6 +98,8 @@ export interface AssignedAttempt extends Attempt {
   /** For a durable run: the `inbox` call that has no reply yet. */
   inboxCall?: JournalCallOf<'inbox'> | undefined;
   growth?: Growth;
+  /** For a durable run: the key that fences its appends. It is built once, because V8 must hash each new string. */
+  openKey?: string;
   /** How often the worker has registered again since this assignment arrived. */
   rejoins?: number;
 }
