@@ -7,7 +7,7 @@ import { answerPoll, expectPoll, withdrawStarts } from './commands.js';
 import { inheritAssignments, startDeferred } from './inherit.js';
 import { dropSession } from './lifecycle.js';
 import { answerReports, takeDeferredResults } from './reports.js';
-import { sessionContext } from './session-context.js';
+import { replyCommand, sessionContext } from './session-context.js';
 import { refOf, respond, type Session, type SessionsContext, type SessionsState } from './state.js';
 
 /** Call after anything has happened to a session. Sends the writes and the responses that are now due. */
@@ -18,7 +18,8 @@ export function advance(context: SessionsContext, state: SessionsState, session:
   startDeferred(context, state, session);
   takeDeferredResults(context, session);
   if (session.closing === null) announce(context, state, session);
-  for (const reply of session.runner.journal.replies.splice(0)) session.outbox.commands.push({ kind: 'reply', reply });
+  for (const reply of session.runner.journal.replies.splice(0))
+    session.outbox.commands.push(replyCommand(reply, session.clusterVersion));
   if (session.outbox.commands.length > session.outbox.sent) withdrawUnwanted(context, session);
   if (session.reports.length > 0) answerReports(context, session);
   if (session.outbox.commands.length > 0) answerPoll(context, session);

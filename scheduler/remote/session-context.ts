@@ -1,6 +1,7 @@
 import type { Observation } from '../../runtime/actor/observation.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
+import type { JournalReply } from '../model/durable/protocol.js';
 import type { RunFailure, WorkInput } from '../model/executors/work.js';
 import type { SchedulerObservation } from '../observations.js';
 import type { WorkerCommand } from '../remote-client/protocol.js';
@@ -70,6 +71,13 @@ export function startCommand(
     ...(defaults && { defaults }),
     ...(graphId !== undefined && { graphId }),
   };
+}
+
+export function replyCommand(reply: JournalReply, clusterVersion: number): WorkerCommand {
+  if (reply.kind !== 'appended' || clusterVersion !== OLDEST_VERSION) return { kind: 'reply', reply };
+  // A member of 0.5.0 that forwards the poll would drop a response with `stepToken`.
+  const { stepToken: _stepToken, ...known } = reply;
+  return { kind: 'reply', reply: known };
 }
 
 function noteStored({ reports }: Session, observation: SchedulerObservation): void {

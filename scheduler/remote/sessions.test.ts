@@ -390,3 +390,23 @@ test.each([
   const response = member.request({ type: 'poll', ...handle, cursor: 0, waitMs: 0 });
   expect(response.type === 'commands' && Object.keys(response.commands[0]!).toSorted()).toEqual(fields);
 });
+
+test.each([
+  [OLDEST_VERSION, false],
+  [NEWEST_VERSION, true],
+])('at cluster version %i, whether the reply to an append has a step token is %s', (version, hasToken) => {
+  const member = new Member();
+  const handle = member.open();
+  member.node.tell('n1/sessions', { type: 'store-ready', version } as Message);
+  member.submit({ durable: true, executor: { kind: 'function', name: 'mail', input: null } });
+  const poll = (cursor: number) => member.request({ type: 'poll', ...handle, cursor, waitMs: 0 }).commands[0];
+  const { executionId, fencingToken } = poll(0).work;
+  member.request({
+    type: 'call',
+    ...handle,
+    calls: [{ kind: 'append', executionId, fencingToken, callId: 1, at: 0, records: [1] }],
+  });
+  member.passMs(200, 5);
+  const { reply } = poll(1);
+  expect([reply.kind, 'stepToken' in reply]).toEqual(['appended', hasToken]);
+});

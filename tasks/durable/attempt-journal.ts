@@ -157,7 +157,8 @@ export class AttemptJournal {
       ...(this.work.options !== undefined && records.some(startsCompensating) && { closesInbox: true }),
     });
     this.shortage = reply.shortage;
-    this.stepToken = reply.stepToken;
+    // During an upgrade, only some replies have a token, and the tokens of an attempt must not go down.
+    this.stepToken = reply.stepToken ?? this.stepToken;
     this.#advanceEnd(records as readonly Plain[]);
   }
 

@@ -150,7 +150,7 @@ export const journalReplyType = t.variants({
   /** `next` is absent on the last page. */
   records: { ...callFields, records: t.array(t.plain), next: t.optional(journalCursorType), shortage },
   messages: { ...callFields, messages: t.array(inboxMessageType), hasMore: t.bool },
-  /** `stepToken` is the fencing token of the steps that start after this append. A member of 0.5.0 omits it. */
+  /** `stepToken` is the fencing token of the steps that start after this append. A remote worker gets it from version 15 on. */
   appended: { ...callFields, shortage, stepToken: t.optional(t.int) },
   /** `lost`: the attempt no longer owns the run, and must stop. `invalid`: the call had no effect. */
   refused: { ...callFields, code: t.oneOf('lost', 'invalid'), message: t.string },
