@@ -8,7 +8,7 @@ const step = { kind: 'step' };
 const race = { kind: 'race', branches: [{ kind: 'sleep' }, step] };
 const wait = (signal) => ({ kind: 'wait', signal });
 const child = { kind: 'call', child: { statements: [step, race, step] } };
-const statements = [step, wait('comment'), race, step, wait('approve'), { kind: 'loop' }];
+const statements = [step, wait('comment'), race, step, wait('approve'), { kind: 'loop' }, { kind: 'misuse' }];
 
 const LOST = { 'value-seen': [{ path: 'j0/2', value: '0' }] };
 const WON = { 'value-seen': [{ path: 'j0/2', value: '1' }] };
@@ -36,7 +36,7 @@ test.each([
 });
 
 test.each([
-  ['calls after a loser', 0, { ...LOST, ...refusal(['j0/3', 'item']) }],
+  ['calls after a loser', 0, { ...LOST, ...refusal(['j0/3', 'item', 'nested']) }],
   ['a signal after a loser', 0, { ...LOST, ...refusal(['approve'], 'signal') }],
   ['a step between a winner and a compensation', 0, { ...WON_AND_COMPENSATED, ...refusal(['j0/3']) }],
   ['a step after a winner', 1, { ...WON, ...refusal(['j0/3']) }],

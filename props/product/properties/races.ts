@@ -11,6 +11,9 @@ interface Placed {
   readonly statement: Statement;
 }
 
+/** The steps of these statements are not named after their paths. */
+const FIXED_NAMES: Partial<Record<Statement['kind'], RegExp>> = { loop: /^item/, misuse: /^nested/ };
+
 /** Yields the statements of `run`, and those of their branches and children. */
 function* placedIn(statements: readonly Statement[], run: string): Iterable<Placed> {
   for (const [index, statement] of statements.entries()) yield* placedAt(statement, `${run}/${index}`);
@@ -56,12 +59,12 @@ export function followsRace(history: History, run: string, name: string): boolea
   return pathsOf(history, run, name).some((path) => mayFollowCut(history, path));
 }
 
-/** The paths that a name in a refusal can mean. Most calls have their path as their name, but not waits and loops. */
+/** The paths that a name in a refusal can mean. Most calls have their path as their name. */
 function pathsOf(history: History, run: string, name: string): string[] {
   const own = name.replace(/^.* > /, '');
   if (own.startsWith(`${run}/`)) return [own];
   const hasName = ({ statement }: Placed): boolean =>
-    statement.kind === 'wait' ? own.includes(statement.signal) : statement.kind === 'loop' && own.startsWith('item');
+    statement.kind === 'wait' ? own.includes(statement.signal) : FIXED_NAMES[statement.kind]?.test(own) === true;
   return statementsOf(history, run)
     .filter(hasName)
     .map(({ path }) => path);
