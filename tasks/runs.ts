@@ -24,6 +24,7 @@ import { validInput } from './input.js';
 import { retryRun, unwrapReply, type Accepted, type RetryRunOptions } from './requests.js';
 import type { LogOptions, RunLogLine } from './reporting/run-logs.js';
 import { requireKnown } from './task-options.js';
+import { readWholeInbox } from '../service/client/replies.js';
 import { decodedResult, decodeValue } from '../service/values/decode.js';
 
 /** The latest value that a handler passed to `context.progress`. */
@@ -178,11 +179,10 @@ export class Runs {
     const { executionId, task, state } = run;
     if (task.durable !== true || state === 'SUCCEEDED' || run.undo?.state === 'UNDONE' || hasLooseEnds(whyFailed(run)))
       return '';
-    const page = unwrapReply(await this.client().ask({ type: 'read-inbox', executionId }));
-    if (page.type !== 'inbox') return '';
-    const cancellation = page.messages.find(({ body }) => body.kind === 'cancel');
+    const messages = await readWholeInbox((request) => this.client().ask(request).then(unwrapReply), executionId);
+    const cancellation = messages.find(({ body }) => body.kind === 'cancel');
     const cancelSequence = cancellation?.sequence ?? (state === 'CANCELLED' ? Infinity : 0);
-    return unreadSignalsNote(droppedSignals(page.messages, cancelSequence));
+    return unreadSignalsNote(droppedSignals(messages, cancelSequence));
   }
 
   #logs(id: string, options: LogOptions): AsyncGenerator<RunLogLine, void> {

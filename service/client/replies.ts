@@ -1,3 +1,4 @@
+import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
 
@@ -48,6 +49,20 @@ export function runFinder(ask: AskScheduler): (runId: string) => Promise<RunReco
     if (!reply.ok) throw new FailedRead(reply);
     return resultOf(reply, 'shown')?.execution ?? null;
   };
+}
+
+/** Reads every page of a run's inbox. Any other response ends the list. */
+export async function readWholeInbox(
+  ask: (request: Extract<SchedulerRequest, { type: 'read-inbox' }>) => Promise<SchedulerAnswer>,
+  executionId: string,
+): Promise<InboxMessage[]> {
+  const all: InboxMessage[] = [];
+  for (;;) {
+    const page = await ask({ type: 'read-inbox', executionId, after: all.at(-1)?.sequence ?? 0 });
+    if (page.type !== 'inbox') return all;
+    all.push(...page.messages);
+    if (!page.hasMore || page.messages.length === 0) return all;
+  }
 }
 
 /** Resolves with the failure of the first lookup that fails in `work`. */

@@ -5,7 +5,6 @@ import {
   hasUnreadSignal,
   scopeOf,
   stableScope,
-  type InboxMessage,
   type JournalCursor,
 } from '../../scheduler/durable/index.js';
 import {
@@ -44,7 +43,7 @@ import {
 import { cutOf, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { hasContinued, signalKeysOf, unreadSignals, type RetriedJournal } from '../journal/retried-signals.js';
 import { mapInBatches } from './map-in-batches.js';
-import { resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
+import { readWholeInbox, resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
 
 /* Plans and writes the journals that the retry of a durable run starts with. Requests must also cover the archive. */
 
@@ -233,16 +232,6 @@ export class RetryJournals {
     throw new Refusal(`the compensation of its child ${executionId} has failed; retry that child first`);
   }
 
-  async #inbox(executionId: string): Promise<InboxMessage[]> {
-    const all: InboxMessage[] = [];
-    for (;;) {
-      const after = all.at(-1)?.sequence ?? 0;
-      const { messages, hasMore } = await this.#send({ type: 'read-inbox', executionId, after }, 'inbox');
-      all.push(...messages);
-      if (!hasMore || messages.length === 0) return all;
-    }
-  }
-
   async #find(executionId: string): Promise<RunRecord | null> {
     return (await this.#send({ type: 'show', executionId }, 'shown')).execution;
   }
@@ -250,7 +239,7 @@ export class RetryJournals {
   async #read(run: Pick<RunRecord, 'executionId' | 'createdMs'>): Promise<{ old: JournalRecord[]; unread: Unread[] }> {
     const { executionId, createdMs } = run;
     // The inbox comes first. If the run leaves the store meanwhile, the archive's journal has its unread signals.
-    const inbox = await this.#inbox(executionId);
+    const inbox = await readWholeInbox((request) => this.#send(request, 'inbox'), executionId);
     const pages: AnswerOf<'journal'>['records'][] = [];
     let cursor: JournalCursor | undefined;
     do {

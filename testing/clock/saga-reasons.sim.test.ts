@@ -229,6 +229,16 @@ describe('a signal', () => {
     expect(await reasonOf(run)).toMatch(/was cancelled: .*; it has not read signal "paid"$/);
   });
 
+  test('is named by a run that is cancelled by force, even after a page of others', async () => {
+    const { scheduler } = await startedShop();
+    const order = scheduler.durable('order', (_input: null, run) => reserved(run));
+    const run = await order.submit(null, { delayMs: 60_000 });
+    for (let count = 0; count < 40; count++) await run.signal('viewed', count);
+    await run.signal('paid');
+    await run.cancel({ force: true });
+    expect(await reasonOf(run)).toMatch(/; it has not read signal "viewed", signal "paid"$/);
+  });
+
   test.each(['fails', 'is cancelled'])('in a Promise.all is named by a run that %s', async (end) => {
     const { scheduler, run } = await startedOrder((context) =>
       Promise.all([context.waitFor('paid'), context.sleep('pack', { ms: 5_000 }).then(decline)]),

@@ -1,5 +1,4 @@
 import { ignoreFakeTimers } from '../../runtime/node/real-time.js';
-import type { InboxMessage } from '../../scheduler/durable/index.js';
 import type { WorkInput } from '../../scheduler/index.js';
 import {
   stepRetryId,
@@ -11,6 +10,7 @@ import {
   type TaskDefinition,
 } from '../../scheduler/model/index.js';
 import { FunctionOwner } from '../../tasks/replay/function-owner.js';
+import { readWholeInbox } from '../../service/client/replies.js';
 import { readSteps } from '../../service/journal/read-steps.js';
 import type { TaskFunction } from '../../service/executors/function/function-executor.js';
 import { Snooze } from '../../service/executors/function/snooze.js';
@@ -290,12 +290,7 @@ class TrialRunner implements WorkerListener {
     const { execution: run } = (await ask({ type: 'show', executionId })) as { readonly execution: RunRecord };
     const read = await readSteps(ask, executionId);
     // A signal was delivered if the run accepted it, and it is no longer in the run's inbox.
-    const unread: InboxMessage[] = [];
-    for (let hasMore = this.#accepted.size > 0; hasMore;) {
-      const page = await ask({ type: 'read-inbox', executionId, after: unread.at(-1)?.sequence ?? 0 });
-      if (page.type === 'inbox') unread.push(...page.messages);
-      hasMore = page.type === 'inbox' && page.hasMore;
-    }
+    const unread = this.#accepted.size > 0 ? await readWholeInbox(ask, executionId) : [];
     const isDelivered = (signalId: string): boolean =>
       this.#accepted.has(signalId) && !unread.some(({ id }) => id.endsWith(signalId));
     return {
