@@ -11,6 +11,9 @@ export const WORKER_ACTOR = 'worker';
 /** The path of the actor that holds the sessions of remote workers. */
 export const SESSIONS_ACTOR = 'sessions';
 
+/** The path of the actor that advances workflows. */
+export const CONDUCTOR_ACTOR = 'conductor';
+
 /** The names of remote workers start with this character, which no node id contains. */
 export const REMOTE_PREFIX = '@';
 
@@ -67,3 +70,9 @@ export const runnerAnswers = messages('runner-answer', {
   'runner-load': { busySlots: t.int, timeMs: t.int },
 });
 export type RunnerAnswer<Type> = Extract<MessageOf<typeof runnerAnswers>, { type: Type }>;
+
+export const stepHints = messages('step-hint', {
+  /** From a worker to the conductor of its own node: a report that writes this workflow event is about to be sent. */
+  'step-ending': { executionId: t.string, event: t.plain },
+});
+export type StepHint = MessageOf<typeof stepHints>;

@@ -101,6 +101,8 @@ export function addEvent(state: ConductorState, runId: string, entry: KeyValue):
   const { events, cancelling, runsToCheck, store } = state;
   const ofRun = events.get(runId) ?? new Map<string, KeyValue>();
   events.set(runId, ofRun.set(lastPartOf(entry.key), entry));
+  // `moveSettled` looks for events that are left.
+  if (state.unsettled.has(runId)) return;
   // If the run has ended, new events can wait until all its steps have been cancelled.
   const hasEnded = !entriesOf(store, MIRRORS.runs).has(runKey(runId));
   if (!cancelling.has(runId) || !hasEnded) runsToCheck.add(runId);

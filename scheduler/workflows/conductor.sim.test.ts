@@ -74,6 +74,42 @@ test('a step that starts alone goes straight to a worker', () => {
   expect(new Set(dueKeys.map(lastPartOf))).toEqual(new Set(['flow=1+a']));
 });
 
+test('the next step starts before the conductor has seen the stored end of the previous one', () => {
+  let isBlind = false;
+  const node = new NodeWithRun(TWO_STEPS, 'conductor', (own) => ({
+    'watch-events': (...given) => (isBlind ? undefined : own['watch-events']?.(...given)),
+  }));
+  isBlind = true;
+  node.endAllWork();
+  node.passMs(5);
+  expect(node.node.works).toHaveLength(1);
+});
+
+test('a hint whose event is not the stored one has no effect, and does not delay the next step', () => {
+  const node = new NodeWithRun(TWO_STEPS, 'conductor', (own) => ({
+    'step-ending'(context, state, message) {
+      const { event } = message as unknown as { readonly event: { readonly end: object } };
+      own['step-ending']?.(context, state, {
+        ...message,
+        event: { ...event, end: { ...event.end, result: 'wrong' } },
+      } as Message);
+    },
+  }));
+  node.endAllWork();
+  node.passMs(5);
+  expect(node.request({ type: 'show', executionId: 'flow=1+b' })).toMatchObject({
+    execution: { state: 'RUNNING', stepsBefore: { a: { result: null } } },
+  });
+});
+
+test('steps that are too many for one update all start after their dependency', () => {
+  const later = Array.from({ length: 40 }, (_, index) => `{ id: b${index}, after: a, RUN }`);
+  const node = new NodeWithRun(`steps: [{ id: a, RUN }, ${later.join(', ')}]`, 'conductor', () => ({}));
+  node.endAllWork();
+  node.passMs(50, 10);
+  expect(node.node.works).toHaveLength(40);
+});
+
 test('the step of a paused workflow is stored, and starts when the workflow is resumed', () => {
   const node = new NodeWithRun(TWO_STEPS, 'conductor', () => ({}));
   node.request({ type: 'change-task', name: 'flow', change: 'pause' });

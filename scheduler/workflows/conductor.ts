@@ -9,7 +9,7 @@ import { isUpdateKey, KEYS, lastPartOf, workflowIdOf } from '../store/keys.js';
 import { rootRunIdOf } from '../model/run/ids.js';
 import { leaderElection, type Leadership } from '../election/leadership.js';
 import { onCancelResponse, removeEvent, addEvent } from './cleanup.js';
-import { moveSettled, reviewRuns } from './review-runs.js';
+import { moveSettled, reviewRuns, stepEnding } from './review-runs.js';
 import { askForSlots, slotsAnswered, slotsTimedOut } from '../dispatcher/reservation/api-side.js';
 import { followDispatcher, LEADER_RECORD_MIRROR } from '../dispatcher/reservation/protocol.js';
 import { moveSender, slotSettled } from './step-slots.js';
@@ -35,7 +35,6 @@ import {
   workersChanged,
 } from '../durable/waker.js';
 
-export const CONDUCTOR_ACTOR = 'conductor';
 const REPEAT_DELAY_MS = 100;
 
 const election = leaderElection<ConductorState, ConductorContext>({
@@ -73,6 +72,7 @@ export const conductor: Actor<ConductorState, ConductorMessage, SchedulerOptions
       // Resign while transactions may still be in flight.
       if (context.faultPoint('conductor.resign-early')) election.rejoin(context, state);
     },
+    'step-ending': stepEnding,
     'ask-for-slots': askForSlots,
     'slots-reserved': (context, state, answer) => slotsAnswered(context, state, answer, moveSender(context, state)),
     cancelled: stepEnded,
@@ -112,6 +112,7 @@ function onStepDown(_context: ConductorContext, state: ConductorState): void {
   for (const known of [
     state.runsToCheck,
     state.moves,
+    state.unsettled,
     state.events,
     state.cancelling,
     state.stopping,
@@ -157,7 +158,8 @@ function noteChange(state: ConductorState, mirror: string, { key, after }: Chang
     else addEvent(state, rootRunIdOf(executionId), after);
   } else if (mirror === MIRRORS.runs && (after !== undefined || !isUpdateKey(key))) {
     const executionId = workflowIdOf(key);
-    state.runsToCheck.add(executionId);
+    // Only the conductor writes updates, and `moveSettled` decides whether its own needs another check.
+    if (!isUpdateKey(key) || !state.unsettled.has(executionId)) state.runsToCheck.add(executionId);
     const run = decodeRun(state, executionId)?.placed.value.execution;
     if (run === undefined) state.stopping.delete(executionId);
     if (run === undefined || run.undo !== undefined) forgetDue(state.deadlines, executionId);

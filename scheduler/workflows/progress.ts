@@ -96,7 +96,9 @@ export function moveRun(
     steps: moveSteps(turn, scopeOfRun({ ...before, steps: known }), stepsIn(before.task), known),
   };
   const run = before.undo === undefined ? endedIfOver(moved, nowMs, random) : advanceCompensation(turn, moved);
-  if (!plainEqual(run, before)) return { run, started: started.runs };
+  // Elements, sub-workflows and compensations can need several updates in a row.
+  const isAtRest = started.runs.length > 0 && !started.isFull && !room.canGrow && run.undo === undefined;
+  if (!plainEqual(run, before)) return { run, started: started.runs, ...(isAtRest && { isAtRest }) };
   // A step is waiting for space in the run's record, and no running step can free any. The run is stuck, so it fails.
   return room.isShort && open === 0 && !turn.awaitsWorkers
     ? { run: notSucceeded(run, 'failed', nowMs, NO_ROOM, random), started: [] }

@@ -35,7 +35,7 @@ import {
 import { Timeouts, type Progress } from './turn.js';
 import { assert } from '../../runtime/assert.js';
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
-import { isUndoId, stepRunId } from '../model/run/ids.js';
+import { isUndoId, rootRunIdOf, stepRunId } from '../model/run/ids.js';
 import { graphIdOf, isSaga, stepsIn } from '../model/workflow/sub-workflows.js';
 import { finishingMs } from '../model/executors/work.js';
 import type { RunRecord } from '../model/run/records.js';
@@ -45,6 +45,7 @@ import { awaitsSlot, withQueued } from './step-slots.js';
 import { withinRecord } from './record-space.js';
 import { StoreRoom } from './store-room.js';
 import { listingEnd } from '../store/end-run.js';
+import type { StepHint } from '../model/worker-messages.js';
 import { putUpdate, type Updated } from '../store/workflow/updates.js';
 
 /**
@@ -58,6 +59,8 @@ const RETRY_MS = 100;
 const MIRROR_LAG_MS = 1_000;
 /** The maximum number of events that one transaction processes. The rest go into the next one. */
 const EVENTS_PER_UPDATE = 24;
+/** After an update has overtaken its report, hints are ignored for this long. The coordinator may do that often. */
+const HINT_PAUSE_MS = 1_000;
 
 /**
  * Starts the workflow runs that are due, and advances those that may have changed. Then sets a timer for the next
@@ -121,9 +124,31 @@ function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: numb
   return Infinity;
 }
 
-function checkRun(context: ConductorContext, state: LeaderState, runId: string, nowMs: number, room: StoreRoom): void {
+/**
+ * Processes a step's event before it is stored. The update commits only if the store has exactly that event by then.
+ * Otherwise the event arrives through the watch cache as usual, or never.
+ */
+export function stepEnding(context: ConductorContext, state: ConductorState, { executionId, event }: StepHint): void {
+  const runId = rootRunIdOf(executionId);
+  if (!isReady(state) || context.nowMs() < state.hintsFromMs) return;
+  const isOpen = entriesOf(state.store, MIRRORS.runs).has(runKey(runId));
+  if (!isOpen || state.events.has(runId) || isMoving(context, state, runId)) return;
+  const key = workflowEventKey(executionId);
+  const hinted = { key, value: event, createRevision: 0, modRevision: 0, version: 0, leaseId: '' };
+  checkRun(context, state, runId, clusterMs(context, state), new StoreRoom(state), hinted);
+}
+
+/** With a `hinted` event, the watch cache must have no event of the run. */
+function checkRun(
+  context: ConductorContext,
+  state: LeaderState,
+  runId: string,
+  nowMs: number,
+  room: StoreRoom,
+  hinted?: KeyValue,
+): void {
   const entry = entriesOf(state.store, MIRRORS.runs).get(runKey(runId));
-  const allEvents = [...(state.events.get(runId)?.values() ?? [])];
+  const allEvents = hinted ? [hinted] : [...(state.events.get(runId)?.values() ?? [])];
   const events = allEvents.slice(0, batchLimit(context, EVENTS_PER_UPDATE));
   state.broadcasting.delete(runId);
   state.narrowed.delete(runId);
@@ -148,16 +173,23 @@ function checkRun(context: ConductorContext, state: LeaderState, runId: string, 
   const progress = withinCapacity(run, ends, moved, capacityOf(state.store), nowMs, random);
   const update = moveTransaction(state, before, progress, events, stored);
   const isLate = run.undo === undefined && nowMs >= nextDeadlineMsOf(run);
-  const move = isLate ? { ...update, compare: [...update.compare, hasSeenEvents(state, runId)] } : update;
+  const guards = [...(isLate ? [hasSeenEvents(state, runId)] : []), ...(hinted ? [isStored(hinted)] : [])];
+  const move = { ...update, compare: [...update.compare, ...guards] };
   const steps = stepsToStore(state, progress);
-  const queuing = room.counted(withQueued(move, steps));
-  if (!awaitsSlot(context, state, runId, move, steps)) sendMove(context, state, runId, queuing);
+  const isAtRest = progress.isAtRest === true && timeouts.nextEndMs === Infinity;
+  state.unsettled.set(runId, { isHinted: hinted !== undefined, isAtRest });
+  if (awaitsSlot(context, state, runId, move, steps)) room.countLater(() => withQueued(move, steps));
+  else sendMove(context, state, runId, room.counted(withQueued(move, steps)));
 }
 
 /** Steps may have succeeded in time although the watch cache lacks their events. A deadline must not fail those. */
 function hasSeenEvents({ store }: ConductorState, runId: string): Compare {
   const operand = store.mirrors.get(MIRRORS.events)!.revision + 1;
   return { key: workflowEventKey(stepRunId(runId, '')), prefix: true, target: 'mod', operator: '<', operand };
+}
+
+function isStored({ key, value }: KeyValue): Compare {
+  return { key, target: 'value', operator: '=', operand: value };
 }
 
 function endsIn(events: readonly KeyValue[]): ReadonlyMap<string, EndedStep> {
@@ -230,10 +262,15 @@ export function moveSettled(
   settled: Settled,
 ): void {
   const isDone = settled.kind === 'done';
+  const { isHinted = false, isAtRest = false } = state.unsettled.get(runId) ?? {};
+  state.unsettled.delete(runId);
+  // Such an update has probably overtaken its report, so the watch caches need no time to catch up.
+  const wasEarly = isHinted && settled.kind === 'lost';
+  if (wasEarly) state.hintsFromMs = context.nowMs() + HINT_PAUSE_MS;
   state.moves.set(runId, {
     revision: isDone ? settled.revision : Infinity,
-    untilMs: context.nowMs() + (isDone ? MIRROR_LAG_MS : RETRY_MS),
+    untilMs: context.nowMs() + (isDone ? MIRROR_LAG_MS : wasEarly ? 0 : RETRY_MS),
   });
-  state.runsToCheck.add(runId);
+  if (!isDone || !isAtRest || state.events.has(runId) || isMoving(context, state, runId)) state.runsToCheck.add(runId);
   if (settled.left === 0) reviewRuns(context, state);
 }

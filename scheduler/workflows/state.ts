@@ -21,6 +21,7 @@ import { newWakes, type WakeContinuation, type Wakes } from '../durable/waker.js
 import type { SlotLine } from '../dispatcher/reservation/api-side.js';
 import { slotAnswers } from '../dispatcher/reservation/protocol.js';
 import type { RunRecord } from '../model/run/records.js';
+import { stepHints } from '../model/worker-messages.js';
 import type { Assigns } from '../store/places.js';
 import { durableAnswers } from '../requests/durable.js';
 
@@ -38,6 +39,7 @@ export const conductorMessages = combineMessages(
   'conductor',
   messages('conductor', { 'review-runs': {}, 'repeat-requests': {}, 'campaign-now': {}, 'ask-for-slots': {} }),
   slotAnswers,
+  stepHints,
   apiResponses,
   timeUpdates,
   storeTimers,
@@ -104,6 +106,10 @@ export interface ConductorState extends KnowsTime, Assigns {
   readonly wakes: Wakes;
   /** The updates that wait for a worker slot, by priority. */
   readonly slotLines: Map<number, SlotLine<SlotMove>>;
+  /** The update of each running workflow whose outcome is not known yet. `isHinted` means that it rests on a `step-ending`. */
+  readonly unsettled: Map<string, { readonly isHinted: boolean; readonly isAtRest: boolean }>;
+  /** `step-ending` is ignored before this monotonic time. */
+  hintsFromMs: number;
   /** See `countGiven`. */
   readonly given: { count: number; token: number };
   /** The tags of the requests to the API actor that have failed, and will be repeated after a delay. */
@@ -132,6 +138,8 @@ export function newConductorState(options: SchedulerOptions): ConductorState {
     broadcasting: new Set(),
     wakes: newWakes(),
     slotLines: new Map(),
+    unsettled: new Map(),
+    hintsFromMs: 0,
     given: { count: 0, token: 0 },
     position: 0,
     failedRequests: [],

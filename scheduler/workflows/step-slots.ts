@@ -59,11 +59,11 @@ export function moveSender(context: ConductorContext, state: ConductorState): Cr
 export function slotSettled(
   context: ConductorContext,
   state: ConductorState,
-  { assigned }: MoveContinuation,
+  { runId, assigned }: MoveContinuation,
   settled: Settled,
 ): void {
   if (assigned === undefined) return;
   countGiven(context, state, assigned, { ...settled, left: 0 });
   // The cause may last, as a pause of the task does. Only the dispatcher handles that, so the next try queues the step.
-  if (settled.kind !== 'done') backOff(context, state);
+  if (settled.kind !== 'done' && state.unsettled.get(runId)?.isHinted !== true) backOff(context, state);
 }

@@ -13,11 +13,20 @@ const POLL_MS = 500;
 export class StoreRoom {
   #freeBytes: number | undefined;
   #holdsStarts = false;
+  #uncounted: (() => Transaction) | undefined;
 
   constructor(private readonly state: ConductorState) {}
 
   get isShort(): boolean {
-    return (this.#freeBytes ??= freeBytesOf(this.state.store, 'start')) <= 0;
+    this.#freeBytes ??= freeBytesOf(this.state.store, 'start');
+    if (this.#uncounted !== undefined) this.#freeBytes -= bytesPutBy(this.#uncounted().then);
+    this.#uncounted = undefined;
+    return this.#freeBytes <= 0;
+  }
+
+  /** Like `counted`, but builds the transaction only if the review goes on to other work. */
+  countLater(build: () => Transaction): void {
+    if (!this.isShort) this.#uncounted = build;
   }
 
   counted(transaction: Transaction): Transaction {

@@ -66,6 +66,8 @@ export class Timeouts {
 export interface Progress {
   readonly run: RunRecord;
   readonly started: readonly RunRecord[];
+  /** True if nothing else can happen until a step ends or a deadline passes. */
+  readonly isAtRest?: boolean;
 }
 
 /**

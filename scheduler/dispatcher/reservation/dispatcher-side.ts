@@ -198,8 +198,9 @@ export function workChanged(state: LeaderState, changes: readonly Change[], atMs
 function isSlotNear(context: DispatcherContext, state: LeaderState): boolean {
   const { reservations, assignments, queues } = state.leadership;
   const sinceMs = context.nowMs() - SLOT_WAIT_MS;
+  const isAnyExpected = (reservations.freed.at(-1)?.atMs ?? -Infinity) >= sinceMs;
+  if (!isAnyExpected || !assignments.isBehind) return isAnyExpected;
   const expected = reservations.freed.reduce((sum, { atMs, count }) => (atMs < sinceMs ? sum : sum + count), 0);
-  if (expected === 0 || !assignments.isBehind) return expected > 0;
   const tooMany = Math.min(WAITS_BEHIND * expected, Math.floor(state.options.dueInMemory / 2));
   const timeMs = clusterMs(context, state);
   return countDue(state, timeMs, tooMany) + countDueInQueues(queues, timeMs, tooMany) < tooMany;

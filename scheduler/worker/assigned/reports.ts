@@ -1,7 +1,10 @@
 import type { OperationResult } from '../../../protocols/coordinator/index.js';
-import { transact, type Outcome } from '../../../protocols/recipes/client/client.js';
-import { transactTogether } from '../../../protocols/recipes/client/lanes.js';
+import { transact, type Outcome, type Transaction } from '../../../protocols/recipes/client/client.js';
+import { isLaneFree, transactTogether } from '../../../protocols/recipes/client/lanes.js';
 import { entriesOf } from '../../../protocols/recipes/client/mirror.js';
+import { addressOf } from '../../../runtime/actor/address.js';
+import { bytesPutBy } from '../../capacity/gate.js';
+import { CONDUCTOR_ACTOR, type StepHint } from '../../model/worker-messages.js';
 import { reportsNoResponse } from '../../model/run/attempt-effect.js';
 import { isTerminal, succeeded } from '../../model/run/run.js';
 import type { RunRecord, Stored } from '../../model/run/records.js';
@@ -11,7 +14,7 @@ import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
 import { releaseHold, withCutOff, withLateSuccess, type StoredHold } from '../../store/cancellation-hold.js';
 import { hasCancellation, hasMessage, unlessMessageCame, unlessCancelled } from '../../store/inbox.js';
 import { detachInput } from '../../store/inputs.js';
-import { lastPartOf } from '../../store/keys.js';
+import { lastPartOf, workflowEventKey } from '../../store/keys.js';
 import { foundIn } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf } from '../../store/places.js';
 import { runIn } from '../../store/stored-run.js';
@@ -33,6 +36,9 @@ import { requeued } from '../../model/durable/durable-run.js';
 import { holdSignalKeys, operationsOnReport } from '../../durable/attempt-end.js';
 import { isTooLarge, settleLoans, withGrowth } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
+
+/** The conductor repeats a hinted event in its own transaction, so a large one would cost more than it saves. */
+const HINT_BYTES_MAX = 4 * 1024;
 
 /** The state machine for assigned attempts. The store accepts a result unless the run was reclaimed or cancelled. */
 export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAttempt>({
@@ -82,11 +88,23 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     const finalSequence = finalSequenceOf(attempt, after);
     if (finalSequence !== undefined) report = unlessMessageCame(after.executionId, finalSequence, report);
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
-    if (execution.room?.loan !== undefined) transact(context, state.store, report, continuation);
-    else transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
+    if (execution.room?.loan !== undefined) return transact(context, state.store, report, continuation);
+    const leavesNow = isLaneFree(state.store, 'reports');
+    transactTogether(context, state.store, 'reports', report, continuation, MERGE_ENDS);
+    if (leavesNow && after.stepsBefore !== undefined && after.state === 'SUCCEEDED' && !state.isDraining)
+      hintConductor(context, after.executionId, report);
   },
   findRun,
 });
+
+/** Lets the conductor send its update right behind the report, so that they share a disk write (decision 0181). */
+function hintConductor(context: RunnerContext, executionId: string, report: Transaction): void {
+  const key = workflowEventKey(executionId);
+  const write = report.then.find((operation) => operation.kind === 'put' && operation.key === key);
+  if (write?.kind !== 'put' || bytesPutBy([write]) > HINT_BYTES_MAX) return;
+  const conductor = addressOf<StepHint>(context.node, CONDUCTOR_ACTOR);
+  context.send(conductor, { type: 'step-ending', executionId, event: write.value });
+}
 
 /** The last message that the function has considered, if a later one must prevent this end of its run. */
 function finalSequenceOf(attempt: AssignedAttempt, after: RunRecord): number | undefined {
