@@ -188,6 +188,7 @@ const SEND_AGAIN =
 const OBSTACLES = {
   effect: `${LATE}, and may have had an effect that was not undone. Check the effects. If one has reversed an earlier step, as a refund does, name both in \`repeat\` (--repeat): both then happen again, with new keys. If a step will do the same work as before, pass \`keepOthers\` (--keep-others): it is then called again with the same key`,
   newKey: `may have had an effect that was not undone, and cannot keep its key. ${NEW_KEY}`,
+  fallback: `may have replaced a step whose failure the function has caught, as a backup card does, and the retry would run that step again. Reverse the replacement, and name it in \`repeat\` (--repeat). If both may have their effect, name the failed step instead`,
   childEffects: `was compensated, but its child has steps without an undo, or an unread signal, which that may not have reversed. Check them. If the whole child should run again with new keys, name the call in \`repeat\` (--repeat)`,
   durableStep: `would start a durable function again from the top. ${NEW_KEY}`,
   signal: `${LATE}, and a signal from that time may be about work that was undone. ${SEND_AGAIN}`,

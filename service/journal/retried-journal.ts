@@ -18,11 +18,11 @@ import {
  * Only the operator can say that one of them is the same work as before. It then keeps its key.
  *
  * A compensated failure is no cut if the function has caught it, and later work stands. That work may have replaced the
- * step, as a backup card does. So the retry keeps the failure.
+ * step, as a backup card does. So the retry keeps the failure. After the cut it cannot, so that work then refuses it.
  *
  * After the function has caught a failure or given up on the loser of a race, any call may be a refund. Concurrent work
  * does not know of it, and must not go on in a retry. So the cut then also precedes the effects that began while other
- * calls were open.
+ * calls were open, unless the operator confirms that none was a refund.
  *
  * A service may use a random value as a key, and any later call may have seen that value. So the retry draws it again
  * if work after it was undone. That changes an outcome too, so the cut moves back to the draw. The result of a
@@ -53,13 +53,12 @@ export function cutOf(
 ): Cut {
   const { calls, failed, failureTurn, caughtTurn } = run;
   const { repeat = [], keepOthers = false } = request;
-  const stands = (call: Call): boolean => !call.isUndone && !call.isHarmless && mayHaveEffect(call);
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
   const [isRepeated, hasOwnUndo] = [repeatsUndone(run, lastOf(left.filter(isWork))), awaitsUndoSignal(left)];
   const marked = withPossibleKeysUndone(calls, isRepeated);
   if (marked !== calls) return cutOf({ ...run, calls: marked }, request, children);
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
-  const turn = beforeConcurrentEffects(run, changedTurn);
+  const turn = keepOthers ? changedTurn : beforeConcurrentEffects(run, changedTurn);
   const precedesOutcome = precedes(calls, turn);
   const undoneUntil = lastOf(
     calls.filter((call) => isWork(call) && (call.isUndone ?? children.get(call.id)?.hasUndone)),
@@ -80,6 +79,8 @@ export function cutOf(
   // If the operator names a charge but nothing that followed a failure, its refund would keep a used key.
   const named = calls.filter((call) => call.isUndone === 'named');
   const mayLackRefund = named.some((call) => isWork(call) || undoneUntil < 0) && named.every(precedesFailure);
+  const isExpected = mustRecur(run);
+  const caught = calls.flatMap((call) => (wasCaught(run, call) && !isKept(call) ? (call.turn ?? []) : []));
   const obstacleOf = (call: Call): Obstacle | undefined => {
     if (followsDraw(call) && (precedesOutcome(call) || (keepOthers && isWork(call)))) return 'draw';
     if (call.kind === 'signal') {
@@ -89,13 +90,13 @@ export function cutOf(
     if (isBefore(call)) return undefined;
     if (!keepOthers) return 'effect';
     const mayBeRefund = mayLackRefund && !precedesFailure(call);
-    return mayBeRefund || run.drawTurns.some((own) => own >= turn && own <= calledBy(call)) ? 'newKey' : undefined;
+    if (mayBeRefund || run.drawTurns.some((own) => own >= turn && own <= calledBy(call))) return 'newKey';
+    return isExpected(call) && caught.some((own) => own <= calledBy(call)) ? 'fallback' : undefined;
   };
   const effects = new Map(left.map((call) => [call.id, obstacleOf(call)]));
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call.turn, index + 1]));
   const lastKeptId = kept.findLast((call) => (call.turn ?? 0) < turn)?.id ?? '';
-  const isExpected = mustRecur(run);
   const steps = calls.map((call): Earlier => {
     const { id, kind, outcome, undone, isLong, child, hadNoEffect } = call;
     const unused = { type: 'earlier', id, kind, undone: (undone ?? 0) + 1, hadNoEffect: true } as const;
@@ -116,6 +117,15 @@ export function cutOf(
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
   const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed && !step.late);
   return { replayed, startsOver, steps, effects };
+}
+
+function stands(call: Call): boolean {
+  return !call.isUndone && !call.isHarmless && mayHaveEffect(call);
+}
+
+/** Whether the function has dealt with the call's failure, and the operator has not asked to repeat that call. */
+function wasCaught({ failed }: FailedRun, { id, outcome, isNamed }: Call): boolean {
+  return outcome?.error !== undefined && outcome.attempts !== 0 && !failed.has(id) && isNamed === undefined;
 }
 
 /** Moves the cut from `changedTurn` to the last join or caught failure, if a call since then may have been a refund. */

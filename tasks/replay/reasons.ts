@@ -1,6 +1,7 @@
 import { looseEndsOf } from '../../scheduler/model/index.js';
 import { formatFailure } from '../../service/executors/executor.js';
 import { thrownDetail, thrownText } from '../../service/process/user-code.js';
+import type { Deliveries } from './deliveries.js';
 import type { FunctionEnd, Operation } from './operation.js';
 import { labelOf } from '../../service/journal/records.js';
 import { StepFailed } from '../../service/journal/step-failed.js';
@@ -41,11 +42,18 @@ function waitOf({ kind, step, request, started, attempts }: Operation): string {
 }
 
 /** @param recorded What the journal has next, such as `step "charge"`. */
-export function mismatchReason(recorded: string, open: Iterable<Operation>, end: FunctionEnd | undefined): string {
+export function mismatchReason(
+  recorded: string,
+  open: Iterable<Operation>,
+  end: FunctionEnd | undefined,
+  { unmade }: Pick<Deliveries, 'unmade'>,
+): string {
+  const otherPath =
+    '. If the code is unchanged, the retry has taken another path: check that effect, cancel this run, and retry it with the step in repeat';
   const awaited = [...open];
   let actual = awaited.length === 0 ? 'has no such step' : `is at ${listOf(awaited, labelOf)}`;
   if (end !== undefined) actual = end.type === 'threw' ? `throws "${thrownText(end.error)}"` : 'ends before that';
-  return `the code does not match the journal: the journal has ${recorded} next, but the function ${actual}; deploy the code that started the run, and guard the change with run.patched()`;
+  return `the code does not match the journal: the journal has ${recorded} next, but the function ${actual}; deploy the code that started the run, and guard the change with run.patched()${unmade ? otherPath : ''}`;
 }
 
 export function missingPatchReason(name: string): string {

@@ -328,7 +328,7 @@ class Execution {
   }
 
   #mismatch(recorded: string, awaited: Iterable<Operation> = this.#open.values()): void {
-    this.#pause(mismatchReason(recorded, awaited, this.#stopped === undefined ? this.#function.end : undefined));
+    this.#pause(mismatchReason(recorded, awaited, this.#stopped ? undefined : this.#function.end, this.#deliveries));
   }
 
   /**

@@ -65,6 +65,9 @@ export const NO_RUN_TO_SIGNAL = Object.freeze({
     'there is no such run: it has not started, or has ended and given up its key; send a signal that may come first with submitWithSignal',
 } as const);
 
+const FORGOTTEN =
+  'the run has already ended, but the store no longer knows whether its work was done; check that by hand';
+
 const WAS_REJECTED =
   'a signal with this key came after the run had ended, and its sender may have refunded it; if it still applies, send it with another key';
 
@@ -247,14 +250,15 @@ function lookedUp(
   }
   // A submission gets the latest retry, because the earlier runs have failed.
   if (duplicateOf !== undefined) return confirm(context, request, submission ? executionId : duplicateOf, true);
-  const reason = `the run has already ended${run === undefined ? '' : `: ${run.state}`}`;
+  const reason = `the run has already ended: ${run?.state}`;
   const code = done === undefined ? 'unknown-run' : codeOfEnded(run);
   if (code === 'ended' && (request.topId ?? executionId) !== executionId)
     return readTop(context, state, request, 'first');
   if (code === 'ended') return rejectAsLate(context, state, request, reason, revision);
   // A run that holds a key, or retries another, may have left the history. It may have succeeded.
-  const hasEnded = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
-  respond(context, request, { ...NO_RUN_TO_SIGNAL, executionId, ...(hasEnded && { code, reason }) });
+  const isForgotten = done !== undefined || submission !== undefined || executionId !== request.addressedTo;
+  const why = code !== 'unknown-run' ? reason : isForgotten ? FORGOTTEN : NO_RUN_TO_SIGNAL.reason;
+  respond(context, request, { type: 'not-signalled', executionId, code, reason: why });
 }
 
 function readTop(
@@ -280,7 +284,8 @@ function topRead(
   const nextId = expiringKeyIn(successor)?.executionId;
   if (nextId !== undefined) return readTop(context, state, { ...request, topId: nextId }, 'retried');
   const code = !isRetried ? 'ended' : done === undefined ? 'unknown-run' : codeOfEnded(runIn(done)?.value);
-  const reason = `the run has already ended${isRetried ? `, and ${topId} has retried its work` : ''}`;
+  const retry = code === 'unknown-run' ? `may still do its work; send the signal again later` : 'has retried its work';
+  const reason = `the run has already ended${isRetried ? `, and ${topId} ${retry}` : ''}`;
   if (code === 'ended') rejectAsLate(context, state, request, reason, revision);
   else respond(context, request, { type: 'not-signalled', executionId, code, reason });
 }
