@@ -5,6 +5,7 @@ import { called, violationsOf } from './history.fixture.js';
 test.each([
   ['the function returned without reading a signal, "comment"', false, 0],
   ['the function returned without reading a signal, "comment"', true, 1],
+  ['the signal of waitFor "approve" may be about work of call "j0/1" that is compensated', false, 0],
   ['step "j0/1": broken', false, 1],
   ['step "j0/1": broken', true, 0],
 ])('a run that fails with %j (compensated: %s) has %i violations', (detail, isCompensated, count) => {

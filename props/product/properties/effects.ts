@@ -66,7 +66,7 @@ export function* successesHaveTheirEffects(history: History, excuses: Excuses): 
 
 /**
  * A run that failed or was cancelled compensates each effect that has a compensation, in reverse order. But one that
- * has failed for an unread signal keeps them all.
+ * has failed for an unread or doubtful signal keeps them all.
  */
 export function* failuresAreCompensated(history: History, excuses: Excuses): Iterable<string> {
   const done = new Set(history.effects.map(({ path }) => path));
@@ -79,7 +79,7 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
     // Only the attempts before a retry belong to the run that failed.
     const isBeforeRetry = (atMs: number): boolean => story.kind !== 'repair' || atMs < firstResult.atMs;
     const own = history.attempts.filter((attempt) => attempt.run === run && isBeforeRetry(attempt.atMs));
-    const keepsEffects = firstResult.value.detail.includes('returned without reading a signal');
+    const keepsEffects = /returned without reading a signal|may be about work of/.test(firstResult.value.detail);
     for (const { path, hasUndo, token } of own) {
       const hasEffect = history.effects.some((effect) => effect.path === path && effect.token === token);
       if (!hasUndo || !hasEffect) continue;
@@ -87,7 +87,7 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
       if (!keepsEffects && !isCompensated) yield `${run} did not succeed, but ${path} was not compensated`;
       // A step that has failed in doubt is compensated immediately, whatever becomes of its run.
       if (keepsEffects && isCompensated && own.findLast((one) => one.path === path)?.outcome === 'returned')
-        yield `${run} failed for an unread signal, but ${path} was compensated`;
+        yield `${run} failed for a signal, but ${path} was compensated`;
     }
     // The statements of a durable function are numbered: `j3/2!` and `j3/2.1!` both compensate statement 2. The numbers
     // must not increase. A workflow's steps have names instead, so their order is not checked.

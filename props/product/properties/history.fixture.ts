@@ -14,10 +14,18 @@ export function violationsOf(
     program: { task: 'a', statements: [], repairs: 1, ...program },
   };
   const setup = {
-    nodes: [{ params: JSON.stringify({ tasks: [{ name: 'a', kind: 'durable', ...task }], archive: 'absent' }) }],
+    nodes: [
+      {
+        params: JSON.stringify({
+          tasks: [{ name: 'a', kind: 'durable', ...task }],
+          archive: 'absent',
+          faultPoints: {},
+        }),
+      },
+    ],
     workload: [{ message: { value: JSON.stringify(job) } }],
   };
-  const history = new History(new Map(Object.entries(seen)), { setup } as never);
+  const history = new History(new Map(Object.entries(seen)), { setup, faults: {} } as never);
   return [...check(history, (_name, isExcused) => isExcused)];
 }
 

@@ -8,7 +8,7 @@ import type { ValueOf } from '../programs/user/hosts.js';
 import { type Call, type History } from './history.js';
 import type { Excuses } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
-import { copyOf, parsePath, rootOf } from '../application/path.js';
+import { copyOf, isUndo, isWithin, parsePath, rootOf, undoOf } from '../application/path.js';
 import { groupBy } from '../../../runtime/collections/lists.js';
 
 type Result = Call<ValueOf<'result'>>;
@@ -31,6 +31,7 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
     const isRight =
       state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
     if (excuses('cancelled, lost or out of attempts', isExplained(history, result))) continue;
+    if (excuses('doubtful signal', hasDoubtfulSignal(history, result))) continue;
     if (!isRight && !isRefusedRightly(history, result))
       yield `${result.path} (${runId}) is ${state} with ${detail}, but its program gives ${expected[0] ?? 'a failure'}`;
   }
@@ -50,6 +51,25 @@ function isRefusedRightly(history: History, { path, value: { state, detail } }: 
       .map(({ signal }) => signal),
   ).size;
   return history.all('wait-elapsed').filter(isOwn).some(isLate) && history.calls('signal', path).length > readCount;
+}
+
+/** A call starts this long before its first work at most, and ends this long after its last, unless a fault delays it. */
+const CALL_MARGIN_MS = 1_000;
+
+/** Whether the run has failed for a signal that was sent between the start of a caught call and its compensation. */
+function hasDoubtfulSignal(history: History, { path, value: { state, detail } }: Result): boolean {
+  const [, name, call] = /waitFor "(\w+)[^"]*" may be about work of \w+ "([^"]+)"/.exec(detail) ?? [];
+  if (state !== 'FAILED' || call === undefined) return false;
+  const isOfCall = (one: { readonly path: string }): boolean => isWithin(one.path, call) || one.path === undoOf(call);
+  const attempts = history.attempts.filter(isOfCall);
+  const compensation = attempts.findLast((attempt) => isUndo(attempt.path));
+  if (compensation === undefined) return false;
+  const fromMs = Math.min(...[...attempts, ...history.all('wait-reached').filter(isOfCall)].map(({ atMs }) => atMs));
+  return history.succeeded('signal', path).some(({ value, startMs, atMs }) => {
+    const isEarly = atMs < fromMs - CALL_MARGIN_MS && history.isCalm(atMs, fromMs);
+    const isLate = startMs > compensation.endMs + CALL_MARGIN_MS && history.isCalm(compensation.endMs, startMs);
+    return value.name === name && !isEarly && !isLate;
+  });
 }
 
 /** Whether a cancellation, a reported gap in the history or a lost attempt can explain a different result. */
