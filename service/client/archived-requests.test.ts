@@ -3,7 +3,7 @@ import type { RunRecord } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { resumedCompensationId } from '../../scheduler/retries/index.js';
 import { finishedRun } from '../archive/runs.fixture.js';
-import { readJournal, retry, show } from './archived-requests.js';
+import { readInbox, readJournal, retry, show } from './archived-requests.js';
 import type { NodeArchive } from './node-archive.js';
 import type { SchedulerReply } from './replies.js';
 import { retryOnce } from './retries.js';
@@ -24,6 +24,7 @@ const RETRY = { type: 'retry-run', executionId, submissionId: 's' } as const;
 async function ask(request: SchedulerRequest): Promise<SchedulerReply> {
   if (request.type === 'show') return { ok: true, result: { type: 'shown', execution: null } };
   if (request.type === 'read-journal') return { ok: true, result: { type: 'journal', records: [] } };
+  if (request.type === 'read-inbox') return { ok: true, result: { type: 'inbox', messages: [], hasMore: false } };
   if (!('archived' in request)) return { ok: true, result: { type: 'not-retried', executionId, reason: '' } };
   const ids = { submissionId: 's', taskId: 'saga', executionId: 'new' };
   return { ok: true, result: { type: 'accepted', ...ids, generation: 0, isDuplicate: false } };
@@ -88,4 +89,18 @@ it('a journal is not reported as empty while the archive cannot read it', async 
   const archive = { find: async () => saga, readJournal: () => Promise.reject(new Error('busy')) };
   const reply = await readJournal(ask, archive as unknown as NodeArchive, { type: 'read-journal', executionId });
   expect(reply).toMatchObject({ ok: false, error: expect.stringContaining('busy') });
+});
+
+it.each([
+  [0, [1, 3]],
+  [1, [3]],
+])('the inbox of an archived run has its whole unread signals after sequence %i', async (after, sequences) => {
+  const unread = (sequence: number, marks = {}) => ({ type: 'unread', message: { sequence }, ...marks });
+  const journal = [null, { type: 'ended' }, unread(1), unread(2, { isOmitted: true }), unread(3)];
+  const archive = {
+    find: async () => saga,
+    readJournal: async (_id: string, from: number) => ({ records: journal.slice(from, from + 3), hasMore: from === 0 }),
+  };
+  const reply = await readInbox(ask, archive as unknown as NodeArchive, { type: 'read-inbox', executionId, after });
+  expect(reply).toMatchObject({ result: { messages: sequences.map((sequence) => ({ sequence })), hasMore: false } });
 });

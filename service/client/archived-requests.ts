@@ -1,7 +1,9 @@
+import type { InboxMessage } from '../../scheduler/durable/index.js';
 import { stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
 import { isRememberedKey } from '../../scheduler/retention/index.js';
 import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
+import type { Unread } from '../journal/records.js';
 import type { NodeArchive } from './node-archive.js';
 import { failure, resultOf, type AskScheduler, type SchedulerReply } from './replies.js';
 import { searchRuns, type Listed } from './run-search.js';
@@ -122,4 +124,35 @@ export async function readJournal(
     ok: true,
     result: { type: 'journal', records, ...(hasMore && { next: { from: from + records.length, size } }) },
   };
+}
+
+/** The archive keeps a run's unread signals in its journal. Those whose payload did not fit are left out here. */
+export async function readInbox(
+  ask: AskScheduler,
+  archive: NodeArchive,
+  request: RequestOf<'read-inbox'>,
+): Promise<SchedulerReply> {
+  const { executionId, after = 0 } = request;
+  const reply = await ask(request);
+  const inbox = resultOf(reply, 'inbox');
+  if (inbox?.messages.length !== 0 || !lacksRun(await ask({ type: 'show', executionId }))) return reply;
+  return archivedSignals(archive, executionId).then(
+    (all) => ({ ok: true, result: { ...inbox, messages: all.filter(({ sequence }) => sequence > after) } }),
+    // The store's answer also says whether the run has rejected a signal, and a retry needs that without the archive.
+    () => reply,
+  );
+}
+
+async function archivedSignals(archive: NodeArchive, executionId: string): Promise<InboxMessage[]> {
+  const messages: InboxMessage[] = [];
+  let hasMore = (await archive.find(executionId)) !== undefined;
+  for (let from = 0; hasMore;) {
+    const page = await archive.readJournal(executionId, from);
+    // A worker in another language can store records of any form.
+    for (const record of page.records as readonly (Unread | null)[])
+      if (record?.type === 'unread' && record.isOmitted !== true) messages.push(record.message);
+    from += page.records.length;
+    ({ hasMore } = page);
+  }
+  return messages;
 }

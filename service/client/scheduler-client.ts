@@ -19,7 +19,7 @@ import {
 import { inNodeContext } from '../process/async-context.js';
 import { isTracing } from '../tracing/spans.js';
 import type { RetryPreview } from './retry-preview.js';
-import { list, readJournal, retry, show } from './archived-requests.js';
+import { list, readInbox, readJournal, retry, show } from './archived-requests.js';
 import { archiveOf } from './node-archive.js';
 import { failure, REQUEST_TIMEOUT_MS, type RequestFailure, type SchedulerReply } from './replies.js';
 import { isWrite, rowOf } from './request-table.js';
@@ -97,6 +97,7 @@ export class SchedulerClient {
     if (archive === undefined) return ask(request);
     if (request.type === 'show') return this.#counted(show(ask, archive, request));
     if (request.type === 'read-journal') return this.#counted(readJournal(ask, archive, request));
+    if (request.type === 'read-inbox') return this.#counted(readInbox(ask, archive, request));
     return ask(request);
   }
 
