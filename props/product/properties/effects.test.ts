@@ -19,3 +19,16 @@ test.each([
   };
   expect(violationsOf(failuresAreCompensated, seen)).toHaveLength(count);
 });
+
+test.each([
+  ['throws right after an unstorable result', 0, 'function', []],
+  ['makes a call between an unstorable result and its error', 1, 'function', [{ kind: 'step' }]],
+  ['throws right after another failure', 1, 'null', []],
+])('a run whose child %s has %i violations if it keeps its effects', (_title, count, kind, between) => {
+  const caught = { kind: 'try', body: { kind: 'step', work: { result: { kind } } } };
+  const statements = [{ kind: 'call', child: { statements: [caught, ...between, { kind: 'throw' }] } }];
+  const work = [{ path: 'j0/0', key: 'k', run: 'j0', token: 1, atMs: 0, hasUndo: true }];
+  const result = called('result', { state: 'FAILED', detail: 'the run was not compensated' }, '', 1);
+  const seen = { called: [result], 'work-started': work, effect: work };
+  expect(violationsOf(failuresAreCompensated, seen, {}, { statements })).toHaveLength(count);
+});

@@ -1,6 +1,7 @@
 // Checks what the runs did to the outside world. Each piece of work has one *effect*, which it reports with its path,
 // its idempotency key and its fencing token. Each exported function yields a message for each violation.
-import { taskOf } from '../application/application.js';
+import { taskOf, type Program } from '../application/application.js';
+import { isStorable } from '../application/values.js';
 import { expectedOf } from '../application/expected.js';
 import type { Effect } from '../application/observations.js';
 import { type History } from './history.js';
@@ -65,17 +66,34 @@ export function* successesHaveTheirEffects(history: History, excuses: Excuses): 
 }
 
 /**
+ * Whether the function or a child catches a result that cannot be stored, and throws before its next call. Orrery cannot
+ * tell that from a rethrow, which keeps the effects.
+ */
+function throwsAfterUnstorable({ statements }: Program): boolean {
+  return statements.some((statement, index) => {
+    if (statement.kind === 'call') return throwsAfterUnstorable(statement.child);
+    const next = statements[index + 1]?.kind;
+    if (statement.kind !== 'try' || (next !== 'throw' && next !== 'continue-oversized')) return false;
+    const { body } = statement;
+    const work = body.kind === 'call' ? body.child.work[0] : 'work' in body ? body.work : undefined;
+    return work !== undefined && !isStorable(work.result);
+  });
+}
+
+/**
  * A run that failed or was cancelled compensates each effect that has a compensation, in reverse order. But one that
  * has failed for an unread or doubtful signal keeps them all.
  */
 export function* failuresAreCompensated(history: History, excuses: Excuses): Iterable<string> {
   const done = new Set(history.effects.map(({ path }) => path));
   for (const [run, [firstResult]] of groupBy(history.succeeded('result'), ({ path }) => path)) {
-    const { story } = history.jobOf(run);
+    const { story, program } = history.jobOf(run);
     const isForced = story.kind === 'cancel' && story.force;
     const isStillBroken = story.kind === 'repair-undo' && history.succeeded('retry', run).length === 0;
     if (!['FAILED', 'CANCELLED'].includes(firstResult.value.state)) continue;
     if (excuses('forced, broken or restored', isForced || isStillBroken || history.isRewound(run))) continue;
+    const isKept = firstResult.value.detail.includes('the run was not compensated');
+    if (excuses('error after an unstorable result', isKept && throwsAfterUnstorable(program))) continue;
     // Only the attempts before a retry belong to the run that failed.
     const isBeforeRetry = (atMs: number): boolean => story.kind !== 'repair' || atMs < firstResult.atMs;
     const own = history.attempts.filter((attempt) => attempt.run === run && isBeforeRetry(attempt.atMs));
