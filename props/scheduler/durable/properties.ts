@@ -108,25 +108,31 @@ const runsWakeForMessages = ofEachRun(({ executionId, attempts, accepted }, { lo
   return `it has been waiting for ${wait.childId ?? 'a signal'} since ${Math.round(wait.atMs)} ms`;
 });
 
-/** A suspended run is stored as due at exactly the time that it asked for, until a message makes it due immediately. */
-const sleepsAreExact = ofEachRun(({ executionId, attempts }, { log }) => {
-  // After a clock correction, the dispatcher moves waiting runs.
-  if (clockErrorMs(log) > 2 * CLOCK_SLACK_MS) return undefined;
-  const { states = [] } = log.get(executionId) ?? {};
-  return firstViolation(attempts, ({ token, wait }) => {
-    const running = states.find((one) => one.state === 'RUNNING' && one.token === token);
-    if (wait?.untilMs === undefined || running === undefined) return undefined;
-    const wrong = states.find(
-      ({ state, version, snoozes, notBeforeMs, seenMs }) =>
-        state === 'PENDING' &&
-        version === running.version + 1 &&
-        snoozes !== running.snoozes &&
-        notBeforeMs !== wait.untilMs &&
-        notBeforeMs > seenMs + log.clockOffsetMs.max + CLOCK_SLACK_MS,
-    );
-    return wrong && `it suspended until ${wait.untilMs}, but is due at ${wrong.notBeforeMs}`;
+/**
+ * A suspended run is stored as due at exactly the time that it asked for, until a message makes it due immediately.
+ *
+ * @param aheadMsOf How far the time of the worker with this fencing token may be ahead of the cluster time.
+ */
+export function sleepsAreExact(aheadMsOf: (token: number) => number = () => 0): ReturnType<typeof ofEachRun> {
+  return ofEachRun(({ executionId, attempts }, { log }) => {
+    // After a clock correction, the dispatcher moves waiting runs.
+    if (clockErrorMs(log) > 2 * CLOCK_SLACK_MS) return undefined;
+    const { states = [] } = log.get(executionId) ?? {};
+    return firstViolation(attempts, ({ token, wait }) => {
+      const running = states.find((one) => one.state === 'RUNNING' && one.token === token);
+      if (wait?.untilMs === undefined || running === undefined) return undefined;
+      const wrong = states.find(
+        ({ state, version, snoozes, notBeforeMs, seenMs }) =>
+          state === 'PENDING' &&
+          version === running.version + 1 &&
+          snoozes !== running.snoozes &&
+          notBeforeMs !== wait.untilMs &&
+          notBeforeMs > seenMs + log.clockOffsetMs.max + CLOCK_SLACK_MS + aheadMsOf(token),
+      );
+      return wrong && `it suspended until ${wait.untilMs}, but is due at ${wrong.notBeforeMs}`;
+    });
   });
-});
+}
 
 /** A parent receives the state in which its child has really ended. */
 const childrenReportTheirEnd = ofEachRun(({ attempts }, { log }) =>
@@ -231,7 +237,7 @@ export function withDurableProperties({ always, eventually }: Properties): Prope
       'retries-keep-their-journal': retriesKeepTheirJournal,
       'children-report-their-end': childrenReportTheirEnd,
       'children-keep-their-order': childrenKeepTheirOrder,
-      'sleeps-are-exact': sleepsAreExact,
+      'sleeps-are-exact': sleepsAreExact(),
       'sleeps-never-end-early': sleepsNeverEndEarly,
       'compensations-are-complete': compensationsAreComplete,
       'journal-calls-are-accepted': callsAreAccepted,
