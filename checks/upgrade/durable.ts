@@ -1,21 +1,15 @@
 import type { ObservedRecord } from '../../runtime/actor/observation.js';
-import { withExemptions } from '../../props/exemptions.js';
 import { sleepsAreExact } from '../../props/scheduler/durable/properties.js';
-import { isStepRetry } from '../../props/scheduler/durable/script.js';
 import { factOf } from '../../props/scheduler/facts.js';
-import { submissionsOf } from '../../props/scheduler/workloads/workload.js';
 import { STARTING_LAG_MAX_MS } from '../../scheduler/clock/index.js';
 import type { SchedulerRequest } from '../../scheduler/index.js';
 import { taskIdOf } from '../../scheduler/model/index.js';
 import type { Monitor, Observer, Scenario, Setup, Shared, WorkItem } from '../../sim/index.js';
 
-type Property = (setup: Setup, shared: Shared) => Monitor;
-
-/** Adapts a durable scenario to the three limits that `docs/operating/upgrading.md` lists for durable runs. */
+/** Adapts a durable scenario to the limits that `docs/operating/upgrading.md` lists for durable runs. */
 export function durableDuringUpgrade(scenario: Scenario): Scenario {
   const { always = {} } = scenario.properties;
   const adapted = {
-    'submission-is-one-execution': allowingRetryOfKey(always['submission-is-one-execution']!),
     'sleeps-are-exact': sleepsAreExactOnceTimeIsKnown,
   };
   return {
@@ -42,23 +36,6 @@ function withRetriedRunsMarked(workload: readonly WorkItem[]): readonly WorkItem
     if (request?.type !== 'submit' || !retried.includes(request.task.id)) return item;
     return { ...item, message: { ...item.message, request: { ...request, task: { ...request.task, durable: true } } } };
   });
-}
-
-/** A retry takes over its run's key, so an upgraded member answers a late copy of the submission with the retry. */
-function allowingRetryOfKey(property: Property): Property {
-  return (setup, shared) => {
-    const monitor = property(setup, shared);
-    const keyed = submissionsOf(setup).flatMap(({ submissionId, task }) => (task.dedupeKey === '' ? [] : submissionId));
-    return withExemptions((excuses) => ({
-      ...monitor,
-      observe(record) {
-        const fact = factOf(record, 'task-accepted');
-        const isRetry =
-          fact?.isDuplicate === true && keyed.includes(fact.submissionId) && isStepRetry(fact.executionId);
-        return excuses('retry holds the key', isRetry) ? undefined : monitor.observe?.(record);
-      },
-    }));
-  };
 }
 
 /** A restarted member uses its own clock until it knows the cluster time, if that clock is only a little ahead. */

@@ -98,13 +98,21 @@ const ONE_REQUEST_BYTES = 100;
 const BUSY_PER_SECOND = 50;
 const BUSY_SECONDS = 5;
 
-/** Whether the group may commit only one request per round trip, and has done so in each of the run's last seconds. */
-function isDrainingBacklog({ setup, simulatedMs }: EndOfRun, completedMs: readonly number[]): boolean {
+/** Whether the group may commit only one request per round trip, and has worked off its backlog in each of the run's last seconds. */
+function isDrainingBacklog(
+  { setup, simulatedMs }: EndOfRun,
+  completedMs: readonly number[],
+  invokedMs: readonly number[],
+): boolean {
   const { maxUncommittedBytes = Infinity } = (setup.nodes[0]?.params ?? {}) as Partial<RaftParameters>;
   if (maxUncommittedBytes > ONE_REQUEST_BYTES) return false;
-  const bySecondsAgo = Map.groupBy(completedMs, (atMs) => Math.floor((simulatedMs - atMs) / 1000));
-  const counts = Array.from({ length: BUSY_SECONDS }, (_, ago) => bySecondsAgo.get(ago)?.length ?? 0);
-  return counts.every((count) => count >= BUSY_PER_SECOND);
+  const countIn = (times: readonly number[], ago: number): number =>
+    times.filter((atMs) => Math.floor((simulatedMs - atMs) / 1000) === ago).length;
+  const shrinkage = Array.from(
+    { length: BUSY_SECONDS },
+    (_, ago) => countIn(completedMs, ago) - countIn(invokedMs, ago),
+  );
+  return shrinkage.every((count) => count >= BUSY_PER_SECOND);
 }
 
 /**
@@ -114,11 +122,12 @@ function isDrainingBacklog({ setup, simulatedMs }: EndOfRun, completedMs: readon
  */
 export function operationsComplete(): Monitor {
   const open = new Set<string>();
-  const completedMs: number[] = [];
+  const [completedMs, invokedMs]: [number[], number[]] = [[], []];
   return withExemptions((excuses) => ({
     watches: OPERATION_TYPES,
     observe({ observation, atUs }) {
       if (observation.type === 'client-invoked') open.add(String(observation['id']));
+      if (observation.type === 'client-invoked') invokedMs.push(atUs / 1000);
       if (observation.type === 'client-completed') completedMs.push(atUs / 1000);
       if (observation.type === 'client-completed' || observation.type === 'client-abandoned') {
         excuses('expired session', observation.type === 'client-abandoned');
@@ -127,7 +136,7 @@ export function operationsComplete(): Monitor {
       return undefined;
     },
     end(end) {
-      if (excuses('backlog', open.size > 0 && isDrainingBacklog(end, completedMs))) return undefined;
+      if (excuses('backlog', open.size > 0 && isDrainingBacklog(end, completedMs, invokedMs))) return undefined;
       for (const id of open) return `${id} and ${open.size - 1} other operations were never completed`;
       return undefined;
     },

@@ -82,7 +82,12 @@ function removalOfExpired({ options, ages }: RetentionState, round: Round, entry
   const isShared = !entry.key.startsWith(signalDedupeKey(executionId, ''));
   const then = isShared ? [put(entry.key, { executionId, untilMs })] : removals;
   if (!isShared) compare.push(isAbsent(signalKeysHoldKey(executionId)));
-  return { kind: 'txn', compare, then, else: [put(entry.key, { ...key, untilMs })] };
+  // A newer retry may have taken over a link since the scan.
+  const renewal: Operation =
+    key.isAddress === true
+      ? ifUnchanged(entry, [put(entry.key, { ...key, untilMs })])
+      : put(entry.key, { ...key, untilMs });
+  return { kind: 'txn', compare, then, else: [renewal] };
 }
 
 function removalOfEnded(state: RetentionState, round: Round, entry: KeyValue, keptMs: number): Operation | undefined {

@@ -194,7 +194,7 @@ const OBSTACLES = {
   signal: `${LATE}, and a signal from that time may be about work that was undone. ${SEND_AGAIN}`,
   earlySignal: `came before work that was undone, and that may have reversed what a signal reports, such as a payment. To wait for a signal again, name it in repeat. If the others still apply, add "${SAME_SIGNALS}" to repeat`,
   omittedSignal: `did not fit in the archive. ${SEND_AGAIN}`,
-  draw: `came after a call of run.uuid() or run.random(), and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. ${NEW_KEY}`,
+  draw: `came after a call of run.uuid() or run.random(), or after the result of a harmless step, and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. ${NEW_KEY}`,
 };
 export type Obstacle = keyof typeof OBSTACLES;
 

@@ -26,7 +26,7 @@ import {
  *
  * A service may use a random value as a key, and any later call may have seen that value. So the retry draws it again
  * if work after it was undone. That changes an outcome too, so the cut moves back to the draw. The result of a
- * harmless step may be such a key as well, so that step counts as undone if later work was undone and runs again.
+ * harmless step may be such a key as well.
  *
  * A signal may report a payment, which has no `undo` of its own. So any undone work may have reversed it, unless
  * the function has left that to `undoSignal`.
@@ -51,12 +51,10 @@ export function cutOf(
   request: Pick<RetryRequest, 'repeat' | 'keepOthers'> = {},
   children: Children = new Map(),
 ): Cut {
-  const { calls, failed, failureTurn, caughtTurn } = run;
+  const { calls, failed, failureTurn } = run;
   const { repeat = [], keepOthers = false } = request;
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
   const [isRepeated, hasOwnUndo] = [repeatsUndone(run, lastOf(left.filter(isWork))), awaitsUndoSignal(left)];
-  const marked = withPossibleKeysUndone(calls, isRepeated);
-  if (marked !== calls) return cutOf({ ...run, calls: marked }, request, children);
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
   const turn = keepOthers ? changedTurn : beforeConcurrentEffects(run, changedTurn);
   const precedesOutcome = precedes(calls, turn);
@@ -64,8 +62,9 @@ export function cutOf(
     calls.filter((call) => isWork(call) && (call.isUndone ?? children.get(call.id)?.hasUndone)),
   );
   const standing = calls.filter((call) => stands(call) && (keepOthers || precedesOutcome(call)));
-  const keptUntil = repeat.includes(SAME_VALUES) ? lastOf(standing) : -1;
-  const drawTurn = firstOf(run.drawTurns.filter((own) => own > keptUntil && own <= undoneUntil && own < turn));
+  const repeated = calls.filter((call) => isWork(call) && (isRepeated(call) || children.get(call.id)?.hasUndone));
+  const keeping = repeat.includes(SAME_VALUES) ? standing : [];
+  const drawTurn = firstOf(drawsToRepeat(run, keeping, repeated, undoneUntil).filter((own) => own < turn));
   const followsDraw = (call: Call): boolean => drawTurn !== Infinity && calledBy(call) >= drawTurn;
   const isBefore = (call: Call): boolean => precedesOutcome(call) && !followsDraw(call);
   const isKept = (call: Call): boolean => {
@@ -75,10 +74,7 @@ export function cutOf(
   };
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
   const undoneFrom = firstOf(calls.filter((call) => isWork(call) && call.isUndone).map((call) => call.calledIn));
-  const precedesFailure = precedes(calls, Math.min(failureTurn, caughtTurn));
-  // If the operator names a charge but nothing that followed a failure, its refund would keep a used key.
-  const named = calls.filter((call) => call.isUndone === 'named');
-  const mayLackRefund = named.some((call) => isWork(call) || undoneUntil < 0) && named.every(precedesFailure);
+  const mayBeRefund = refundsOfNamed(run, undoneUntil);
   const isExpected = mustRecur(run);
   const caught = calls.flatMap((call) => (wasCaught(run, call) && !isKept(call) ? (call.turn ?? []) : []));
   const obstacleOf = (call: Call): Obstacle | undefined => {
@@ -89,11 +85,11 @@ export function cutOf(
     }
     if (isBefore(call)) return undefined;
     if (!keepOthers) return 'effect';
-    const mayBeRefund = mayLackRefund && !precedesFailure(call);
-    if (mayBeRefund || run.drawTurns.some((own) => own >= turn && own <= calledBy(call))) return 'newKey';
+    if (mayBeRefund(call) || run.drawTurns.some((own) => own >= turn && own <= calledBy(call))) return 'newKey';
     return isExpected(call) && caught.some((own) => own <= calledBy(call)) ? 'fallback' : undefined;
   };
-  const effects = new Map(left.map((call) => [call.id, obstacleOf(call)]));
+  const lasting = left.filter((call) => !(call.outcome?.isHarmless === true && followsDraw(call)));
+  const effects = new Map(lasting.map((call) => [call.id, obstacleOf(call)]));
   const kept = calls.filter(isKept).sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0));
   const keptTurns = new Map(kept.map((call, index) => [call.turn, index + 1]));
   const lastKeptId = kept.findLast((call) => (call.turn ?? 0) < turn)?.id ?? '';
@@ -123,6 +119,14 @@ function stands(call: Call): boolean {
   return !call.isUndone && !call.isHarmless && mayHaveEffect(call);
 }
 
+/** If the operator names a charge but nothing that followed a failure, its refund would keep a used key. Tests for that refund. */
+function refundsOfNamed({ calls, failureTurn, caughtTurn }: FailedRun, undoneUntil: number): (call: Call) => boolean {
+  const precedesFailure = precedes(calls, Math.min(failureTurn, caughtTurn));
+  const named = calls.filter((call) => call.isUndone === 'named');
+  const mayLackRefund = named.some((call) => isWork(call) || undoneUntil < 0) && named.every(precedesFailure);
+  return (call) => mayLackRefund && !precedesFailure(call);
+}
+
 /** Whether the function has dealt with the call's failure, and the operator has not asked to repeat that call. */
 function wasCaught({ failed }: FailedRun, { id, outcome, isNamed }: Call): boolean {
   return outcome?.error !== undefined && outcome.attempts !== 0 && !failed.has(id) && isNamed === undefined;
@@ -138,12 +142,25 @@ function beforeConcurrentEffects(run: FailedRun, changedTurn: number): number {
   return mayHaveReversed ? concurrentTurn : changedTurn;
 }
 
-/** Marks the harmless steps whose results precede undone work that runs again. Returns `calls` if there are none. */
-function withPossibleKeysUndone(calls: readonly Call[], isRepeated: (call: Call) => boolean): readonly Call[] {
-  const until = lastOf(calls.filter((call) => isWork(call) && call.isUndone === true && isRepeated(call)));
+/**
+ * The turns that drew a value which undone work may have used as its key. The result of a harmless step is such a value
+ * if that work is `repeated`. The values that the calls in `keeping` may have used stay.
+ */
+function drawsToRepeat(
+  { calls, drawTurns }: FailedRun,
+  keeping: readonly Call[],
+  repeated: readonly Call[],
+  undoneUntil: number,
+): number[] {
+  const [keptUntil, repeatedUntil] = [lastOf(keeping), lastOf(repeated)];
+  const usedUntil = lastOf(keeping.filter((call) => call.outcome?.isHarmless !== true));
   const mayBeKey = ({ outcome, turn = Infinity, isUndone }: Call): boolean =>
-    outcome?.isHarmless === true && (outcome.value ?? null) !== null && !isUndone && turn <= until;
-  return calls.some(mayBeKey) ? calls.map((call) => (mayBeKey(call) ? { ...call, isUndone: true } : call)) : calls;
+    outcome?.isHarmless === true &&
+    (outcome.value ?? null) !== null &&
+    !isUndone &&
+    turn > usedUntil &&
+    turn <= repeatedUntil;
+  return [...drawTurns.filter((own) => own > keptUntil && own <= undoneUntil), ...calls.filter(mayBeKey).map(calledBy)];
 }
 
 /** Returns a test for the undone calls that run again. Standing work, called until `standsUntil`, may have replaced the others. */

@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
-import { PermanentFailure } from '../../tasks/index.js';
+import { expect, test, vi } from 'vitest';
+import { PermanentFailure, type DurableContext } from '../../tasks/index.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
 /** Follows the manual's recipe for an id that a child and its compensation share. The run is not compensated. */
@@ -31,8 +31,69 @@ test('a retry does not charge with the id of a refunded charge', async () => {
   expect(await endOf(await run.retry())).toBe('SUCCEEDED ship charge refund charge');
 });
 
-test('a retry is refused if a shipment may have used that id too', async () => {
-  const { run, endOf } = await failedOrder(false);
-  await expect(run.retry()).rejects.toThrow('"ship" came after');
-  expect(await endOf(await run.retry({ keepOthers: true }))).toBe('SUCCEEDED ship charge refund charge');
+test.each([{}, { keepOthers: true }])(
+  'a retry with %j is refused if a shipment may have used that id too',
+  async (how) => {
+    const { run } = await failedOrder(false);
+    await expect(run.retry(how)).rejects.toThrow(
+      '"ship" came after a call of run.uuid() or run.random(), or after the result',
+    );
+  },
+);
+
+const chargeId = (run: DurableContext, name = 'charge-id') =>
+  run.step(name, (step) => step.idempotencyKey, { undo: 'harmless' });
+const failsOnce = (error: Error) => vi.fn().mockRejectedValueOnce(error);
+const ONCE = { retry: { maxAttempts: 1 } };
+
+test('same:values keeps the id of a charge that stands, and replaces that of a refunded one', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const [response, mail] = [failsOnce(new Error('hang up')), failsOnce(new PermanentFailure('down'))];
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const id = await chargeId(run);
+    await run.step('charge', () => act('charge')({ idempotencyKey: id }), { undo: act('refund') });
+    await run.step('ship', act('ship'), { undo: 'impossible' });
+    const tipId = await chargeId(run, 'tip-id');
+    const tip = () => act('tip')({ idempotencyKey: tipId }).then(response);
+    await run.step('tip', tip, { undo: act('untip'), ...ONCE }).catch(() => undefined);
+    await run.step('mail', mail);
+  });
+  const run = await order.submit(null);
+  await reasonOf(run);
+  await expect(run.retry({ keepOthers: true })).rejects.toThrow('same:values');
+  expect(await endOf(await run.retry({ repeat: ['same:values'] }))).toBe('SUCCEEDED charge ship tip untip tip');
+});
+
+test('a child that has refunded itself gets a new id', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const book = failsOnce(new PermanentFailure('down'));
+  const payment = scheduler.durable('payment', async (idempotencyKey: string, run) => {
+    await run.step('charge', () => act('charge')({ idempotencyKey }), { undo: act('refund') });
+    await run.step('book', book);
+  });
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('engrave', act('engrave'), { undo: 'impossible' });
+    await run.call('pay', payment, await chargeId(run));
+  });
+  const run = await order.submit(null);
+  expect(
+    await reasonOf(run)
+      .then(() => run.retry())
+      .then(endOf),
+  ).toBe('SUCCEEDED engrave charge refund charge');
+});
+
+test('a charge that the operator has refunded and named gets a new id', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = failsOnce(new Error('hang up'));
+  const charge = scheduler.handle('charge', (idempotencyKey: string) => act('charge')({ idempotencyKey }));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.call('charge', charge, await chargeId(run), { undo: act('refund') });
+    await run.step('ship', ship, { undo: 'impossible', ...ONCE });
+  });
+  const run = await order.submit(null);
+  await reasonOf(run);
+  expect(await endOf(await run.retry({ repeat: ['charge', 'ship'], keepOthers: true }))).toBe(
+    'SUCCEEDED charge charge',
+  );
 });

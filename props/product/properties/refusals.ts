@@ -81,7 +81,8 @@ export function* onlyEndedRunsRefuse(history: History, excuses: Excuses): Iterab
       continue;
     }
     // The repeat of such a signal is refused for its key. A proxy may have swallowed the first refusal.
-    if (call === 'signal' && String(value).includes('its sender may have refunded it') && !hasSucceeded) continue;
+    const isRepeat = call === 'signal' && String(value).includes('its sender may have refunded it') && !hasSucceeded;
+    if (excuses('repeat of a refused signal', isRepeat)) continue;
     // A call's start is computed with the process's clock, and its end is the simulator's time. They can differ by 1
     // ms.
     const state = history.succeeded('state', path).find(({ startMs }) => startMs > atMs - 1)?.value;

@@ -3,6 +3,7 @@ import { isTerminal } from '../../../scheduler/index.js';
 import { taskIdOf } from '../../../scheduler/model/index.js';
 import type { Monitor, Setup } from '../../../sim/index.js';
 import { submissionIsOneRun } from '../effects.js';
+import { isStepRetry } from './script.js';
 import { factOf } from '../facts.js';
 import { clockErrorMs } from '../run-log.js';
 import { submissionsOf, tasksOf } from '../workloads/workload.js';
@@ -97,8 +98,11 @@ export function submissionCreatesOneRun(setup: Setup): Monitor {
   return {
     ...monitor,
     observe(record) {
-      const { taskId = '', isDuplicate } = factOf(record, 'task-accepted') ?? {};
-      return isDuplicate && tasks.get(taskId)?.dedupeWhileOpen ? undefined : monitor.observe?.(record);
+      const { taskId = '', executionId = '', isDuplicate } = factOf(record, 'task-accepted') ?? {};
+      const { dedupeKey = '', dedupeWhileOpen } = tasks.get(taskId) ?? {};
+      // A retry takes over its run's key, so a late copy of the submission gets the retry.
+      const hasNewHolder = dedupeWhileOpen === true || (dedupeKey !== '' && isStepRetry(executionId));
+      return isDuplicate && hasNewHolder ? undefined : monitor.observe?.(record);
     },
   };
 }

@@ -283,7 +283,11 @@ function topRead(
   const [successor, done] = results.map(foundIn);
   const nextId = expiringKeyIn(successor)?.executionId;
   if (nextId !== undefined) return readTop(context, state, { ...request, topId: nextId }, 'retried');
-  const code = !isRetried ? 'ended' : done === undefined ? 'unknown-run' : codeOfEnded(runIn(done)?.value);
+  const top = done && runIn(done)?.value;
+  // A descendant that has ended on release 0.5.0 names only its parent.
+  if (top?.parent !== undefined && !isRetried)
+    return readTop(context, state, { ...request, topId: rootRunIdOf(ancestryOf(top).root) }, 'first');
+  const code = isRetried || isChildRunId(topId ?? '') ? codeOfEnded(top) : 'ended';
   const retry = code === 'unknown-run' ? `may still do its work; send the signal again later` : 'has retried its work';
   const reason = `the run has already ended${isRetried ? `, and ${topId} ${retry}` : ''}`;
   if (code === 'ended') rejectAsLate(context, state, request, reason, revision);
