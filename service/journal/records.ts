@@ -42,6 +42,8 @@ export type Started = OfStep & {
   readonly hasUndo?: true;
   /** It was called with `undo: 'impossible'`. */
   readonly isFinal?: true;
+  /** How far `atMs` may be ahead of the cluster time. It is recorded if the call may be compensated. */
+  readonly leadMs?: number;
   /** As `Ended.after`, because the call may never end. */
   readonly after?: string;
 };

@@ -73,7 +73,7 @@ export function cutOf(
     return ownTurn < turn || (isWork(call) && outcome.error === undefined);
   };
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
-  const undoneFrom = firstOf(calls.filter((call) => isWork(call) && call.isUndone).map((call) => call.calledIn));
+  const undoneFrom = firstOf(calls.map(undoneSince));
   const mayBeRefund = refundsOfNamed(run, undoneUntil);
   const isExpected = mustRecur(run);
   const caught = calls.flatMap((call) => (wasCaught(run, call) && !isKept(call) ? (call.turn ?? []) : []));
@@ -113,6 +113,16 @@ export function cutOf(
   const replayed = new Map(drawn.map(([old, own]) => [old, keptTurns.get(own) ?? own]));
   const startsOver = undoneUntil >= 0 && steps.every((step) => !step.outcome && !step.isOwed && !step.late);
   return { replayed, startsOver, steps, effects };
+}
+
+/** The turn in which the function called work that was undone, or a child that has compensated a step and succeeded. */
+function undoneSince(call: Call): number | undefined {
+  if (isWork(call) && call.isUndone) return call.calledIn;
+  return hasReversedAndSucceeded(call) ? (call.calledIn ?? 0) : undefined;
+}
+
+export function hasReversedAndSucceeded({ kind, outcome }: Call): boolean {
+  return kind === 'call' && outcome?.hasReversed === true && outcome.error === undefined;
 }
 
 function stands(call: Call): boolean {

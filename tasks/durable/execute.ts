@@ -208,6 +208,7 @@ class AttemptPort implements DurablePort<Child> {
   readonly isInSaga: boolean | undefined;
   readonly isFinal: boolean | undefined;
   readonly isClusterOld: boolean;
+  readonly leadMs: number;
   readonly dueAt: Date | undefined;
   readonly shard: DurablePort['shard'];
   readonly signal: AbortSignal;
@@ -233,6 +234,8 @@ class AttemptPort implements DurablePort<Child> {
     this.isInSaga = isInSaga;
     this.isFinal = isFinal;
     this.isClusterOld = options === undefined;
+    // The cluster time is certainly past the assignment. The rest may be this worker's clock.
+    this.leadMs = Math.floor(journal.nowMs() - durable.startedMs);
     this.dueAt = nominalMs === 0 ? undefined : new Date(nominalMs);
     this.shard = context.shard;
     this.signal = context.signal;

@@ -102,6 +102,7 @@ export class Launcher {
   }
 
   #started({ step, kind, origin, hasUndo, isFinal }: Operation, fields: Partial<Started>): Started {
+    const { leadMs = 0 } = this.attachment.port;
     const started = {
       type: 'started',
       step,
@@ -109,6 +110,7 @@ export class Launcher {
       atMs: this.#nowMs(),
       ...(hasUndo && { hasUndo }),
       ...(isFinal && { isFinal }),
+      ...(leadMs > 0 && (hasUndo || kind === 'call') && { leadMs }),
       ...fields,
     } as const;
     return this.recordsOrigins && origin !== undefined ? { ...started, after: origin } : started;

@@ -86,6 +86,7 @@ export class Operation {
   hadLost = false;
   /** The start of its latest attempt. */
   started: Started | undefined;
+  /** The earliest cluster time at which its first attempt may have started. */
   firstStartedMs: number | undefined;
   ended: Ended | undefined;
   /** In a retry from a failed step: the earlier runs' record of this call. */
@@ -273,7 +274,7 @@ export class Operation {
     this.isInFlight = record.type === 'started' && this.kind === 'step';
     if (record.type === 'started') {
       this.started = record;
-      this.firstStartedMs ??= record.atMs;
+      this.firstStartedMs ??= record.atMs - (record.leadMs ?? 0);
       this.retryAtMs = undefined;
       return;
     }

@@ -77,6 +77,8 @@ export interface DurablePort<Child extends PreparedChild = PreparedChild> extend
   readonly log: RunLogger;
   /** The cluster time. */
   nowMs(): number;
+  /** How far `nowMs` may be ahead of the members' clocks. */
+  readonly leadMs?: number;
   /** Calls `listener` with each pending message now, and with each new message later. Repeats are ignored. */
   subscribe(listener: (message: InboxMessage) => void): void;
   /** Every message that was stored before this time has been passed to the listener. Later ones may still be on their way. */

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { delay, fail } from '../../../testing/durable/trial.fixture.js';
 import { at, ledgerOf, type Order, type Shop } from '../../../testing/durable/ledger.fixture.js';
+import { TestJournal } from '../port.fixture.js';
 
 describe('a signal after a caught failure', () => {
   const paid = ({ run }: Shop) => run.waitFor('paid');
@@ -12,6 +13,10 @@ describe('a signal after a caught failure', () => {
   test.each<[string, Order]>([
     ['in the catch block', (shop) => shop.lostCharge().catch(() => paid(shop))],
     ['after another step', (shop) => shop.lostCharge().catch(() => shop.step('log').then(() => paid(shop)))],
+    [
+      'by a listener',
+      (shop) => (shop.run.allowUnread('paid'), void paid(shop).then(String), shop.lostCharge().catch(String)),
+    ],
     ['concurrently', (shop) => Promise.allSettled([shop.lostCharge(), paid(shop)])],
   ])('fails the run if it was sent before the compensation, and is read %s', async (_where, pay) => {
     expect(await ledgerOf(shipping(pay), { signals: [at('paid', 50)] })).toMatch(/^FAILED refund( log)?$/);
@@ -51,13 +56,23 @@ describe('a signal after a caught failure', () => {
           .catch(() => paid(shop)),
       [0, 50],
     ],
-    [
-      'goes to a listener',
-      (shop) => (shop.run.allowUnread('paid'), void paid(shop).then(String), shop.lostCharge().catch(String)),
-      [50],
-    ],
   ])('fails nothing if it %s', async (_what, pay, times) => {
     const signals = times.map((atMs) => at('paid', atMs));
     expect(await ledgerOf(shipping(pay), { signals })).toBe('SUCCEEDED refund ship');
   });
+});
+
+test.each([
+  [0, 'returned'],
+  [500, 'failed'],
+])("a signal dated 200 ms before the charge, with a worker's clock up to %i ms ahead: %s", async (leadMs, type) => {
+  const body = { kind: 'signal', name: 'paid', value: true } as const;
+  const subscribe = (receive) => receive({ id: 'm1', sequence: 1, atMs: 800, body });
+  const options = { undo() {}, retry: { maxAttempts: 1 } };
+  const charge = () => Promise.reject(Object.assign(new Error('server error'), { status: 500 }));
+  const outcome = await new TestJournal().execute(
+    (run) => run.step('charge', charge, options).catch(() => run.waitFor('paid')),
+    { leadMs, subscribe },
+  );
+  expect(outcome.type).toBe(type);
 });

@@ -9,7 +9,7 @@ import type { SignalMessage } from '../waits.js';
  * function catches the error and waits for the provider's webhook, and would ship although the charge was refunded.
  *
  * A signal is *stale* if it was sent between the first start of a step that failed in doubt and the end of its
- * compensation. It does not matter where the function awaits it. A name that the function had read before it called the
+ * compensation. It does not matter where the function awaits it, or whether a listener gets it. A name that the function had read before it called the
  * step is the input of a loop, and is never stale. A child that has compensated a step counts like such a step.
  */
 export class StaleSignals {
@@ -19,29 +19,21 @@ export class StaleSignals {
   readonly #firstPositions = new Map<string, number>();
   /** The steps and children that have failed in doubt. */
   readonly #failures: Operation[] = [];
-  /** The waits that have taken a signal, and that were awaited when the run had a failure. */
-  readonly #checked: Operation[] = [];
-  /** The other waits that have taken a signal. A listener stays here, because it only sets a flag. */
-  readonly #unchecked = new Set<Operation>();
+  /** The waits that have taken a signal, also in an earlier run. */
+  readonly #waits: Operation[] = [];
 
   /** Called after the turn that has delivered an outcome, and for a child that ends after the function. */
   delivered(operation: Operation): void {
-    const { signalName, outcome, isKept } = operation;
+    const { signalName, outcome } = operation;
     if (isCompensatedFailure(operation)) {
       this.#failures.push(operation);
-      for (const wait of this.#checked) this.#check(operation, wait);
+      for (const wait of this.#waits) this.#check(operation, wait);
     }
-    if (signalName !== undefined && outcome.value !== undefined) {
-      getOrInsert(this.#firstPositions, signalName, () => operation.position);
-      if (outcome.sentMs !== undefined && !isKept) this.#unchecked.add(operation);
-    }
-    if (this.#failures.length === 0) return;
-    for (const wait of this.#unchecked) {
-      if (!wait.readers.wasAwaited) continue;
-      this.#unchecked.delete(wait);
-      this.#checked.push(wait);
-      for (const failure of this.#failures) this.#check(failure, wait);
-    }
+    if (signalName === undefined || outcome.value === undefined) return;
+    getOrInsert(this.#firstPositions, signalName, () => operation.position);
+    if (outcome.sentMs === undefined) return;
+    this.#waits.push(operation);
+    for (const failure of this.#failures) this.#check(failure, operation);
   }
 
   /** Returns why the run must not pass these buffered signals to a new journal, which would not know of the compensation. */

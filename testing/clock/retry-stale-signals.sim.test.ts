@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import type { DurableContext } from '../../tasks/index.js';
+import { fail } from '../durable/trial.fixture.js';
+import { reasonOf, startedShop } from './shop.fixture.js';
+
+type Steps = Record<'charge' | 'chargeInChild' | 'ship', () => Promise<unknown>>;
+
+/** The provider charges, loses every response, and sends its webhook before the refund. */
+async function suspected(order: (run: DurableContext, steps: Steps) => Promise<unknown>) {
+  const shop = await startedShop();
+  const { scheduler, act } = shop;
+  const charge = (run: DurableContext) =>
+    run
+      .step('charge', (step) => act('charge')(step).then(() => fail('hang up')), { undo: act('refund') })
+      .catch(() => 'unknown');
+  const pay = scheduler.durable('pay', (_input: null, run) => charge(run));
+  const body = (_input: null, run: DurableContext) =>
+    order(run, {
+      charge: () => charge(run),
+      chargeInChild: () => run.call('pay', pay, null),
+      ship: () => run.step('ship', act('ship'), { undo: 'impossible' }),
+    });
+  const run = await scheduler.durable('order', body).submit(null);
+  await scheduler.advance('2s').then(() => run.signal('settled', true));
+  expect(await reasonOf(run)).toContain('may be about work of');
+  return { ...shop, run };
+}
+
+test('a retry does not believe the webhook of a charge that a child has refunded', async () => {
+  const { run } = await suspected(async (run, { chargeInChild, ship }) => {
+    await chargeInChild();
+    await run.waitFor('settled').then(ship);
+  });
+  await expect(run.retry()).rejects.toThrow('a signal from that time may be about work that was undone');
+});
+
+test('a retry does not refund a charge whose webhook has started the shipment', async () => {
+  const { run, endOf } = await suspected(async (run, { charge, ship }) => {
+    const charging = charge();
+    await run.waitFor('settled').then(ship);
+    await charging;
+  });
+  expect(await endOf(await run.retry())).toBe('FAILED charge ship');
+});
