@@ -98,9 +98,13 @@ function markOfSuccess({ isKeptLonger }: RunRecord, left: LeftEffects | undefine
 }
 
 /** Undefined if they are not known, as for a plain handler that has started. */
-function leftEffectsOf({ leftEffects, continued, retryOf, snooze, history }: RunRecord): LeftEffects | undefined {
+function leftEffectsOf({ leftEffects, continued, past, retryOf, snooze, history }: RunRecord): LeftEffects | undefined {
   if (continued !== undefined)
-    return { ...leftEffects, labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])] };
+    return {
+      ...leftEffects,
+      ...(past?.hasReversed === true && { hasReversed: true }),
+      labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])],
+    };
   const isUntouched = retryOf === undefined && (snooze === undefined || snooze.isUnstarted === true);
   if (leftEffects !== undefined || !isUntouched || history.some(mayHaveHappened)) return leftEffects;
   return { labels: [], ...(history.every(wasGivenBack) && { wasQueued: true }) };

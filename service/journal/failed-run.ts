@@ -47,8 +47,10 @@ export function readFailedRun(records: readonly JournalRecord[], hasThrown: bool
   const { calls, turns } = callsIn(records);
   const [handled, delivered] = [new Set(stop?.handled), new Set(stop?.order)];
   const deadline = missedDeadline(records);
-  const hasEndedRun = ({ id, outcome, turn = 0, startedMs }: Call): boolean => {
+  const hasEndedRun = ({ id, outcome, turn = 0, startedMs, isUndone, hadNoEffect }: Call): boolean => {
     if (outcome === undefined || !isFailure(outcome)) return id === deadline;
+    // The function may go on after such a failure only once it is compensated, and the run has stopped before that.
+    if (outcome.owesUndo && !outcome.isHarmless && !isUndone && !hadNoEffect && startedMs !== undefined) return true;
     // Without the list, an interrupted function may have been dealing with any failure.
     if (stop?.handled === undefined || stop.cause === 'finished') return hasThrown;
     // A retry that did not get as far as a kept failure has not changed it.

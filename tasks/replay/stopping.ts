@@ -210,7 +210,12 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
   const outcome = bareOutcome(durable, stopped, status);
   if (outcome.type === 'continued') {
     const past = { hasSignals: durable.mayHaveReadSignal, hasUndo: durable.effects.keepsReversible };
-    return { ...outcome, past: status.compensations.isFinal ? { ...past, isFinal: true } : past };
+    const { isFinal: hasPassed, hasReversed, hasChildReversed } = status.compensations;
+    const marks = {
+      ...(hasPassed && { isFinal: true }),
+      ...((hasReversed || hasChildReversed) && { hasReversed: true }),
+    };
+    return { ...outcome, past: { ...past, ...marks } };
   }
   if (outcome.type !== 'failed' && outcome.type !== 'cancelled') return outcome;
   const { effects, lostSignals } = durable;

@@ -45,3 +45,18 @@ test('after the cut, keepOthers does not try a declined card again while its bac
   // The operator has refunded the backup card.
   expect(await endOf(await run.retry({ keepOthers: true, repeat: ['backup'] }))).toBe('SUCCEEDED backup card end');
 });
+
+test('a retry does not go on to the backup card while the refund of the first charge is owed', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('ship', act('ship'), { undo: 'impossible' });
+    const charge = (step: object) => act('charge')(step).then(() => fail('hang up'));
+    await run
+      .step('charge', charge, { undo: act('refund'), retry: { maxAttempts: 1 } })
+      .catch(() => run.step('backup', act('backup'), { undo: act('refund backup') }));
+  });
+  const run = await order.submit(null);
+  await scheduler.advance('5s').then(() => run.cancel());
+  await reasonOf(run);
+  expect(await endOf(await run.retry())).toBe('SUCCEEDED ship charge refund backup');
+});

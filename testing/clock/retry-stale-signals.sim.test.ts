@@ -3,7 +3,7 @@ import type { DurableContext } from '../../tasks/index.js';
 import { fail } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
-type Steps = Record<'charge' | 'chargeInChild' | 'ship', () => Promise<unknown>>;
+type Steps = Record<'charge' | 'chargeInChild' | 'ship', (continues?: boolean) => Promise<unknown>>;
 
 /** The provider charges, loses every response, and sends its webhook before the refund. */
 async function suspected(order: (run: DurableContext, steps: Steps) => Promise<unknown>) {
@@ -13,11 +13,15 @@ async function suspected(order: (run: DurableContext, steps: Steps) => Promise<u
     run
       .step('charge', (step) => act('charge')(step).then(() => fail('hang up')), { undo: act('refund') })
       .catch(() => 'unknown');
-  const pay = scheduler.durable('pay', (_input: null, run) => charge(run));
+  const pay = scheduler.durable('pay', async (continues: boolean | null, run): Promise<unknown> => {
+    if (continues === null) return null;
+    await charge(run);
+    return continues && run.continueAsNew(null);
+  });
   const body = (_input: null, run: DurableContext) =>
     order(run, {
       charge: () => charge(run),
-      chargeInChild: () => run.call('pay', pay, null),
+      chargeInChild: (continues = false) => run.call('pay', pay, continues),
       ship: () => run.step('ship', act('ship'), { undo: 'impossible' }),
     });
   const run = await scheduler.durable('order', body).submit(null);
@@ -41,4 +45,8 @@ test('a retry does not refund a charge whose webhook has started the shipment', 
     await charging;
   });
   expect(await endOf(await run.retry())).toBe('FAILED charge ship');
+});
+
+test('a parent doubts the webhook of a charge that its child has refunded before continuing as new', async () => {
+  await suspected((run, { chargeInChild, ship }) => chargeInChild(true).then(() => run.waitFor('settled').then(ship)));
 });

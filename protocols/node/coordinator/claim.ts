@@ -82,7 +82,7 @@ export class Claim {
   }
 
   /**
-   * Checks the guard periodically, to notice losses that no message reports: the key was deleted, or the coordinator
+   * Checks the guard periodically, to notice losses that no message reports: the key was deleted, or a custom coordinator's
    * actor has restarted and forgotten the claim.
    */
   keepChecking(guard: readonly Compare[]): void {

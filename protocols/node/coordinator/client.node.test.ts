@@ -8,7 +8,7 @@ import { RequestError, type RunningNode } from '../../../runtime/node/index.js';
 import { writeProject } from '../../../sim/process/simulate.fixture.js';
 import { positionIn, UNKNOWN_POSITION } from '../../coordinator/index.js';
 import { BACKENDS } from './backends.fixture.js';
-import { failCoordinator, Holder, startCluster, type Cluster } from './cluster.fixture.js';
+import { Holder, startCluster, type Cluster } from './cluster.fixture.js';
 import { coordinatorClient, type CoordinatorClient } from './index.js';
 
 describe('a client', () => {
@@ -242,21 +242,15 @@ it('does not repeat a write that gossip has forgotten', async () => {
   const [node] = cluster.nodes;
   const client = coordinatorClient(node);
   const ask = node.ask.bind(node);
-  const forgetting = [
-    () => Promise.all(Array.from({ length: 1024 }, () => client.delete('other'))),
-    () => failCoordinator(node),
-  ];
-  for (const forget of forgetting) {
-    vi.spyOn(node, 'ask').mockImplementationOnce(async (...request) => {
-      await ask(...request);
-      await client.put('k', 'later');
-      await forget();
-      throw new RequestError('timeout', 'the reply was lost', true);
-    });
-    const late = client.put('k', 'earlier', { timeoutMs: 120_000 });
-    await expect(late).rejects.toMatchObject({ code: 'unavailable', mayHaveHappened: true });
-    expect(await client.get('k')).toMatchObject({ value: 'later' });
-  }
+  vi.spyOn(node, 'ask').mockImplementationOnce(async (...request) => {
+    await ask(...request);
+    await client.put('k', 'later');
+    await Promise.all(Array.from({ length: 1024 }, () => client.delete('other')));
+    throw new RequestError('timeout', 'the reply was lost', true);
+  });
+  const late = client.put('k', 'earlier', { timeoutMs: 120_000 });
+  await expect(late).rejects.toMatchObject({ code: 'unavailable', mayHaveHappened: true });
+  expect(await client.get('k')).toMatchObject({ value: 'later' });
 });
 
 it('the program in the manual prints its output and exits by itself', () => {

@@ -205,16 +205,8 @@ describe.concurrent.each(BACKENDS)('$name', (backend) => {
       await client.put('k', 1, PATIENT);
       expect(await take(events, 1)).toEqual(['put k 1']);
       failCoordinator(node);
-      if (backend.name === 'raft') {
-        expect(await leader.ended).toMatchObject({ code: 'stopped', mayHaveHappened: true });
-        return expect(await events.next()).toMatchObject({ done: true });
-      }
-      await client.put('k', 2, PATIENT);
-      // A gossip replica keeps its history in memory.
-      if (isExclusive) expect(await take(events, 1)).toEqual(['put k 2']);
-      else expect(await take(events, 1).catch(({ code }) => [code])).toEqual([expect.stringMatching(/compacted|2$/)]);
-      expect(await leader.ended).toMatchObject({ code: 'lost' });
-      expect(await client.lead('reaper', () => 'again')).toBe('again');
+      expect(await leader.ended).toMatchObject({ code: 'stopped', mayHaveHappened: true });
+      expect(await events.next()).toMatchObject({ done: true });
     }));
 
   test(

@@ -20,7 +20,7 @@ export interface WatchOptions {
  */
 const BUFFERED_EVENTS_MAX = 10_000;
 const BUFFERED_BYTES_MAX = 16 * 1024 * 1024;
-/** The request is repeated this often, in case the coordinator actor has restarted and forgotten the watch. */
+/** The request is repeated this often, in case a custom coordinator's actor has restarted and forgotten the watch. */
 const REQUEST_EVERY_MS = 1000;
 /** Each subscription has its own connection, so one id is enough. */
 const WATCH_ID = 'watch';

@@ -30,6 +30,8 @@ export const pastType = t.object({
   hasUndo: t.bool,
   /** A point of no return. */
   isFinal: t.optional(t.bool),
+  /** A step that was compensated. */
+  hasReversed: t.optional(t.bool),
 });
 export type Past = Infer<typeof pastType>;
 
