@@ -13,7 +13,7 @@ import { sizesOf, type Sizes } from './sizes.js';
 export interface LongRun {
   readonly forMs: number;
   readonly submitEveryMs: number;
-  /** How many finished runs and dedupe keys to keep, and how many log entries to accumulate before a snapshot. */
+  /** How many finished runs to keep, and how many log entries to accumulate before a snapshot. */
   readonly kept: number;
   readonly samples: number;
   /** The interval between faults, counted in memory samples. The faults rotate through pause, partition and crash. */
@@ -85,6 +85,7 @@ function setupOf({ forMs, submitEveryMs, kept }: LongRun): Setup {
     store: stretched(store),
     auditsExecutions: false,
     retentionMs: Math.floor(forMs / 7),
+    dedupeKeyMs: Math.floor(forMs / 7),
     retentionCount: kept,
   };
   const coordinator = {

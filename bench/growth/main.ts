@@ -26,7 +26,7 @@ const wanted = { forMs: hours * 3_600_000, submitEveryMs: 20_000, kept: 500, sam
 const output = processOutput();
 output.print(
   `${formatDuration(wanted.forMs)} with a submission every ${formatDuration(wanted.submitEveryMs)}; heartbeats, leases and ` +
-    `timeouts are ${STRETCH} times the default; keeping ${wanted.kept} runs, dedupe keys and log entries`,
+    `timeouts are ${STRETCH} times the default; keeping ${wanted.kept} runs and log entries`,
 );
 const { samples, effects, result } = runLong(wanted, (soFar) => {
   const count = soFar.length;

@@ -79,7 +79,8 @@ test.each([{}, { dedupeWhileOpen: true }, { dedupeForMs: 1_000 }])(
 );
 
 test('a duplicate whose retry has left the history does not say that there is no run', async () => {
-  const [{ scheduler }, ship] = [await startedScheduler({ history: {} }), vi.fn().mockRejectedValueOnce(new Error())];
+  const { scheduler } = await startedScheduler({ history: {} });
+  const ship = vi.fn().mockResolvedValue('parcel 7').mockRejectedValueOnce(new Error());
   const order = scheduler.durable('order', (_input: null, run) => run.step('ship', ship, ONCE));
   const run = await order.submit(null, { key: 'k' });
   await expect(run.result()).rejects.toThrow();
