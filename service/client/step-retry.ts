@@ -40,7 +40,7 @@ import {
   type Stopped,
   type Unread,
 } from '../journal/records.js';
-import { cutOf, hasReversedAndSucceeded, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
+import { cutOf, isReversedChild, mayHaveEffect, retriedJournal } from '../journal/retried-journal.js';
 import { hasContinued, signalKeysOf, unreadSignals, type RetriedJournal } from '../journal/retried-signals.js';
 import { mapInBatches } from './map-in-batches.js';
 import { readWholeInbox, resultOrThrow, type AnswerOf, type AskScheduler } from './replies.js';
@@ -121,7 +121,7 @@ export class RetryJournals {
     const choices = parents.length > 0 ? [] : [...new Set(repeat)].sort().concat(keepOthers ? 'keepOthers' : []);
     const records = retriedJournal(old, scopeOf(run), { ...cut, steps: planned.map(({ next }) => next) }, choices);
     if (parents.length > 0 && old.length > 0) records.push(...inputRecordsOf(run, records));
-    const { messages, stale } = unreadSignals(run, unread, [...undone, ...calls.filter(hasReversedAndSucceeded)]);
+    const { messages, stale } = unreadSignals(run, unread, [...undone, ...calls.filter(isReversedChild)]);
     const isContinued = hasContinued(run, old);
     const mayHaveRead = isContinued && run.past?.hasSignals !== false;
     const signal = mayHaveRead ? 'a signal from before continueAsNew' : messages.length > 0 && 'an unread signal';

@@ -64,7 +64,7 @@ export function cutOf(
   const standing = calls.filter((call) => stands(call) && (keepOthers || precedesOutcome(call)));
   const repeated = calls.filter((call) => isWork(call) && (isRepeated(call) || children.get(call.id)?.hasUndone));
   const keeping = repeat.includes(SAME_VALUES) ? standing : [];
-  const drawTurn = firstOf(drawsToRepeat(run, keeping, repeated, undoneUntil).filter((own) => own < turn));
+  const drawTurn = firstOf(drawsToRepeat(run, keeping, repeated, Math.min(undoneUntil, turn - 1)));
   const followsDraw = (call: Call): boolean => drawTurn !== Infinity && calledBy(call) >= drawTurn;
   const isBefore = (call: Call): boolean => precedesOutcome(call) && !followsDraw(call);
   const isKept = (call: Call): boolean => {
@@ -73,14 +73,15 @@ export function cutOf(
     return ownTurn < turn || (isWork(call) && outcome.error === undefined);
   };
   // A signal may be about undone work if it came after that work was called, whenever the function began to wait for it.
-  const undoneFrom = firstOf(calls.map(undoneSince));
+  const undoneFrom = firstOf(calls.filter((call) => isWork(call) && call.isUndone).map((call) => call.calledIn));
+  const mayConfirmChild = confirmsReversedChild(calls);
   const mayBeRefund = refundsOfNamed(run, undoneUntil);
   const isExpected = mustRecur(run);
   const caught = calls.flatMap((call) => (wasCaught(run, call) && !isKept(call) ? (call.turn ?? []) : []));
   const obstacleOf = (call: Call): Obstacle | undefined => {
     if (followsDraw(call) && (precedesOutcome(call) || (keepOthers && isWork(call)))) return 'draw';
     if (call.kind === 'signal') {
-      if (!isKept(call) || (call.turn ?? 0) > undoneFrom) return 'signal';
+      if (!isKept(call) || (call.turn ?? 0) > undoneFrom || mayConfirmChild(call)) return 'signal';
       return undoneUntil >= 0 && !hasOwnUndo(call) && !repeat.includes(SAME_SIGNALS) ? 'earlySignal' : undefined;
     }
     if (isBefore(call)) return undefined;
@@ -115,14 +116,15 @@ export function cutOf(
   return { replayed, startsOver, steps, effects };
 }
 
-/** The turn in which the function called work that was undone, or a child that has compensated a step and succeeded. */
-function undoneSince(call: Call): number | undefined {
-  if (isWork(call) && call.isUndone) return call.calledIn;
-  return hasReversedAndSucceeded(call) ? (call.calledIn ?? 0) : undefined;
+/** Returns a test for the signals that may be about a step which a child has compensated by itself. */
+function confirmsReversedChild(calls: readonly Call[]): (wait: Call) => boolean {
+  const children = calls.filter(isReversedChild);
+  return ({ turn = 0, outcome: { sentMs = -Infinity } = {} }) =>
+    children.some(({ calledIn = 0, outcome }) => turn > calledIn && sentMs <= (outcome?.atMs ?? Infinity));
 }
 
-export function hasReversedAndSucceeded({ kind, outcome }: Call): boolean {
-  return kind === 'call' && outcome?.hasReversed === true && outcome.error === undefined;
+export function isReversedChild({ kind, outcome }: Call): boolean {
+  return kind === 'call' && outcome?.hasReversed === true;
 }
 
 function stands(call: Call): boolean {

@@ -83,17 +83,20 @@ test('a child that has refunded itself gets a new id', async () => {
   ).toBe('SUCCEEDED engrave charge refund charge');
 });
 
-test('a charge that the operator has refunded and named gets a new id', async () => {
-  const { scheduler, act, endOf } = await startedShop();
-  const ship = failsOnce(new Error('hang up'));
-  const charge = scheduler.handle('charge', (idempotencyKey: string) => act('charge')({ idempotencyKey }));
-  const order = scheduler.durable('order', async (_input: null, run) => {
-    await run.call('charge', charge, await chargeId(run), { undo: act('refund') });
-    await run.step('ship', ship, { undo: 'impossible', ...ONCE });
-  });
-  const run = await order.submit(null);
-  await reasonOf(run);
-  expect(await endOf(await run.retry({ repeat: ['charge', 'ship'], keepOthers: true }))).toBe(
-    'SUCCEEDED charge charge',
-  );
-});
+test.each([[[]], [['reserve']]])(
+  'a charge that the operator has refunded and named after %j gets a new id',
+  async (first) => {
+    const { scheduler, act, endOf } = await startedShop();
+    const ship = failsOnce(new Error('hang up'));
+    const charge = scheduler.handle('charge', (idempotencyKey: string) => act('charge')({ idempotencyKey }));
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      for (const name of first) await run.step(name, () => undefined, { undo: () => undefined });
+      await run.call('charge', charge, await chargeId(run), { undo: act('refund') });
+      await run.step('ship', ship, { undo: 'impossible', ...ONCE });
+    });
+    const run = await order.submit(null);
+    await reasonOf(run);
+    const retry = await run.retry({ repeat: [...first, 'charge', 'ship'], keepOthers: true });
+    expect(await endOf(retry)).toBe('SUCCEEDED charge charge');
+  },
+);

@@ -1,5 +1,5 @@
-import { expect, test } from 'vitest';
-import type { DurableContext } from '../../tasks/index.js';
+import { expect, test, vi } from 'vitest';
+import { PermanentFailure, type DurableContext } from '../../tasks/index.js';
 import { fail } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
@@ -50,3 +50,28 @@ test('a retry does not refund a charge whose webhook has started the shipment', 
 test('a parent doubts the webhook of a charge that its child has refunded before continuing as new', async () => {
   await suspected((run, { chargeInChild, ship }) => chargeInChild(true).then(() => run.waitFor('settled').then(ship)));
 });
+
+test.each([
+  ['2s', /a signal from that time may be about work that was undone/],
+  ['1h', /^SUCCEEDED charge refund ship$/],
+])(
+  'a retry judges a signal %s after the call of a child that has failed and refunded by its time',
+  async (wait, end) => {
+    const { scheduler, act, endOf } = await startedShop();
+    const mail = vi.fn().mockRejectedValueOnce(new PermanentFailure('down'));
+    const pay = scheduler.durable('pay', (_input: null, run) =>
+      run.step('charge', (step) => act('charge')(step).then(() => fail('hang up')), { undo: act('refund') }),
+    );
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.undoSignal('paid', act('refund signal'));
+      await run.call('pay', pay, null).catch(() => undefined);
+      await run.waitFor('paid');
+      await run.step('ship', act('ship'), { undo: 'impossible' });
+      await run.step('mail', mail);
+    });
+    const run = await order.submit(null);
+    await scheduler.advance(wait).then(() => run.signal('paid', true));
+    await reasonOf(run);
+    expect(await run.retry().then(endOf, String)).toMatch(end);
+  },
+);
