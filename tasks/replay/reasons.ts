@@ -1,4 +1,4 @@
-import { looseEndsOf } from '../../scheduler/model/index.js';
+import { hasLooseEnds, keptEffectsNote, looseEndsOf } from '../../scheduler/model/index.js';
 import { formatFailure } from '../../service/executors/executor.js';
 import { thrownDetail, thrownText } from '../../service/process/user-code.js';
 import type { Deliveries } from './deliveries.js';
@@ -124,6 +124,9 @@ export function unansweredSignalReason(wait: Operation): string {
 /** Repeats the notes in the errors of children, unless the text `shown` has them. */
 export function unsettledChildrenNote(children: readonly Operation[], shown: string): string {
   const noteOf = ({ outcome }: Operation): string => looseEndsOf(outcome.error?.message ?? '');
+  // A child that has only shipped keeps its effects without a note of its own.
+  if (children.length === 1 && noteOf(children[0]!) === '' && !hasLooseEnds(shown))
+    return keptEffectsNote(children.map(labelOf));
   const [first, ...others] = children.filter((child) => children.length > 1 || !shown.includes(noteOf(child)));
   if (first === undefined) return '';
   return `${noteOf(first)} (in ${labelOf(first)})${others.length > 0 ? `; see also ${listOf(others, labelOf)}` : ''}`;

@@ -242,7 +242,7 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
     unreadSignalsNote(unsettled);
   // After a failed compensation, only the start of the reason is kept.
   const shown = outcome.undo?.state === 'UNDO_FAILED' ? '' : (outcome.reason.split('\n', 1)[0] ?? '');
-  const note = own + unsettledChildrenNote(effects.unsettled, shown);
+  const note = own + unsettledChildrenNote(effects.unsettled, shown + own);
   return note === '' ? outcome : { ...outcome, note };
 }
 

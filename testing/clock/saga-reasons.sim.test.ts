@@ -303,3 +303,17 @@ test('a workflow whose schema rejects an accepted input pauses its steps and com
   isStrict = false;
   expect([await reasonOf(run), ledger]).toEqual([expect.stringContaining('was cancelled'), ['refund']]);
 });
+
+test('a cancelled order names its child that has shipped, and whose own child could not refund', async () => {
+  const { scheduler, act } = await startedShop();
+  const undo = () => Promise.reject(new PermanentFailure('down'));
+  const fee = scheduler.durable('fee', (_input: null, run) =>
+    run.step('fee', act('fee'), { undo }).then(() => run.waitFor('never')),
+  );
+  const item = scheduler.durable('item', (_input: null, run) =>
+    run.step('ship', act('ship'), { undo: 'impossible' }).then(() => run.call('fee', fee, null)),
+  );
+  const run = await scheduler.durable('order', (_input: null, run) => run.call('item', item, null)).submit(null);
+  await scheduler.advance('1s').then(() => run.cancel());
+  expect(await reasonOf(run)).toContain('any effect of call "item" remains');
+});
