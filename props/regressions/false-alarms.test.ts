@@ -167,16 +167,24 @@ test.each([
 });
 
 test.each([
-  ['a tombstone that it has collected', 0, { isCollected: true, deleted: true }],
-  ['a tombstone that it has not collected', 1, { isCollected: false, deleted: true }],
-  ['the version of a collected tombstone with a value', 1, { isCollected: true, deleted: false }],
-])('versions-are-written-once, if a node repeats %s', (_title, violations, { isCollected, deleted }) => {
-  const tombstone = { key: 'k', counter: 2, writer: 'n1', deleted: true };
+  ['the tombstone of a resurrected register', 0, {}],
+  ['the tombstone of a register that was resurrected just before a crash', 0, { type: 'register-recovered' }],
+  ['a tombstone that it has not collected', 1, { collector: 'n2' }],
+  ['a tombstone, although the register came back only on another node', 1, { holder: 'n2' }],
+  ['a tombstone that it has merely received again', 1, { back: { counter: 2, deleted: true } }],
+  ['the version of a collected tombstone with a value', 1, { deleted: false }],
+])('versions-are-written-once, if a node repeats %s', (_title, violations, change) => {
+  const { collector = 'n1', holder = 'n1', type = 'register-merged', back = {}, deleted = true } = change as never;
+  const live = { key: 'k', counter: 1, writer: 'n1', deleted: false };
+  const tombstone = { ...live, counter: 2, deleted: true };
   const seen: Observed[] = [
-    ['n1', 0, 'register-written', tombstone],
-    [isCollected ? 'n1' : 'n2', 25_000, 'register-collected', tombstone],
+    ['n1', 0, 'register-written', live],
+    ['n1', 1_000, 'register-written', tombstone],
+    [collector, 25_000, 'register-collected', tombstone],
+    [holder, 25_001, type, { ...live, ...back }],
     ['n1', 26_000, 'register-written', { ...tombstone, deleted }],
   ];
-  const violation = violationIn({ always: gossipSafety }, 'versions-are-written-once', { seen });
+  const { violation, exemptions } = verdictOn({ always: gossipSafety }, 'versions-are-written-once', { seen });
   expect(violation === undefined ? 0 : 1).toBe(violations);
+  expect(exemptions?.['resurrected register deleted again']?.excused).toBe(1 - violations);
 });

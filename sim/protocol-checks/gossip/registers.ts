@@ -81,22 +81,28 @@ export function versionsGrow(): Monitor {
 /**
  * Checks that each version is written once, by the node named in it. No node holds a version that was never written.
  * A lease's versions are counted, so the owner of a resurrected lease deletes it with the same tombstone as before.
+ * `versionsGrow` checks that the lease was allowed to come back.
  */
 export function versionsAreWrittenOnce(): Monitor {
   const written = new Set<string>();
   const collected = new Set<string>();
+  /** The registers that have a value, by node and key. */
+  const live = new Set<string>();
   const writes = { checked: 0, excused: 0 };
   const monitor = watching([...VERSION_TYPES, 'register-collected'], (seen, record) => {
     const isRecovered = seen.type === 'register-recovered';
     const version = `version ${describeVersion(seen)} of register ${seen.key}`;
     if (seen.type === 'register-collected') return void (seen.writer === record.node && collected.add(version));
+    const name = `${record.node} ${seen.key}`;
+    const wasLive = live.delete(name);
+    if (!seen.deleted) live.add(name);
     if (seen.type === 'register-merged' || (isRecovered && seen.writer !== record.node)) {
       return written.has(version) ? undefined : `${describeNode(record)} holds ${version}, which was never written`;
     }
     if (seen.writer !== record.node)
       return `${describeNode(record)} wrote ${version}, which names another node as its writer`;
     const isRepeated = !isRecovered && written.has(version);
-    const isExcused = isRepeated && seen.deleted && collected.delete(version);
+    const isExcused = isRepeated && seen.deleted && wasLive && collected.delete(version);
     writes[isExcused ? 'excused' : 'checked']++;
     written.add(version);
     return isRepeated && !isExcused ? `${describeNode(record)} wrote ${version} a second time` : undefined;
