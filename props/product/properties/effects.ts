@@ -66,23 +66,25 @@ export function* successesHaveTheirEffects(history: History, excuses: Excuses): 
 }
 
 /**
- * Whether the function or a child catches a result that cannot be stored, and throws before its next call. Orrery cannot
- * tell that from a rethrow, which keeps the effects.
+ * Whether the function `run` or a child has caught an unstorable result of work without an `undo`, and throws before its
+ * next call. Orrery cannot tell that from a rethrow, which keeps the effects. `done` has the paths of all effects.
  */
-function throwsAfterUnstorable({ statements }: Program): boolean {
+function throwsAfterUnstorable({ statements }: Program, run: string, done: ReadonlySet<string>): boolean {
   return statements.some((statement, index) => {
-    if (statement.kind === 'call') return throwsAfterUnstorable(statement.child);
+    const path = `${run}/${index}`;
+    const body = statement.kind === 'try' ? statement.body : statement;
+    if (body.kind !== 'step' && body.kind !== 'call') return false;
+    if (body.kind === 'call' && throwsAfterUnstorable(body.child, path, done)) return true;
     const next = statements[index + 1]?.kind;
     if (statement.kind !== 'try' || (next !== 'throw' && next !== 'continue-oversized')) return false;
-    const { body } = statement;
-    const work = body.kind === 'call' ? body.child.work[0] : 'work' in body ? body.work : undefined;
-    return work !== undefined && !isStorable(work.result);
+    const work = body.kind === 'call' ? body.child.work[0] : body.work;
+    return work !== undefined && !isStorable(work.result) && body.undo === undefined && done.has(path);
   });
 }
 
 /**
  * A run that failed or was cancelled compensates each effect that has a compensation, in reverse order. But one that
- * has failed for an unread or doubtful signal keeps them all.
+ * has failed for an unread or doubtful signal, or after an unstorable result, keeps them all.
  */
 export function* failuresAreCompensated(history: History, excuses: Excuses): Iterable<string> {
   const done = new Set(history.effects.map(({ path }) => path));
@@ -92,12 +94,14 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
     const isStillBroken = story.kind === 'repair-undo' && history.succeeded('retry', run).length === 0;
     if (!['FAILED', 'CANCELLED'].includes(firstResult.value.state)) continue;
     if (excuses('forced, broken or restored', isForced || isStillBroken || history.isRewound(run))) continue;
-    const isKept = firstResult.value.detail.includes('the run was not compensated');
-    if (excuses('error after an unstorable result', isKept && throwsAfterUnstorable(program))) continue;
+    const { detail } = firstResult.value;
+    const isKept = detail.includes('the run was not compensated');
+    const keepsEffects =
+      excuses('error after an unstorable result', isKept && throwsAfterUnstorable(program, run, done)) ||
+      /returned without reading a signal|may be about work of/.test(detail);
     // Only the attempts before a retry belong to the run that failed.
     const isBeforeRetry = (atMs: number): boolean => story.kind !== 'repair' || atMs < firstResult.atMs;
     const own = history.attempts.filter((attempt) => attempt.run === run && isBeforeRetry(attempt.atMs));
-    const keepsEffects = /returned without reading a signal|may be about work of/.test(firstResult.value.detail);
     for (const { path, hasUndo, token } of own) {
       const hasEffect = history.effects.some((effect) => effect.path === path && effect.token === token);
       if (!hasUndo || !hasEffect) continue;
@@ -105,7 +109,7 @@ export function* failuresAreCompensated(history: History, excuses: Excuses): Ite
       if (!keepsEffects && !isCompensated) yield `${run} did not succeed, but ${path} was not compensated`;
       // A step that has failed in doubt is compensated immediately, whatever becomes of its run.
       if (keepsEffects && isCompensated && own.findLast((one) => one.path === path)?.outcome === 'returned')
-        yield `${run} failed for a signal, but ${path} was compensated`;
+        yield `${run} failed on a suspicion, but ${path} was compensated`;
     }
     // The statements of a durable function are numbered: `j3/2!` and `j3/2.1!` both compensate statement 2. The numbers
     // must not increase. A workflow's steps have names instead, so their order is not checked.
