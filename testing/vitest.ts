@@ -139,7 +139,7 @@ function requireSupportedVitest(): void {
   const { version } = createRequire(import.meta.url)('vitest/package.json') as { readonly version: string };
   if (Number.parseInt(version) >= OLDEST_VITEST) return;
   throw new Error(
-    `orrery/vitest needs vitest ${OLDEST_VITEST} or later, but version ${version} is installed. Run: npm install --save-dev vitest@4`,
+    `orrery/vitest needs vitest ${OLDEST_VITEST} or later, but version ${version} is installed. Run: npm install --save-dev vitest`,
   );
 }
 

@@ -1,5 +1,5 @@
 import { execFile, spawn } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -46,6 +46,10 @@ it('a node starts in an empty folder, and commands in that folder connect to it'
       code: 0,
       out: expect.stringMatching(/^time zone data \S+\n$/),
     });
+    // The same command may be repeated. It only fails because the first node still has the folder.
+    expect((await orreryProcess('node', '--shell')).out).not.toContain('--shell only applies');
+    const file = join(folder, 'orrery.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('enabled: true', 'enabled: false'));
     expect(await orreryProcess('node', '--shell')).toEqual({
       code: 2,
       out: expect.stringContaining('--shell only applies'),

@@ -69,7 +69,7 @@ export class ControlClient {
     const path = controlPath(dataDirectory);
     const socket = await connectTo(path).catch(({ code = '', message }: NodeJS.ErrnoException) => {
       const reason = ['ENOENT', 'ECONNREFUSED', 'ENOTDIR'].includes(code)
-        ? `no node is running at ${path}; start it, or name another configuration. With --folder, the application needs the setting "http". To reach another member, use --url`
+        ? `no node is running at ${path}, or it is still starting; start it, or name another configuration. An embedded scheduler needs the setting "http". To reach another member, use --url`
         : `cannot reach the node at ${path}: ${message}; only the user who runs the node can open its socket`;
       throw new ControlError(reason, false);
     });

@@ -55,7 +55,7 @@ export function register(program: Command): void {
     .action(async (flags: NodeCommandFlags) => {
       const { config: named, shell, findLeaks } = flags;
       if (flags.check) return (await import('./check-config.js')).checkConfig(named);
-      const config = named ?? configOfFolder(shell === true);
+      const config = named ?? (await configOfFolder(shell === true));
       (await import('./ignored-variables.js')).warnOfIgnoredVariables(config);
       const { runNode, runNodeAndLogLeaks } = await import('../../../service/node/run-node.js');
       const run = findLeaks ? runNodeAndLogLeaks : runNode;
@@ -74,10 +74,13 @@ export function register(program: Command): void {
 }
 
 /** Returns the default configuration file, and prints a notice if it had to be created. */
-function configOfFolder(mayRunCommands: boolean): string {
+async function configOfFolder(mayRunCommands: boolean): Promise<string> {
   const { file, isNew } = ownConfig(mayRunCommands);
   if (isNew) printError(`created ${file} and started with it. Restart the node to apply changes to that file.`);
-  else if (mayRunCommands)
+  else if (
+    mayRunCommands &&
+    !(await import('../../../service/config/config.js')).readConfig(file).executors.shell.enabled
+  )
     throw new UsageError(
       `--shell only applies when a new configuration is created. Enable executors.shell in ${file} instead.`,
     );
