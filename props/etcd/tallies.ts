@@ -1,6 +1,7 @@
 import type { KeyValue } from '../../protocols/coordinator/index.js';
 import { DEFAULT_ETCD_PREFIX, ETCD_CHANGES_ACTOR, type Changes } from '../../protocols/etcd/index.js';
 import { LEASE_STORE_ACTOR } from '../../protocols/lease/index.js';
+import { imageOfStore, type Store } from '../../protocols/store/index.js';
 import type { EndOfRun, Monitor } from '../../sim/properties/property.js';
 import { checkedOnHealedNodes } from '../watching.js';
 import { TALLY_PREFIX } from './workloads/tally-client.js';
@@ -53,10 +54,9 @@ function checkOutcome({ succeeded, revision }: Answer, entry: KeyValue | undefin
 }
 
 function entriesOfEtcd(end: EndOfRun): ReadonlyMap<string, KeyValue> | undefined {
-  const server = end.state(ETCD_NODE, LEASE_STORE_ACTOR) as
-    | { readonly store: { readonly entries: ReadonlyMap<string, KeyValue> } }
-    | undefined;
-  return server?.store.entries;
+  const server = end.state(ETCD_NODE, LEASE_STORE_ACTOR) as { readonly store: Store } | undefined;
+  // `store.entries` lacks the entries that a snapshot has encoded.
+  return server && new Map(imageOfStore(server.store).entries.map((entry) => [entry.key, entry]));
 }
 
 /** Checks that every healthy member learns the outcome of its own transactions, once etcd is reachable again. */
