@@ -198,9 +198,15 @@ function describeFailedCompensation(steps: readonly StepRun[]): string | undefin
 
 /** Looks for a step whose handler may have outlived its compensation, and describes it. */
 function findStillRunning(steps: readonly StepRun[]): string | undefined {
-  const step = branchesOf(steps).find(outlastedCompensation);
-  if (step === undefined || !('id' in step)) return undefined;
-  return `the compensations ran, but step ${step.id} had not stopped within \`abortGraceMs\`, so its effect may remain`;
+  const [id] = outlastingSteps(steps);
+  return (
+    id && `the compensations ran, but step ${id} had not stopped within \`abortGraceMs\`, so its effect may remain`
+  );
+}
+
+/** The ids of the steps whose handlers were still running after their compensations. */
+export function outlastingSteps(steps: readonly StepRun[]): string[] {
+  return branchesOf(steps).flatMap((step) => (outlastedCompensation(step) && 'id' in step ? String(step.id) : []));
 }
 
 function outlastedCompensation({ isStillRunning, undo }: Branch): boolean {

@@ -17,7 +17,7 @@ import {
   whyRefused,
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
-import { isObject, planWorkflow } from '../../scheduler/workflows/index.js';
+import { isObject, outlastingSteps, planWorkflow } from '../../scheduler/workflows/index.js';
 import { findRetry, NO_RUN_TO_RETRY, whyRejected, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import {
@@ -118,7 +118,7 @@ async function planOf(
   const plan: Plan =
     run.task.durable === true
       ? await planDurable(ask, send, request)
-      : { steps: await stepsOf(ask, run, request), request };
+      : { steps: await stepsOf(ask, run, request), doubts: whyOutlasted(outlastingSteps(run.steps ?? [])), request };
   const doubts = [...(plan.doubts ?? []), ...rejected];
   if (superseded !== undefined) doubts.push(`${superseded}. If that was other work, ${KEEP_OTHERS}`);
   // Like a step in a `catch` block, the task may be an alert or a refund.
@@ -136,8 +136,9 @@ async function planDurable(ask: AskScheduler, send: SendRetry, request: RetryReq
   if (answer.type !== 'journal-needed') throw new Refusal('reason' in answer ? answer.reason : answer.type);
   const { run, retryId } = answer;
   const journals = new RetryJournals(ask, retryId, request);
-  const plan = resumesCompensation(run)
-    ? { steps: wholeRun(run, 'continue'), journals: [await journals.resumed(run)] as const }
+  const resumed = resumesCompensation(run) && (await journals.resumed(run));
+  const plan = resumed
+    ? { steps: wholeRun(run, 'continue'), doubts: whyOutlasted(resumed.outlasting), journals: [resumed] as const }
     : await journals.plan(run);
   return { ...plan, request: { ...request, hasJournal: true }, prepare: () => journals.write(plan.journals) };
 }
@@ -155,6 +156,12 @@ async function stepsOf(ask: AskScheduler, run: RunRecord, request: RetryRequest)
     const isUnsafe = own?.task.durable === true && (!functionStep.isNewWork || own.undo?.state === 'UNDO_FAILED');
     return isUnsafe ? { ...step, obstacle: 'durableStep' } : step;
   });
+}
+
+/** A compensation that came before its step's effect has used up its key. */
+function whyOutlasted(steps: readonly string[]): string[] {
+  const reason = `${listOf(steps)} was still running after its compensation. The retry compensates it again with the same key, which a service may ignore. Check that the effect is reversed, and ${KEEP_OTHERS}`;
+  return steps.length === 0 ? [] : [reason];
 }
 
 /** A plan that treats the run, or its compensation, as one step. */

@@ -158,12 +158,14 @@ export class RetryJournals {
   }
 
   /** The journal of the run that resumes a failed compensation. */
-  async resumed(run: RunRecord): Promise<RetriedJournal> {
+  async resumed(run: RunRecord): Promise<RetriedJournal & { readonly outlasting: readonly string[] }> {
     const { executionId, state, undo, resumes, finishedMs } = run;
     const source = (undo === undefined && resumes) || run;
     const { old } = await this.#read(source);
     if (old.length === 0) throw lost(source.executionId);
-    const failed = readFailedRun(old, false).calls.flatMap(({ child, outcome }) => (outcome?.error && child) || []);
+    const { calls } = readFailedRun(old, false);
+    const outlasting = calls.filter(({ outcome, isUndone }) => outcome?.isStillRunning && isUndone).map(({ id }) => id);
+    const failed = calls.flatMap(({ child, outcome }) => (outcome?.error && child) || []);
     await mapInBatches(failed, async ({ runId }) => this.#compensated(await this.#find(runId)));
     const inbox = (await this.#read(run)).unread.flatMap(({ message, isOmitted }) => (isOmitted ? [] : message));
     const messages = inbox.filter(({ body }) => body.kind === 'signal');
@@ -172,7 +174,7 @@ export class RetryJournals {
     if (state === 'CANCELLED' || undo?.outcome === 'cancelled' || inbox.some(({ id }) => id === CANCEL_MESSAGE))
       messages.push({ id: CANCEL_MESSAGE, sequence: 0, atMs: finishedMs, body });
     const records = [...old, { type: 'undo-resumed', runId: this.retryId } as const];
-    return { failed: run, nextId: this.retryId, old, records, messages };
+    return { failed: run, nextId: this.retryId, old, records, messages, outlasting };
   }
 
   /** Another request may be writing its journals, or may have failed to create its run. They must not be mixed. */
@@ -201,8 +203,12 @@ export class RetryJournals {
     const keys = (first.task.durable === true || hasUsedKey(first)) && { retryOf: first.retryOf ?? runId };
     const link = { runId, taskId, ...keys };
     if (run.task.durable === true) {
-      const plan = await this.plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
-      return typeof plan === 'string' ? refused(plan) : { ...plan, link: { ...link, wasDurable: true } };
+      const repeat = [...new Set([...(this.request.repeat ?? []), ...(call.child?.repeat ?? [])])];
+      const journals = new RetryJournals(this.ask, this.retryId, { ...this.request, repeat });
+      const plan = await journals.plan(run, childRunId(stableScope(parentId), call.id, taskId), path).catch(reasonOf);
+      const own = repeat.filter((name) => name.startsWith(nameOf({ path: [...path, ''] }))).sort();
+      if (typeof plan === 'string') return refused(plan);
+      return { ...plan, link: { ...link, wasDurable: true, ...(own.length > 0 && { repeat: own }) } };
     }
     // A run may be marked as durable only when it starts. If this one never did, its predecessor has the steps.
     const isFirst = previous === undefined || previous.runId === runId;

@@ -167,6 +167,8 @@ export type Earlier = {
     readonly taskId: string;
     readonly retryOf?: string;
     readonly wasDurable?: true;
+    /** The steps inside that child which an operator has named. They still count as undone if the next child never starts. */
+    readonly repeat?: readonly string[];
   };
 };
 

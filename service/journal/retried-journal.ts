@@ -47,12 +47,13 @@ export interface Cut {
 type Children = ReadonlyMap<string, { readonly hasUndone?: boolean; readonly effects: readonly string[] }>;
 
 export function cutOf(
-  run: FailedRun,
+  given: FailedRun,
   request: Pick<RetryRequest, 'repeat' | 'keepOthers'> = {},
   children: Children = new Map(),
 ): Cut {
-  const { calls, failed, failureTurn } = run;
   const { repeat = [], keepOthers = false } = request;
+  const run = keepOthers ? withUsedResultsStanding(given) : given;
+  const { calls, failed, failureTurn } = run;
   const left = calls.filter((call) => stands(call) && children.get(call.id)?.effects.length !== 0);
   const [isRepeated, hasOwnUndo] = [repeatsUndone(run, lastOf(left.filter(isWork))), awaitsUndoSignal(left)];
   const changedTurn = Math.min(failureTurn, firstOf(calls.filter(isRepeated).map((call) => call.turn)));
@@ -116,6 +117,20 @@ export function cutOf(
   return { replayed, startsOver, steps, effects };
 }
 
+/** The compensation of a harmless step changes nothing. Work that stands may have used its result as a key, so it stands too. */
+function withUsedResultsStanding(run: FailedRun): FailedRun {
+  const usedUntil = lastOf(run.calls.filter((call) => isWork(call) && stands(call) && !call.outcome?.isHarmless));
+  const calls = run.calls.map((call): Call => {
+    const { isUndone: _isUndone, ...standing } = call;
+    return hasHarmlessResult(call) && !call.isNamed && (call.turn ?? Infinity) <= usedUntil ? standing : call;
+  });
+  return { ...run, calls };
+}
+
+function hasHarmlessResult({ outcome }: Call): boolean {
+  return outcome?.isHarmless === true && (outcome.value ?? null) !== null;
+}
+
 /** Returns a test for the signals that may be about a step which a child has compensated by itself. */
 function confirmsReversedChild(calls: readonly Call[]): (wait: Call) => boolean {
   const children = calls.filter(isReversedChild);
@@ -166,12 +181,8 @@ function drawsToRepeat(
 ): number[] {
   const [keptUntil, repeatedUntil] = [lastOf(keeping), lastOf(repeated)];
   const usedUntil = lastOf(keeping.filter((call) => call.outcome?.isHarmless !== true));
-  const mayBeKey = ({ outcome, turn = Infinity, isUndone }: Call): boolean =>
-    outcome?.isHarmless === true &&
-    (outcome.value ?? null) !== null &&
-    !isUndone &&
-    turn > usedUntil &&
-    turn <= repeatedUntil;
+  const isBetween = ({ turn = Infinity }: Call): boolean => turn > usedUntil && turn <= repeatedUntil;
+  const mayBeKey = (call: Call): boolean => hasHarmlessResult(call) && !call.isUndone && isBetween(call);
   return [...drawTurns.filter((own) => own > keptUntil && own <= undoneUntil), ...calls.filter(mayBeKey).map(calledBy)];
 }
 

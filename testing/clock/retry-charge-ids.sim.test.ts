@@ -100,3 +100,22 @@ test.each([[[]], [['reserve']]])(
     expect(await endOf(retry)).toBe('SUCCEEDED charge charge');
   },
 );
+
+test.each([
+  [false, {}, /^SUCCEEDED reserve charge release reserve$/],
+  [true, {}, /same:values/],
+  [true, { repeat: ['same:values'] }, /^SUCCEEDED reserve charge pack unpack release reserve pack$/],
+])('a charge without an undo keeps its id in a compensated order; later undo: %s, %j', async (packs, how, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = failsOnce(new PermanentFailure('sold out'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.step('reserve', act('reserve'), { undo: act('release') });
+    const idempotencyKey = await chargeId(run);
+    await run.step('charge', () => act('charge')({ idempotencyKey }));
+    if (packs) await run.step('pack', act('pack'), { undo: act('unpack') });
+    await run.step('ship', ship);
+  });
+  const run = await order.submit(null);
+  await reasonOf(run);
+  expect(await run.retry({ keepOthers: true, ...how }).then(endOf, String)).toMatch(end);
+});
