@@ -78,7 +78,7 @@ const ASSIGNMENT_LAG_MS = 15_000;
 /** Leaves room in the first line of a failure for the error of a compensation. */
 const CAUSE_LENGTH = 150;
 const WAS_NOT_DURABLE =
-  'the run that this one retries was not durable, so its steps would get other idempotency keys; if its effects should happen again, cancel this one with force, and retry it with fresh';
+  'the run that this one retries was not durable, or its task had another name, so its steps would get other idempotency keys; if its effects should happen again, cancel this one with force, and retry it with fresh';
 /** The outcome of an aborted step for its `stepFailed` event, by the name of its error. */
 const ABORTED_OUTCOMES = new Map<string, AttemptEvent['outcome']>([
   ['TimeoutError', 'timed-out'],
