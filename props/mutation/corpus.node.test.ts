@@ -1,6 +1,7 @@
+import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
@@ -68,12 +69,24 @@ describe('the planted bugs', () => {
   const fixed = regressionCorporaUnder(root);
   const tested = readTestedCorpus([simulatorCorpusUnder(root), fixed.tested]);
 
-  it.each([...readCorpus([...corpusFilesUnder(root), fixed.replayed]), ...tested])(
-    '$name matches the sources',
-    (bug) => {
-      for (const [file, text] of plant(bug, source)) expect(text).not.toBe(source(file));
-    },
-  );
+  const bugs = [...readCorpus([...corpusFilesUnder(root), fixed.replayed]), ...tested];
+
+  it.each(bugs)('$name matches the sources', (bug) => {
+    for (const [file, text] of plant(bug, source)) expect(text).not.toBe(source(file));
+  });
+
+  // A replacement that names a deleted variable throws, and so plants another bug than it describes.
+  it('use only names that are defined', () => {
+    const planted = mkdtempSync(join(folder, 'planted-'));
+    for (const bug of bugs)
+      for (const [file, text] of plant(bug, source))
+        writeFileSync(join(planted, `${bug.name}-${basename(file)}`), text);
+    const config = join(folder, 'oxlint.json');
+    const env = { node: true, es2026: true };
+    writeFileSync(config, JSON.stringify({ env, categories: { correctness: 'off' }, rules: { 'no-undef': 'error' } }));
+    const args = [join(root, 'node_modules/oxlint/bin/oxlint'), '--config', config, '--format', 'unix', planted];
+    expect(spawnSync(process.execPath, args, { encoding: 'utf8' })).toMatchObject({ stdout: '', status: 0 });
+  });
 
   it('name tests that exist', () => {
     expect(tested.filter(({ test, expects }) => !source(test).includes(expects))).toEqual([]);
