@@ -5,6 +5,8 @@ import { verdictOn, violationIn } from '../planted/made-up-run.fixture.js';
 import { withListProperties } from '../scheduler/clients/listings.js';
 import { mayBeRemoved } from '../scheduler/clients/responses.js';
 import { withSessionProperties } from '../scheduler/remote/sessions.js';
+import { outcomesCountOnce } from '../scheduler/versions.js';
+import { withDataflowProperties } from '../scheduler/workflows/dataflow.js';
 import { schedulerFeaturesScenario } from '../scenarios/scheduler/features.js';
 import type { Observed } from '../scheduler/observations.fixture.js';
 
@@ -187,4 +189,43 @@ test.each([
   const { violation, exemptions } = verdictOn({ always: gossipSafety }, 'versions-are-written-once', { seen });
   expect(violation === undefined ? 0 : 1).toBe(violations);
   expect(exemptions?.['resurrected register deleted again']?.excused).toBe(1 - violations);
+});
+
+test.each([
+  ['was lost before it started', 0, {}],
+  ['has started and was lost', 1, { attempt: 1 }],
+  ['belongs to another task', 1, { taskId: 'other' }],
+  ['cannot count for the stable version', 1, { version: 'v1' }],
+])('outcomes-count-once, if a second outcome is counted for an attempt that %s', (_title, violations, change) => {
+  const { attempt = 2, taskId = 't', version = 'v2' } = change as Record<string, never>;
+  const ofVersion = { rollout: 't', version, revision: 1 };
+  const violation = violationIn({ always: { outcomesCountOnce } }, 'outcomesCountOnce', {
+    requests: [{ type: 'submit-task', task: { id: 't', rollout: { name: 't', stable: 'v1' } } }],
+    seen: [
+      ['n1', 1, 'version-started', { ...ofVersion, executionId: 't=1', attempt: 1 }],
+      ['n1', 2, 'execution-taken-back', { executionId: 't=1', attempt, taskId }],
+      ['n1', 3, 'version-counted', { ...ofVersion, attempts: 2 }],
+    ],
+  });
+  expect(violation === undefined ? 0 : 1).toBe(violations);
+});
+
+// The workflow starts at 10 s, has a timeout of 1,000 s, and ends at 12 s.
+test.each([
+  ['fails after a jump past its deadline', 0, 'FAILED', [[11_000, 1_010_000]]],
+  ['fails after a jump that its conductor saw late', 0, 'FAILED', [[9_000, 1_010_000]]],
+  ['fails after a shorter jump', 1, 'FAILED', [[11_000, 1_000_000]]],
+  ['fails before the jump', 1, 'FAILED', [[12_001, 1_010_000]]],
+  ['is cancelled after the jump', 1, 'CANCELLED', [[11_000, 1_010_000]]],
+  ['starts after the jump was corrected', 1, 'FAILED', [[1_000, 1_010_000], [2_000, 2_000]]],
+])('workflows-run-as-documented, if a workflow %s', (_title, violations, state, readings) => {
+  const run = { executionId: 'shape-2=case', notBeforeMs: 10_000 };
+  const seen: Observed[] = [
+    ...readings.map(([atMs, clusterMs]): Observed => ['n2', atMs!, 'cluster-time', { clusterMs: clusterMs! }]),
+    ['n1', 10_000, 'execution-changed', { ...run, executionId: 'shape-2=case+s0', state: 'PENDING', revision: 1 }],
+    ['n1', 12_000, 'execution-changed', { ...run, state, revision: 2 }],
+  ];
+  const { violation, exemptions } = verdictOn(withDataflowProperties({ always: {} }), 'workflows-run-as-documented', { seen });
+  expect(violation === undefined ? 0 : 1).toBe(violations);
+  expect(exemptions?.['clocks jumped past the deadline']?.excused ?? 0).toBe(1 - violations);
 });

@@ -1,3 +1,4 @@
+import { append } from '../../runtime/collections/lists.js';
 import { taskIdOf } from '../../scheduler/model/index.js';
 import type { Lookout, Monitor } from '../../sim/properties/property.js';
 import type { Setup } from '../../sim/setup.js';
@@ -70,22 +71,41 @@ export function badVersionsAreRolledBack(setup: Setup): Monitor {
 
 /**
  * In a rollout's success and failure counts, no attempt is counted twice, and no update is lost when several nodes
- * write concurrently.
+ * write concurrently. A new version also gets a failure if a worker dies before it starts its assigned attempt, because
+ * the dispatcher cannot tell that from a crash during the attempt.
  */
-export function outcomesCountOnce(): Monitor {
-  const started = new Map<string, number>();
+export function outcomesCountOnce(setup: Setup): Monitor {
+  const tasks = tasksOf(setup);
+  const started = new Map<string, string[]>();
+  const lost: { readonly id: string; readonly taskId: string | undefined }[] = [];
   const counts = new Map<string, { readonly revision: number; readonly attempts: number }[]>();
-  return watching(['version-started', 'version-counted'], (fact) => {
-    const name = nameOf(fact);
-    const startCount = started.get(name) ?? 0;
-    if (fact.type === 'version-started') return void started.set(name, startCount + 1);
-    const { revision, attempts } = fact;
-    if (attempts > startCount) return `${attempts} attempts of ${name} were counted, but only ${startCount} started`;
-    const others = counts.get(name) ?? [];
-    counts.set(name, [...others, fact]);
-    const odd = others.find((other) => Math.sign(other.revision - revision) !== Math.sign(other.attempts - attempts));
-    return odd && `${name} has ${odd.attempts} attempts at revision ${odd.revision}, and ${attempts} at ${revision}`;
-  });
+  const lostUnstarted = ({ rollout: name, version }: OfVersion): number => {
+    const startedIds = new Set([...started.values()].flat());
+    return lost.filter(({ id, taskId = '' }) => {
+      const rollout = tasks.get(taskId)?.rollout;
+      return rollout?.name === name && version !== rollout.stable && !startedIds.has(id);
+    }).length;
+  };
+  return withExemptions((excuses) =>
+    watching(['version-started', 'version-counted', 'execution-taken-back'], (fact) => {
+      if (fact.type !== 'version-counted') {
+        const id = `${fact.executionId} ${fact.attempt}`;
+        return void (fact.type === 'version-started'
+          ? append(started, nameOf(fact), id)
+          : lost.push({ id, taskId: fact.taskId }));
+      }
+      const name = nameOf(fact);
+      const startCount = started.get(name)?.length ?? 0;
+      const { revision, attempts } = fact;
+      const surplus = attempts - startCount;
+      if (!excuses('lost before it started', surplus > 0 && surplus <= lostUnstarted(fact)) && surplus > 0)
+        return `${attempts} attempts of ${name} were counted, but only ${startCount} started`;
+      const others = counts.get(name) ?? [];
+      counts.set(name, [...others, fact]);
+      const odd = others.find((other) => Math.sign(other.revision - revision) !== Math.sign(other.attempts - attempts));
+      return odd && `${name} has ${odd.attempts} attempts at revision ${odd.revision}, and ${attempts} at ${revision}`;
+    }),
+  );
 }
 
 /**

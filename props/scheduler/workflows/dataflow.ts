@@ -5,10 +5,11 @@ import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { ignoring } from '../ignoring.js';
 import { ofEachWork } from '../workers/real-work.js';
 import { RunLog, type LoggedRun } from '../run-log.js';
-import { DATAFLOW_CASES, DATE, ON_GPU, type Outcome } from '../workloads/workflows/dataflow-cases.js';
+import { DATAFLOW_CASES, DATE, NEVER_MS, ON_GPU, type Outcome } from '../workloads/workflows/dataflow-cases.js';
 import { REPLAY_INPUT, REPLAYED } from '../workloads/workflows/dataflow-workload.js';
 import { isRetriedRun, RETRY_CASES } from '../workloads/workflows/retried-runs.js';
-import { firstViolation } from '../../watching.js';
+import { withExemptions } from '../../exemptions.js';
+import { collecting, firstViolation } from '../../watching.js';
 import { isStep } from './workflows.js';
 
 function outcomeOf(runId: string): Outcome | 'refused' | undefined {
@@ -22,7 +23,7 @@ function findUnexpected({ executionId: runId, states }: LoggedRun, steps: readon
   if (expected === undefined || state === undefined || !isTerminal(state)) return undefined;
   if (expected === 'refused') return `${runId} exists, although the retry should have been refused`;
   if (state !== expected.state) return `${runId} is ${state} instead of ${expected.state}`;
-  const works = steps.filter(({ executionId }) => rootRunIdOf(executionId) === runId).flatMap((one) => one.works);
+  const works = steps.flatMap((one) => one.works);
   const ran = new Map(works.map(({ input }) => [input.executionId.slice(runId.length + 1), input.element ?? null]));
   const missing = Object.keys(expected.ran).find((path) => !ran.has(path));
   if (missing !== undefined) return `${runId} never ran ${missing}`;
@@ -33,18 +34,49 @@ function findUnexpected({ executionId: runId, states }: LoggedRun, steps: readon
   });
 }
 
+interface ClockReading {
+  readonly node: string;
+  readonly atMs: number;
+  readonly clusterMs: number;
+}
+
+/** Whether the workflow has failed, and a member's cluster time had jumped past its deadline while it ran. */
+function hasFailedAfterJump(
+  { states }: LoggedRun,
+  steps: readonly LoggedRun[],
+  readings: readonly ClockReading[],
+): boolean {
+  const [end, starts] = [states.at(-1), steps.flatMap((step) => step.states.slice(0, 1))];
+  if (end?.state !== 'FAILED') return false;
+  const startMs = Math.min(...starts.map(({ seenMs }) => seenMs));
+  const deadlineMs = Math.min(...starts.map(({ notBeforeMs }) => notBeforeMs)) + NEVER_MS;
+  const isReplaced = ({ node, atMs }: ClockReading): boolean =>
+    readings.some((later) => later.node === node && later.atMs > atMs && later.atMs < startMs);
+  return readings.some((one) => one.clusterMs >= deadlineMs && one.atMs <= end.seenMs && !isReplaced(one));
+}
+
 /**
  * Checks workflow runs and their retries against the documentation. Each must execute the documented steps with the
  * right list elements, and end in the documented state.
  */
 function workflowsRunAsDocumented(_setup: Setup, shared: Shared): Monitor {
   const log = shared.the(RunLog);
-  return {
+  const readings: ClockReading[] = [];
+  return withExemptions((excuses) => ({
+    ...collecting(
+      ['cluster-time'],
+      ({ clusterMs }, { node, atUs }) => void readings.push({ node, atMs: atUs / 1000, clusterMs }),
+    ),
     end() {
-      const steps = log.all().filter(({ executionId }) => isStep(executionId));
-      return firstViolation(log.all(), (run) => (isStep(run.executionId) ? undefined : findUnexpected(run, steps)));
+      const allSteps = log.all().filter(({ executionId }) => isStep(executionId));
+      return firstViolation(log.all(), (run) => {
+        if (isStep(run.executionId)) return undefined;
+        const steps = allSteps.filter(({ executionId }) => rootRunIdOf(executionId) === run.executionId);
+        const isCutShort = hasFailedAfterJump(run, steps, readings);
+        return excuses('clocks jumped past the deadline', isCutShort) ? undefined : findUnexpected(run, steps);
+      });
     },
-  };
+  }));
 }
 
 /** A step receives the actual results of its preceding steps. */
