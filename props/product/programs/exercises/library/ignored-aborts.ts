@@ -8,10 +8,11 @@ import { Ledger, type Round } from './ledger.js';
 const TIMEOUT_MS = 200;
 const GRACE_MS = 800;
 const TWICE = { timeoutMs: TIMEOUT_MS, retry: { maxAttempts: 2, initialMs: 10 } };
-/** The stuck step may still have its effect after its compensation, so a retry compensates it again. */
+/** The stuck step may still have its effect after its compensation, so a confirmed retry compensates it again. */
 const ROUNDS: Round[] = [
   { calls: 'a -stuck? -a', end: 'FAILED' },
-  { isPlainRetry: true, calls: '-stuck?', end: 'FAILED' },
+  { isPlainRetry: true, calls: '', end: 'refused' },
+  { isPlainRetry: true, options: { keepOthers: true }, calls: '-stuck?', end: 'FAILED' },
 ];
 
 const forever = (): Promise<void> => new Gate().opened;
