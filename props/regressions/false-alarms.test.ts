@@ -5,6 +5,7 @@ import { verdictOn, violationIn } from '../planted/made-up-run.fixture.js';
 import { withListProperties } from '../scheduler/clients/listings.js';
 import { mayBeRemoved } from '../scheduler/clients/responses.js';
 import { withSessionProperties } from '../scheduler/remote/sessions.js';
+import { debounceDelayKept } from '../scheduler/flow/debounce.js';
 import { outcomesCountOnce } from '../scheduler/versions.js';
 import { withDataflowProperties } from '../scheduler/workflows/dataflow.js';
 import { schedulerFeaturesScenario } from '../scenarios/scheduler/features.js';
@@ -228,4 +229,25 @@ test.each([
   const { violation, exemptions } = verdictOn(withDataflowProperties({ always: {} }), 'workflows-run-as-documented', { seen });
   expect(violation === undefined ? 0 : 1).toBe(violations);
   expect(exemptions?.['clocks jumped past the deadline']?.excused ?? 0).toBe(1 - violations);
+});
+
+// `b` is sent at 0 ms, so its maximum wait ends at 800 ms. But its run is due right after the run of `a`.
+test.each([
+  [800, undefined],
+  [799, 'c made t=b due at least 1 ms too early'],
+])('debounce-delay-kept, if a run that was moved behind another is postponed until %i ms', (lastDueMs, violation) => {
+  const task = { id: 't', dedupeKey: 'k', debounceMs: 200, debounceMaxWaitMs: 800 };
+  const submissions = [['a', 0, 't=a', 400], ['b', 0, 't=b', 401], ['c', 790, 't=b', lastDueMs]] as const;
+  const seen = submissions.flatMap(([submissionId, atMs, executionId, notBeforeMs], revision): Observed[] => [
+    ['n1', atMs, 'submission-sent', { submissionId }],
+    ['n1', atMs, 'submission-stored', { ownId: `t=${submissionId}`, revision }],
+    ['n1', atMs, 'execution-changed', { executionId, state: 'PENDING', notBeforeMs, revision }],
+    ['n1', atMs + 300, 'task-accepted', { submissionId, executionId }],
+  ]);
+  expect(
+    violationIn({ always: { debounceDelayKept } }, 'debounceDelayKept', {
+      requests: submissions.map(([submissionId]) => ({ type: 'submit-task', submissionId, task })),
+      seen: [['n1', 0, 'cluster-time', { clusterMs: 0 }], ...seen],
+    }),
+  ).toBe(violation);
 });

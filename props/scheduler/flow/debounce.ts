@@ -113,10 +113,11 @@ export const debounceDelayKept = ofEachStored((submission, all, log) => {
   const { submissionId, executionId, task, sentUs, acceptedUs } = submission;
   const creator = all.find((one) => one.executionId === executionId && createdItsRun(one));
   if (creator === undefined) return undefined;
-  const expectedMs = (atMs: number): number => Math.min(atMs + task.debounceMs!, latestMsOf(creator, log));
   const dueMs = dueMsAfter(submission, log);
-  const earlyMs = expectedMs(sentUs / 1000 + log.clockOffsetMs.min - CLOCK_SLACK_MS) - dueMs;
-  const lateMs = dueMs - expectedMs(acceptedUs / 1000 + log.clockOffsetMs.max + CLOCK_SLACK_MS);
+  const soonestMs = sentUs / 1000 + log.clockOffsetMs.min - CLOCK_SLACK_MS + task.debounceMs!;
+  const lastMs = acceptedUs / 1000 + log.clockOffsetMs.max + CLOCK_SLACK_MS + task.debounceMs!;
+  const earlyMs = Math.min(soonestMs, acceptsUntilMs(creator, all, log)) - dueMs;
+  const lateMs = dueMs - Math.min(lastMs, latestMsOf(creator, log));
   if (earlyMs > 0) return `${submissionId} made ${executionId} due at least ${Math.ceil(earlyMs)} ms too early`;
   return lateMs > 0 ? `${submissionId} made ${executionId} due at least ${Math.ceil(lateMs)} ms too late` : undefined;
 });
