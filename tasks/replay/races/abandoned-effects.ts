@@ -135,7 +135,7 @@ export class AbandonedEffects {
     if (effect !== undefined) return halfDoneReason(effect);
     const wait = this.unansweredSignal(open);
     if (wait !== undefined) return unansweredSignalReason(wait);
-    const unclaimed = this.unclaimed.find(open);
+    const unclaimed = this.unclaimed.find(open) ?? this.#lastCallsOfLosers.find(({ isIrreversible }) => isIrreversible);
     if (unclaimed !== undefined) return unclaimedReason(unclaimed);
     const step = this.#stoppedHalfway(open);
     return step && stoppedHalfwayReason(step);
@@ -242,8 +242,11 @@ export class AbandonedEffects {
    */
   #suspects(open: ReadonlyMap<string, Operation>): Operation[] {
     const waiting = [...open.values()].filter(({ readers }) => readers.isAwaited);
-    const settled = [...this.#lastCalls].flatMap(([loser, call]) => (loser.isLost ? call : []));
-    return [...waiting, ...settled].flatMap((call) => [...this.#effectsUpTo(call)]);
+    return [...waiting, ...this.#lastCallsOfLosers].flatMap((call) => [...this.#effectsUpTo(call)]);
+  }
+
+  get #lastCallsOfLosers(): Operation[] {
+    return [...this.#lastCalls].flatMap(([loser, call]) => (loser.isLost ? call : []));
   }
 
   *#effectsUpTo(call: Operation): Generator<Operation> {

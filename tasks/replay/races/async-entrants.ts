@@ -1,3 +1,4 @@
+import { queueMicrotask } from '../../../runtime/node/real-time.js';
 import type { AwaitListener, Origin, Readers } from './readers.js';
 
 /**
@@ -16,7 +17,11 @@ export class AsyncEntrants implements AwaitListener {
   /** The open calls that earlier turns have awaited, and that no entrant has adopted. */
   readonly #unowned = new Set<Origin>();
 
-  awaited(readers: Readers): void {
+  /** The promises that async functions have returned in this turn, in order, except for the adopted ones. */
+  readonly #returned: Readers[] = [];
+
+  awaited(readers: Readers, isReturned: boolean): void {
+    if (isReturned) this.#returned.push(readers);
     const index = this.#awaitedInTurn.push(readers) - 1;
     if (isOpenCall(readers)) this.#firstCallIndex = Math.min(this.#firstCallIndex, index);
   }
@@ -26,9 +31,25 @@ export class AsyncEntrants implements AwaitListener {
     const awaited = this.#awaitedInTurn;
     const first = awaited.length - entrants.length;
     // Any other `await` of a call could be an entrant's too. That of a race is in the caller or in a sibling.
-    if (entrants.length === 0 || first < 0 || this.#firstCallIndex < first || this.#unowned.size > 0) return;
+    if (entrants.length === 0 || this.#unowned.size > 0) return;
+    if (this.#firstCallIndex === Infinity) this.#adoptReturned(entrants);
+    if (first < 0 || this.#firstCallIndex < first) return;
     this.#firstCallIndex = Infinity;
     awaited.splice(first).forEach((readers, index) => entrants[index]?.adopt(readers));
+  }
+
+  /** A function that returns a promise before its first `await` reads that promise only in the next microtask. */
+  #adoptReturned(entrants: readonly Readers[]): void {
+    const start = this.#returned.length;
+    queueMicrotask(() => {
+      if (this.#returned.length - start !== entrants.length || entrants.some(({ hasAdopted }) => hasAdopted)) return;
+      this.#returned.splice(start).forEach((readers, index) => {
+        this.#awaitedInTurn.splice(this.#awaitedInTurn.lastIndexOf(readers), 1);
+        entrants[index]?.adopt(readers);
+      });
+      const index = this.#awaitedInTurn.findIndex(isOpenCall);
+      this.#firstCallIndex = index === -1 ? Infinity : index;
+    });
   }
 
   turnStarted(delivered: Origin): void {
@@ -41,7 +62,7 @@ export class AsyncEntrants implements AwaitListener {
       if (resumed !== undefined) resumed.adopt(readers);
       else if (isOpenCall(readers)) this.#unowned.add(readers.origin);
     }
-    this.#awaitedInTurn.length = 0;
+    this.#awaitedInTurn.length = this.#returned.length = 0;
     this.#firstCallIndex = Infinity;
   }
 }

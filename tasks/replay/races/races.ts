@@ -187,17 +187,27 @@ const METHODS = (Object.keys(DECIDED_BY) as Method[]).map((name) => {
   return method;
 });
 
+/** `Promise.resolve` returns a promise as it is, but reads it just as an `await` does. */
+const RESOLVE = {
+  name: 'resolve' as const,
+  original: Promise.resolve as Combine,
+  replacement(this: unknown, value: unknown): Promise<unknown> {
+    return uncounted(() => RESOLVE.original.call(this, value));
+  },
+};
+const REPLACED = [...METHODS, RESOLVE];
+
 let openTurns = 0;
 
-/** Replaces the four methods of `Promise` while any durable function is in a turn. Other code sees no difference. */
+/** Replaces these methods of `Promise` while any durable function is in a turn. Other code sees no difference. */
 export function turnOpened(): void {
   if (openTurns++ > 0) return;
-  for (const method of METHODS) {
+  for (const method of REPLACED) {
     if (Promise[method.name] !== method.replacement) method.original = Promise[method.name] as Combine;
     Reflect.set(Promise, method.name, method.replacement);
   }
 }
 
 export function turnEnded(): void {
-  if (--openTurns === 0) for (const { name, original } of METHODS) Reflect.set(Promise, name, original);
+  if (--openTurns === 0) for (const { name, original } of REPLACED) Reflect.set(Promise, name, original);
 }

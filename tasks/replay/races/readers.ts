@@ -13,7 +13,7 @@ export interface Origin {
 
 /** Hears of each `await` in one execution of a durable function. */
 export interface AwaitListener {
-  awaited(readers: Readers): void;
+  awaited(readers: Readers, isReturned: boolean): void;
 }
 
 /** The readers of one promise: the code that awaits it, and the promises that are derived from it. */
@@ -138,10 +138,11 @@ export class Readers {
     return this.#adopted.length > 0;
   }
 
-  addAwait(): void {
+  /** @param isReturned An async function has returned the promise instead of awaiting it. */
+  addAwait(isReturned = false): void {
     this.#awaitCount++;
     this.add(1);
-    this.listener?.awaited(this);
+    this.listener?.awaited(this, isReturned);
   }
 
   /** This is the promise of an async function that awaits `source`. That `await` is then abandoned together with it. */
@@ -215,7 +216,7 @@ function deriving(method: 'then' | 'finally'): PropertyDescriptor {
     const derived = uncounted(() => Reflect.apply(NATIVE[method], this, callbacks) as Promise<unknown>);
     const source = watched.get(this);
     if (!isCounting || source === undefined) return derived;
-    if (areResolvers(callbacks)) source.addAwait();
+    if (areResolvers(callbacks)) source.addAwait(true);
     else watch(derived, new Readers(source.origin, [source]));
     return derived;
   }

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { delay, fail } from '../../../testing/durable/trial.fixture.js';
 import { at, ledgerOf, type Order, type Shop } from '../../../testing/durable/ledger.fixture.js';
+import type { DurablePort } from '../port.js';
 import { TestJournal } from '../port.fixture.js';
 
 describe('a signal after a caught failure', () => {
@@ -67,7 +68,7 @@ test.each([
   [500, 'failed'],
 ])("a signal dated 200 ms before the charge, with a worker's clock up to %i ms ahead: %s", async (leadMs, type) => {
   const body = { kind: 'signal', name: 'paid', value: true } as const;
-  const subscribe = (receive) => receive({ id: 'm1', sequence: 1, atMs: 800, body });
+  const subscribe: DurablePort['subscribe'] = (receive) => receive({ id: 'm1', sequence: 1, atMs: 800, body });
   const options = { undo() {}, retry: { maxAttempts: 1 } };
   const charge = () => Promise.reject(Object.assign(new Error('server error'), { status: 500 }));
   const outcome = await new TestJournal().execute(

@@ -1,0 +1,58 @@
+import { describe, expect, test } from 'vitest';
+import { at, ledgerOf, type Shop } from '../../../testing/durable/ledger.fixture.js';
+
+type Start = () => Promise<unknown>;
+type Wrap = (start: Start, shop: Shop) => Promise<unknown>;
+
+/* How a loser is wrapped must not decide whether an order is paid twice. */
+
+const KNOWN: Record<string, Wrap> = {
+  'an async function that returns it': async (start) => start(),
+  'an async function that returns a race': async (start, { cancel }) => Promise.race([start(), cancel()]),
+  'Promise.resolve': (start) => Promise.resolve(start()),
+  'Promise.try': (start) => Promise.try(start),
+  'a list of async functions': (start) => Promise.all([async () => start()].map((one) => one())),
+};
+
+const UNKNOWN: Record<string, Wrap> = {
+  'a callback': (start) => Promise.resolve().then(start),
+  'an async function that awaits something else first': async (start) => (await Promise.resolve(), await start()),
+  'Array.fromAsync': (start) => Array.fromAsync([1], start),
+};
+
+/** Falls back on a slower second card if `start` misses its deadline. */
+function withBackup(wrap: Wrap, start: (shop: Shop) => Promise<unknown>) {
+  return async (shop: Shop) => {
+    await Promise.race([wrap(() => start(shop), shop), shop.sleep(1_000)]);
+    await shop.step('backup', 5_000, { undo() {} });
+    await shop.step('ship');
+  };
+}
+
+const LOSERS: Record<string, (shop: Shop) => Promise<unknown>> = {
+  'a step with an undo': (shop) => shop.charge(2_000),
+  'a step without an undo': (shop) => shop.step('charge', 2_000),
+  'a later step': (shop) => shop.run.sleep('wait', { ms: 1_500 }).then(() => shop.charge()),
+};
+
+describe.each(Object.entries(LOSERS))('%s that loses a race', (_what, start) => {
+  test.each(Object.entries(KNOWN))('ends the same inside %s', async (_name, wrap) => {
+    const bare: Wrap = (own) => own();
+    expect(await ledgerOf(withBackup(wrap, start))).toBe(await ledgerOf(withBackup(bare, start)));
+  });
+
+  test.each(Object.entries(UNKNOWN))('fails the run inside %s', async (_name, wrap) => {
+    expect(await ledgerOf(withBackup(wrap, start))).toMatch(/^FAILED/);
+  });
+});
+
+test.each(Object.entries(KNOWN))(
+  'a wait that has lost inside %s leaves the signal to the next',
+  async (_name, wrap) => {
+    const order = async (shop: Shop) => {
+      const day = () => Promise.race([wrap(() => shop.run.waitFor('paid'), shop), shop.sleep(1_000)]);
+      if (((await day()) ?? (await day())) === undefined) await shop.charge();
+    };
+    expect(await ledgerOf(order, { signals: [at('paid', 1_500)] })).toBe('SUCCEEDED ');
+  },
+);
