@@ -117,12 +117,16 @@ export function cutOf(
   return { replayed, startsOver, steps, effects };
 }
 
-/** The compensation of a harmless step changes nothing. Work that stands may have used its result as a key, so it stands too. */
+/** The compensation of a harmless step changes nothing. If the next work stands, it may have used the result as its key. */
 function withUsedResultsStanding(run: FailedRun): FailedRun {
-  const usedUntil = lastOf(run.calls.filter((call) => isWork(call) && stands(call) && !call.outcome?.isHarmless));
+  const work = run.calls.filter((call) => isWork(call) && !call.outcome?.isHarmless && (call.isUndone ?? stands(call)));
+  const isUsed = ({ turn = Infinity }: Call): boolean => {
+    const nextTurn = firstOf(work.map(calledBy).filter((own) => own >= turn));
+    return work.some((call) => calledBy(call) === nextTurn && calledBy(call) >= turn && stands(call));
+  };
   const calls = run.calls.map((call): Call => {
-    const { isUndone: _isUndone, ...standing } = call;
-    return hasHarmlessResult(call) && !call.isNamed && (call.turn ?? Infinity) <= usedUntil ? standing : call;
+    const { isUndone, ...standing } = call;
+    return isUndone && hasHarmlessResult(call) && !call.isNamed && isUsed(call) ? standing : call;
   });
   return { ...run, calls };
 }

@@ -125,7 +125,7 @@ export function unansweredSignalReason(wait: Operation): string {
 export function unsettledChildrenNote(children: readonly Operation[], shown: string): string {
   const noteOf = ({ outcome }: Operation): string => looseEndsOf(outcome.error?.message ?? '');
   // A child that has only shipped keeps its effects without a note of its own.
-  if (children.length === 1 && noteOf(children[0]!) === '' && !hasLooseEnds(shown))
+  if (children.every((child) => noteOf(child) === '') && !hasLooseEnds(shown))
     return keptEffectsNote(children.map(labelOf));
   const [first, ...others] = children.filter((child) => children.length > 1 || !shown.includes(noteOf(child)));
   if (first === undefined) return '';

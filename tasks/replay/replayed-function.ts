@@ -428,6 +428,9 @@ export class ReplayedFunction implements ContextHost {
     const endTurn = (): void => {
       turnEnded();
       this.isInTurn = false;
+      // A loser cannot end the function, or go on after its own end. So other code has awaited this outcome.
+      const hasResumedOther = this.end !== undefined || (this.#races.settledLoser && this.#callsInTurn.length > 0);
+      if (hasResumedOther && delivered?.hadLost) delivered.readers.reclaim();
       this.#races.asyncEntrants.turnEnded(delivered && this.#races.entrantResumedBy(delivered.readers));
       if (this.#unread.size > 0) this.#noteReads();
       ended();

@@ -119,3 +119,16 @@ test.each([
   await reasonOf(run);
   expect(await run.retry({ keepOthers: true, ...how }).then(endOf, String)).toMatch(end);
 });
+
+test('a refunded charge gets a new id, although a later step stands', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = failsOnce(new PermanentFailure('sold out'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const idempotencyKey = await chargeId(run);
+    await run.step('charge', () => act('charge')({ idempotencyKey }), { undo: act('refund') });
+    await run.step('notify', act('notify')).then(() => run.step('ship', ship));
+  });
+  const run = await order.submit(null);
+  await reasonOf(run);
+  expect(await endOf(await run.retry({ keepOthers: true }))).toBe('SUCCEEDED charge notify refund charge');
+});

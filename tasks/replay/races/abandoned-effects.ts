@@ -135,7 +135,7 @@ export class AbandonedEffects {
     if (effect !== undefined) return halfDoneReason(effect);
     const wait = this.unansweredSignal(open);
     if (wait !== undefined) return unansweredSignalReason(wait);
-    const unclaimed = this.unclaimed.find(open) ?? this.#lastCallsOfLosers.find(({ isIrreversible }) => isIrreversible);
+    const unclaimed = this.unclaimed.find(open) ?? this.#unclaimedLastCall;
     if (unclaimed !== undefined) return unclaimedReason(unclaimed);
     const step = this.#stoppedHalfway(open);
     return step && stoppedHalfwayReason(step);
@@ -242,11 +242,16 @@ export class AbandonedEffects {
    */
   #suspects(open: ReadonlyMap<string, Operation>): Operation[] {
     const waiting = [...open.values()].filter(({ readers }) => readers.isAwaited);
-    return [...waiting, ...this.#lastCallsOfLosers].flatMap((call) => [...this.#effectsUpTo(call)]);
+    const settled = [...this.#lastCalls].flatMap(([loser, call]) => (loser.isLost ? call : []));
+    return [...waiting, ...settled].flatMap((call) => [...this.#effectsUpTo(call)]);
   }
 
-  get #lastCallsOfLosers(): Operation[] {
-    return [...this.#lastCalls].flatMap(([loser, call]) => (loser.isLost ? call : []));
+  /** Work without an `undo` that has ended such a loser. A pool, whose races other work wins, awaits it in another way. */
+  get #unclaimedLastCall(): Operation | undefined {
+    const isGivenUp = (loser: Readers, { kind }: Operation): boolean =>
+      loser.isLost &&
+      loser.lostTo.some(({ isWonByWait, method }) => (method === 'all' ? kind === 'call' : isWonByWait));
+    return [...this.#lastCalls].find(([loser, call]) => call.isIrreversible && isGivenUp(loser, call))?.[1];
   }
 
   *#effectsUpTo(call: Operation): Generator<Operation> {

@@ -167,6 +167,13 @@ export class Readers {
     }
   }
 
+  /** Reverses every adoption on the way from this promise to its races. */
+  reclaim(): void {
+    for (const one of this.#derived.slice())
+      if (one.#adopted.includes(this)) one.disown((source) => source === this);
+      else one.reclaim();
+  }
+
   #leadsTo(other: Readers): boolean {
     return this === other || this.#derived.some((one) => one.#leadsTo(other));
   }

@@ -56,3 +56,30 @@ test.each(Object.entries(KNOWN))(
     expect(await ledgerOf(order, { signals: [at('paid', 1_500)] })).toBe('SUCCEEDED ');
   },
 );
+
+describe.each<[string, Wrap]>([
+  ['returns', async (start) => start()],
+  ['awaits', async (start) => await start()],
+])('an async function that %s its step', (_how, wrap) => {
+  test('is not refunded if the race has lost only a callback of it', async () => {
+    const order = async (shop: Shop) => {
+      const paid = wrap(() => shop.charge(2_000), shop);
+      await Promise.race([paid.then(() => true), shop.sleep(1_000)]);
+      await paid;
+    };
+    expect(await ledgerOf(order)).not.toContain('refund');
+  });
+
+  test('runs in a pool', async () => {
+    const order = async (shop: Shop) => {
+      const [results, running] = [[] as Promise<unknown>[], new Set<Promise<unknown>>()];
+      for (const ms of [100, 300, 500, 150]) {
+        results.push(wrap(() => shop.step('send', ms), shop));
+        const slot: Promise<unknown> = results.at(-1)!.then(() => running.delete(slot));
+        if (running.add(slot).size >= 2) await Promise.race(running);
+      }
+      await Promise.all(results);
+    };
+    expect(await ledgerOf(order)).toBe('SUCCEEDED send send send send');
+  });
+});
