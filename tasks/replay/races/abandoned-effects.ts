@@ -39,6 +39,8 @@ export class AbandonedEffects {
   readonly #waits: Operation[] = [];
   /** The waits whose signals the function has awaited, except for those that 0.5.0 has recorded. */
   readonly #signals: Operation[] = [];
+  /** The calls whose outcomes have come after they had lost. */
+  readonly #overdue: Operation[] = [];
   /** The steps and children that have led to a race. They belong to the code around that race. */
   readonly #beforeRace = new Set<Operation>();
   /** The calls whose outcomes have settled a loser that was not known to await them. */
@@ -50,6 +52,7 @@ export class AbandonedEffects {
 
   ended(operation: Operation): void {
     const { keepsEffects, error } = operation.outcome;
+    if (operation.readers.isAbandoned) this.#overdue.push(operation);
     if (operation.kind === 'call' && (keepsEffects ?? hasLooseEnds(error?.message ?? '')))
       this.unsettled.push(operation);
     if (!isWork(operation) || !operation.mayHaveEffect) return;
@@ -161,15 +164,18 @@ export class AbandonedEffects {
       // The second condition is the guess of `#suspects`, for a loser whose calls are not known.
       if (step.readers.isLost || (call.readers.isAwaited && !this.#beforeRace.has(step))) return step;
     }
-    return undefined;
+    // A loser has no more use for that work if its next call has ended meanwhile.
+    const earlier = this.#overdue.flatMap((call) => (call.readers.isLost && call.previousIrreversible) || []);
+    return earlier.find((step) => step.readers.isLost && !finished.has(step));
   }
 
-  /** A signal that a loser has read before it was stopped. A loop that waits for the next one has dealt with it. */
+  /** A signal that a loser has read, and then gone on. A loop that waits for the next one has dealt with it. */
   unansweredSignal(open: ReadonlyMap<string, Operation>): Operation | undefined {
     if (this.#signals.length === 0) return undefined;
     const stopped = [...open.values()].filter(({ readers }) => readers.isLost);
     const awaitedNames = new Set(stopped.map(({ signalName }) => signalName));
-    const last = stopped.reduce<Operation | undefined>(later, undefined);
+    const finished = this.#overdue.filter(({ readers }) => readers.isLost);
+    const last = [...stopped, ...finished].reduce<Operation | undefined>(later, undefined);
     return this.#signals.findLast(
       ({ readers, position, signalName }) =>
         readers.isLost && position < (last?.calledInTurn ?? 0) && !awaitedNames.has(signalName),

@@ -83,3 +83,20 @@ describe.each<[string, Wrap]>([
     expect(await ledgerOf(order)).toBe('SUCCEEDED send send send send');
   });
 });
+
+test.each<[string, (shop: Shop) => Promise<unknown>]>([
+  ['a harmless step', (shop) => shop.step('receipt', 1_000, { undo: 'harmless' })],
+  ['a sleep', (shop) => shop.run.sleep('rest', { ms: 1_000 })],
+])('a loser that has taken a payment fails the run, even if it finishes %s before the return', async (_what, next) => {
+  const order = async (shop: Shop, pay = ({ run }: Shop): Promise<unknown> => run.waitFor('paid')) => {
+    const collect = async () => {
+      await pay(shop);
+      await next(shop);
+    };
+    await Promise.race([collect(), shop.sleep(1_000)]);
+    await shop.step('sorry', 5_000, { undo: 'harmless' });
+  };
+  expect(await ledgerOf(order, { signals: [at('paid', 500)] })).toMatch(/^FAILED/);
+  const paying = (shop: Shop) => shop.step('charge', 500);
+  expect(await ledgerOf((shop) => order(shop, paying))).toMatch(/^FAILED/);
+});
