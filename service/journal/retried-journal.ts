@@ -117,13 +117,21 @@ export function cutOf(
   return { replayed, startsOver, steps, effects };
 }
 
-/** The compensation of a harmless step changes nothing. If the next work stands, it may have used the result as its key. */
+/**
+ * Treats a compensated harmless step as not undone if the next step or child still has its effect. That work may have
+ * used the harmless step's result as its idempotency key, so the retry must produce the same result.
+ */
 function withUsedResultsStanding(run: FailedRun): FailedRun {
   const work = run.calls.filter((call) => isWork(call) && !call.outcome?.isHarmless && (call.isUndone ?? stands(call)));
-  const isUsed = ({ turn = Infinity }: Call): boolean => {
-    const nextTurn = firstOf(work.map(calledBy).filter((own) => own >= turn));
-    return work.some((call) => calledBy(call) === nextTurn && calledBy(call) >= turn && stands(call));
-  };
+  const workByTurn = Map.groupBy(work, calledBy);
+  const turns = new Set([...workByTurn.keys(), ...run.calls.map(({ turn = Infinity }) => turn)]);
+  const usedTurns = new Set<number>();
+  let isNextStanding = false;
+  for (const turn of [...turns].sort((left, right) => right - left)) {
+    isNextStanding = workByTurn.get(turn)?.some(stands) ?? isNextStanding;
+    if (isNextStanding) usedTurns.add(turn);
+  }
+  const isUsed = ({ turn = Infinity }: Call): boolean => usedTurns.has(turn);
   const calls = run.calls.map((call): Call => {
     const { isUndone, ...standing } = call;
     return isUndone && hasHarmlessResult(call) && !call.isNamed && isUsed(call) ? standing : call;

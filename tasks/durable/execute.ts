@@ -234,7 +234,7 @@ class AttemptPort implements DurablePort<Child> {
     this.isInSaga = isInSaga;
     this.isFinal = isFinal;
     this.isClusterOld = options === undefined;
-    // The cluster time is certainly past the assignment. The rest may be this worker's clock.
+    // The time since the assignment may be real, or may only show that this worker's clock is ahead.
     this.leadMs = Math.floor(journal.nowMs() - durable.startedMs);
     this.dueAt = nominalMs === 0 ? undefined : new Date(nominalMs);
     this.shard = context.shard;

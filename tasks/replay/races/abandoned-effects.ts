@@ -164,12 +164,12 @@ export class AbandonedEffects {
       // The second condition is the guess of `#suspects`, for a loser whose calls are not known.
       if (step.readers.isLost || (call.readers.isAwaited && !this.#beforeRace.has(step))) return step;
     }
-    // A loser has no more use for that work if its next call has ended meanwhile.
+    // The loser's earlier work is abandoned too if its last call has already ended.
     const earlier = this.#overdue.flatMap((call) => (call.readers.isLost && call.previousIrreversible) || []);
     return earlier.find((step) => step.readers.isLost && !finished.has(step));
   }
 
-  /** A signal that a loser has read, and then gone on. A loop that waits for the next one has dealt with it. */
+  /** A signal after which a loser has made another call. A loop that waits for the next one has dealt with it. */
   unansweredSignal(open: ReadonlyMap<string, Operation>): Operation | undefined {
     if (this.#signals.length === 0) return undefined;
     const stopped = [...open.values()].filter(({ readers }) => readers.isLost);
@@ -252,7 +252,10 @@ export class AbandonedEffects {
     return [...waiting, ...settled].flatMap((call) => [...this.#effectsUpTo(call)]);
   }
 
-  /** Work without an `undo` that has ended such a loser. A pool, whose races other work wins, awaits it in another way. */
+  /**
+   * The last call of a loser whose calls are not known, if that call has no `undo`. A race that another step or child has
+   * won does not count, because a pool awaits its losers later.
+   */
   get #unclaimedLastCall(): Operation | undefined {
     const isGivenUp = (loser: Readers, { kind }: Operation): boolean =>
       loser.isLost &&

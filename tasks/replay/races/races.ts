@@ -199,7 +199,7 @@ const REPLACED = [...METHODS, RESOLVE];
 
 let openTurns = 0;
 
-/** Replaces these methods of `Promise` while any durable function is in a turn. Other code sees no difference. */
+/** Replaces these methods of `Promise` while any durable function is in a turn. Other code gets the same results. */
 export function turnOpened(): void {
   if (openTurns++ > 0) return;
   for (const method of REPLACED) {

@@ -9,8 +9,9 @@ import type { SignalMessage } from '../waits.js';
  * function catches the error and waits for the provider's webhook, and would ship although the charge was refunded.
  *
  * A signal is *stale* if it was sent between the first start of a step that failed in doubt and the end of its
- * compensation. It does not matter where the function awaits it, or whether a listener gets it. A name that the function had read before it called the
- * step is the input of a loop, and is never stale. A child that has compensated a step counts like such a step.
+ * compensation. It does not matter where the function awaits it, or whether a listener gets it. A name that the
+ * function had read before it called the step is the input of a loop, and is never stale. A child that has
+ * compensated a step counts like such a step.
  */
 export class StaleSignals {
   /** Why the run must fail, if it must. */
