@@ -121,6 +121,14 @@ export function requeued(run: RunRecord, atMs: number): RunRecord {
   return isUntouched ? unstarted(after) : after;
 }
 
+/** Like `requeued`, but keeps the wait that has just ended. That wait decides the run's account in a full store. */
+export function requeuedWithWait(run: RunRecord, atMs: number): RunRecord {
+  const after = requeued(run, atMs);
+  const { reason, pauses, attempt } = run.snooze ?? {};
+  if (reason === undefined || attempt !== run.attempt) return after;
+  return { ...after, snooze: { ...after.snooze!, reason, ...(pauses !== undefined && { pauses }) } };
+}
+
 /** A restored cluster creates a child, a tick or a run with a dedupe key again, and its steps must get the same keys. */
 export function withStableKeys(run: RunRecord): RunRecord {
   return run.task.durable === true ? { ...run, hasStableKeys: true } : run;

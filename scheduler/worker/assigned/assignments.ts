@@ -3,7 +3,7 @@ import { readStore, type Outcome } from '../../../protocols/recipes/client/clien
 import type { Change } from '../../../protocols/recipes/client/mirror.js';
 import { renewed } from '../../../runtime/collections/short-lived-map.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
-import { requeued } from '../../model/durable/durable-run.js';
+import { requeued, requeuedWithWait } from '../../model/durable/durable-run.js';
 import { wasCutOff } from '../../model/run/attempt-effect.js';
 import { finishingMs } from '../../model/executors/work.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
@@ -19,6 +19,7 @@ import { mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../
 import { abandon, attemptTimeMs, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, setPhase } from '../attempt/state.js';
 import { machine, release } from './reports.js';
+import { isAdmittedInFullStore } from './room.js';
 import { type AssignedAttempt, type CheckpointContinuation, type RunnerContext, type RunnerState } from './state.js';
 import { readStepResult, stepResultIn, stepWithoutResult, withStepResult } from './undo-results.js';
 import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
@@ -156,6 +157,10 @@ export function checkpointRead(
 function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { depthMax, queue } = state.prefetch;
   if (state.isDraining) return giveBack(context, state, attempt);
+  if (isAdmittedInFullStore(state.store, attempt.execution)) {
+    const after = requeuedWithWait(attempt.execution, attemptTimeMs(context, state, attempt));
+    return machine.finish(context, state, attempt, after);
+  }
   const hasRoom = state.running + queue.length < state.slots;
   if (depthMax === 0 && hasRoom) return startAssigned(context, state, attempt);
   setPhase(state, attempt, 'prefetched');

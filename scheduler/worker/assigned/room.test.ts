@@ -5,6 +5,7 @@ import { MAIL } from '../../api-actor/member.fixture.js';
 import { DurableMember, ORDER } from '../../durable/durable-member.fixture.js';
 import type { WorkInput } from '../../model/executors/work.js';
 import type { SchedulerRequest } from '../../requests/messages.js';
+import { deleteJournal } from '../../store/journal.js';
 import { childrenPrefix, KEYS } from '../../store/keys.js';
 import { put } from '../../store/operations.js';
 
@@ -25,9 +26,7 @@ function fullMember() {
 
 it('one run borrows the reserve, and a signal or a cancellation lets the others pass it', () => {
   const { member, a, b, c } = fullMember();
-  // The dispatcher learns the store's size from this assignment.
-  member.end(a, { kind: 'suspended', seen: 0, untilMs: 0 });
-  for (const work of [member.attemptOf('order=a')!, b, c]) {
+  for (const work of [a, b, c]) {
     expect(member.call(work, { ...STEP, canYield: true })()).toMatchObject({ shortage: { mustYield: true } });
     member.end(work, { kind: 'suspended', seen: 0, untilMs: 0 });
   }
@@ -39,6 +38,35 @@ it('one run borrows the reserve, and a signal or a cancellation lets the others 
   expect(member.running).toEqual(['order=a', 'order=b', 'order=c']);
   for (const id of member.running) member.finish(member.attemptOf(id)!, { ok: true, value: null });
   expect(member.read(KEYS.loans)).toEqual([]);
+});
+
+it.each([
+  ['new', 'new', undefined],
+  ['sleeping', 'timer', 2_000],
+])('a %s run that was admitted at an outdated size waits for the account %s', (_kind, account, sleepMs) => {
+  const member = new DurableMember(1, {}, SMALL_STORE);
+  const task = { ...ORDER, timeoutMs: 60_000 };
+  for (const id of sleepMs === undefined ? [] : ['b', 'c']) {
+    const work = member.start(id, task);
+    member.end(work, { kind: 'suspended', seen: 0, untilMs: member.show(work.executionId).createdMs + sleepMs! });
+  }
+  const a = member.start('a', task);
+  for (const id of sleepMs === undefined ? ['b', 'c'] : []) member.start(id, task);
+  member.passMs(3_000, 20);
+  // The dispatcher gets no response from the store while this run fills it.
+  member.write([put('ballast', LARGE.repeat(2))]);
+  for (let at = 0; at < 4; at++) member.call(a, { ...STEP, at });
+  member.end(a, { kind: 'suspended', seen: 0 });
+  member.passMs(1_000, 20);
+  const borrower = member.show(member.running[0]!);
+  expect(borrower).toMatchObject({ attempt: 1, history: [], room: { loan: { account } } });
+  member.call(member.attemptOf(borrower.executionId)!, STEP);
+  member.end(member.attemptOf(borrower.executionId)!, { kind: 'suspended', seen: 0 });
+  member.passMs(1_000, 20);
+  expect(member.running).toEqual([]);
+  member.write([deleteJournal('order=a')]);
+  member.passMs(1_000, 20);
+  expect(member.running).toHaveLength(1);
 });
 
 it("a borrower's child gets its order key, although the children of other runs are ahead of it", () => {

@@ -68,6 +68,16 @@ function threatensHeap(store: StoreClient, attempt: AssignedAttempt): boolean {
   return heldBytesOf(attempt) >= Math.max(FATAL_SHARE * capacityOf(store), FATAL_BYTES);
 }
 
+/**
+ * Whether the dispatcher has admitted a durable run at an outdated size. Its last response can be older than all the
+ * steps of the slot's previous attempt, and this worker has written those steps. The dispatcher stops durable runs at a
+ * lower level than this one, so the two cannot keep passing a run back and forth.
+ */
+export function isAdmittedInFullStore(store: StoreClient, run: RunRecord): boolean {
+  if (run.task.durable !== true || hasRoom(store, 'intake')) return false;
+  return run.room?.loan === undefined && levelOf(run) !== undefined;
+}
+
 /** Undefined while the store has room for everything. */
 export function shortageFor(store: StoreClient, attempt: AssignedAttempt): Shortage | undefined {
   if (hasRoom(store, 'start')) return undefined;
