@@ -10,6 +10,8 @@ import {
   type RaftState,
 } from '../../protocols/raft/index.js';
 import type { Journal } from './workloads/journal.js';
+import { awaitsItsTurn } from './workloads/journal-client.js';
+import type { ClientState } from './workloads/journal-operations.js';
 import { withExemptions } from '../exemptions.js';
 
 /** The id prefix of the operations that the workload proposes after the faults are healed. */
@@ -119,25 +121,33 @@ function isDrainingBacklog(
  * Checks that every client operation completes once the faults are healed. This includes operations proposed after
  * healing. There are two exceptions. If a session expires, its client may abandon an operation without learning the
  * outcome. And after a long outage, a group that commits one request at a time may have more of them than fit in the run.
+ * That excuses only the operations that wait for their turn, and none that keeps failing for another reason.
  */
 export function operationsComplete(): Monitor {
-  const open = new Set<string>();
+  /** The node of each open operation's client, by the operation's id. */
+  const open = new Map<string, string>();
   const [completedMs, invokedMs]: [number[], number[]] = [[], []];
   return withExemptions((excuses) => ({
     watches: OPERATION_TYPES,
-    observe({ observation, atUs }) {
-      if (observation.type === 'client-invoked') open.add(String(observation['id']));
+    observe({ node, observation, atUs }) {
+      if (observation.type === 'client-invoked') open.set(String(observation['id']), node);
       if (observation.type === 'client-invoked') invokedMs.push(atUs / 1000);
       if (observation.type === 'client-completed') completedMs.push(atUs / 1000);
       if (observation.type === 'client-completed' || observation.type === 'client-abandoned') {
         excuses('expired session', observation.type === 'client-abandoned');
+        excuses('backlog', false);
         open.delete(String(observation['id']));
       }
       return undefined;
     },
     end(end) {
-      if (excuses('backlog', open.size > 0 && isDrainingBacklog(end, completedMs, invokedMs))) return undefined;
-      for (const id of open) return `${id} and ${open.size - 1} other operations were never completed`;
+      const nodes = open.size > 0 && isDrainingBacklog(end, completedMs, invokedMs) ? [...new Set(open.values())] : [];
+      const clients = new Map(nodes.map((node) => [node, end.state(node, 'client') as ClientState | undefined]));
+      const stuck = [...open].filter(([id, node]) => {
+        const client = clients.get(node);
+        return !excuses('backlog', client !== undefined && awaitsItsTurn(client, id));
+      });
+      for (const [id] of stuck) return `${id} and ${stuck.length - 1} other operations were never completed`;
       return undefined;
     },
   }));

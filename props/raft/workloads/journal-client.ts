@@ -51,6 +51,8 @@ const SLOW_BACKOFF = Object.freeze({ minMs: 20, maxMs: 200 });
 const FAST_BACKOFF = Object.freeze({ minMs: 2, maxMs: 15 });
 const FAST_ATTEMPTS = 40;
 const STICKY_ATTEMPTS = 32;
+/** Between two `over-quota` refusals, an operation may try two members that are down, and have one attempt in flight. */
+const ATTEMPTS_BETWEEN_REFUSALS = 3;
 
 /**
  * A client that appends to the journal and reads its count. It starts at the requested, preferred or a random member,
@@ -98,6 +100,19 @@ export const journalClient: Actor<ClientState, ClientMessage, JournalClientParam
   },
 });
 
+/**
+ * Whether an open operation only waits for its turn. The client is still retrying it, and it has just been sent for the
+ * first time or refused as `over-quota`. An append without a session depends on the session's registration.
+ */
+export function awaitsItsTurn({ open, sessionIdleEntries }: ClientState, id: string): boolean {
+  let operation = open.get(id);
+  if (operation?.kind === 'append' && sessionIdleEntries > 0 && operation.proposal === undefined)
+    operation = [...open.values()].find(({ kind }) => kind === 'register') ?? operation;
+  if (operation === undefined) return false;
+  const { attempts, overQuotaAttempt } = operation;
+  return attempts > 0 && attempts <= ATTEMPTS_MAX && attempts - overQuotaAttempt <= ATTEMPTS_BETWEEN_REFUSALS;
+}
+
 interface Asked extends Pick<Operation, 'kind' | 'confirm'> {
   /** The index of the first member to try. */
   readonly first: number | undefined;
@@ -113,7 +128,7 @@ function startOperation(context: ClientContext, state: ClientState, id: string, 
   // `attempt` increments `member` modulo the group size before it sends, so start one position before the member to try
   // first.
   const member = (first ?? drawn) + state.members.length - 1;
-  state.open.set(id, { kind, confirm, attempts: 0, member, proposal: undefined });
+  state.open.set(id, { kind, confirm, attempts: 0, overQuotaAttempt: 0, member, proposal: undefined });
   attempt(context, state, id);
 }
 
@@ -194,6 +209,7 @@ function onProposeFailed(
   if (failure.reason !== 'session-expired') {
     // The other members forward to the same leader, or are down, so they cannot help with backpressure.
     const isBusy = failure.reason === 'over-quota';
+    if (isBusy) operation.overQuotaAttempt = operation.attempts;
     return tryLater(context, state, id, isBusy || (state.isLoyal && failure.reason !== 'disk-unknown'));
   }
   if (!loseSession(state, operation, failure.requestId)) return;

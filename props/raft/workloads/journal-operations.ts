@@ -6,6 +6,8 @@ export interface Operation {
   /** If true, the client reads the count from every member after this operation completes. */
   readonly confirm: boolean;
   attempts: number;
+  /** The last attempt that a member refused as `over-quota`, or 0. */
+  overQuotaAttempt: number;
   /** The index of the member that was tried last. */
   member: number;
   /** The session and sequence number of an append, once it has been sent. */
