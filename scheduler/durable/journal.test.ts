@@ -3,6 +3,8 @@ import type { Plain } from '../../runtime/schema/data.js';
 import { MAIL } from '../api-actor/member.fixture.js';
 import { childRunId, scopeOf, waitOf } from '../model/durable/durable-run.js';
 import type { JournalCursor } from '../model/durable/protocol.js';
+import { workInput } from '../model/executors/work.js';
+import { notificationOf } from '../store/failure-notification.js';
 import { workerLost } from '../model/run/run.js';
 import { rememberedKey } from '../retention/remembered-key.js';
 import { groupsOf } from '../../protocols/recipes/client/merge.js';
@@ -170,6 +172,9 @@ it('a run that has lost too many workers says that it was not compensated', () =
   // Nor may its parent compensate, or ask for a refund.
   const parent = { executionId: 'basket=b', step: 'pay' };
   expect(childEndOf({ ...run, parent })?.body).toMatchObject({ value: { areKept: true } });
+  // Nor may its `onFailure` task.
+  const notification = notificationOf({ ...run, task: { ...run.task, onFailure: MAIL as typeof run.task } });
+  expect(workInput(notification!, 1).failure).toMatchObject({ keepsEffects: true });
 });
 
 it.each(['order@1000.1', 'order@1000.1+step', 'order=a+step', 'order~a'])(

@@ -53,7 +53,7 @@ export function startCommand(
 ): WorkerCommand {
   const { keepsEffects, ...failure } = given.failure ?? {};
   const work = keepsEffects === undefined ? given : { ...given, failure: failure as RunFailure };
-  const told = keepsEffects === true && { keepsEffects };
+  const told = keepsEffects === true && clusterVersion !== OLDEST_VERSION && { keepsEffects };
   if (details === undefined) return { kind: 'start', work, ...told };
   // A worker of 0.5.0 sends `canYield` with a durable run's calls only if it is told the cluster version.
   const durable = work.durable && { clusterVersion: OLDEST_VERSION };

@@ -112,6 +112,7 @@ export function endOf(run: RunRecord): StepEnd {
   const marks = {
     ...(history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true }),
     ...((hasKeptEffects(run) || (isInSaga === true && undo?.state === 'UNDO_FAILED')) && { keepsEffects: true }),
+    ...(isInSaga === true && wasCutOff(run) && { isCutOff: true }),
   };
   if (state === 'SUCCEEDED')
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...marks };
@@ -119,11 +120,7 @@ export function endOf(run: RunRecord): StepEnd {
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
   // An amendment counts as a snooze, but has not called the handler.
   const isUncertain = (snooze !== undefined && snooze.isUnstarted !== true) || history.some(mayHaveHappened);
-  const doubts = {
-    ...(isUncertain && { isUncertain }),
-    ...(isInSaga === true && wasCutOff(run) && { isCutOff: true }),
-  };
-  return { state, result: null, reason: shortened(reason), ...doubts, ...marks };
+  return { state, result: null, reason: shortened(reason), ...(isUncertain && { isUncertain }), ...marks };
 }
 
 /** Replaces a step result that is too long to pass to later steps. The step's own record keeps the full result. */

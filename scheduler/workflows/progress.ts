@@ -35,7 +35,13 @@ const NESTED_OPEN_MAX = 500;
 const NO_ROOM = 'it has more steps and elements than one run can hold; use shorter lists, or several runs';
 
 /** Starts a workflow run that is due, along with all its steps that have no dependencies. */
-export function startWorkflowRun(waiting: RunRecord, nowMs: number, random: Random, isNarrow = false): Progress {
+export function startWorkflowRun(
+  waiting: RunRecord,
+  nowMs: number,
+  random: Random,
+  isNarrow = false,
+  timeouts = new Timeouts(nowMs),
+): Progress {
   const run = claimed(waiting, { worker: '', session: '', leaseId: '', claimedMs: nowMs });
   const definitions = stepsIn(run.task);
   const steps = withFinalSteps(definitions, run.steps ?? definitions.map(({ id }) => notStarted(id)));
@@ -44,7 +50,7 @@ export function startWorkflowRun(waiting: RunRecord, nowMs: number, random: Rand
     return { run: notSucceeded(startedRun, 'failed', nowMs, NO_ROOM, random), started: [] };
   }
   return (
-    moveRun(startedRun, new Map(), nowMs, random, undefined, undefined, Infinity, isNarrow) ?? {
+    moveRun(startedRun, new Map(), nowMs, random, undefined, timeouts, Infinity, isNarrow) ?? {
       run: startedRun,
       started: [],
     }
@@ -172,7 +178,10 @@ function withEnds(
       return { ...branch, ...end, ...kept, ...('endedMs' in branch ? { endedMs } : {}) };
     }
     const undone = undo?.state === 'RUNNING' ? ends.get(undo.executionId)?.end : undefined;
-    return undone === undefined ? branch : { ...branch, undo: { ...undo, state: undone.state, reason: undone.reason } };
+    if (undo === undefined || undone === undefined) return branch;
+    // The compensation has waited for the step's request, so only its own can still be on its way.
+    const cutOff = (undone.isCutOff ?? branch.isCutOff) !== undefined && { isCutOff: undone.isCutOff === true };
+    return { ...branch, ...cutOff, undo: { ...undo, state: undone.state, reason: undone.reason } };
   });
   return withFinalSteps(stepsIn(task), after);
 }

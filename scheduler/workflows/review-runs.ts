@@ -117,7 +117,8 @@ function startDueRuns(context: ConductorContext, state: LeaderState, nowMs: numb
     // A run that this build cannot decode is left for another conductor.
     if (before === undefined) continue;
     if (!room.mayStartRun(() => [...state.moves.keys()].some((runId) => isMoving(context, state, runId)))) break;
-    const progress = startWorkflowRun(before.value.execution, nowMs, context.random('retry-jitter'), room.isShort);
+    const [random, timeouts] = [context.random('retry-jitter'), timeoutsOf(context, state, nowMs)];
+    const progress = startWorkflowRun(before.value.execution, nowMs, random, room.isShort, timeouts);
     const move = withQueued(moveTransaction(state, before, progress, []), stepsToStore(state, progress));
     sendMove(context, state, progress.run.executionId, room.counted(move));
   }
@@ -159,8 +160,7 @@ function checkRun(
   const run = withSchemaReports(before.value.execution, allEvents);
   cancelOpenSteps(context, state, run);
   const workers = liveWorkersFor(context, state, runId);
-  const steadyForMs = Math.floor(context.nowMs() - state.steadySinceMs);
-  const timeouts = new Timeouts(nowMs, steadyForMs, finishingMs(state.options.abortGraceMs ?? 0));
+  const timeouts = timeoutsOf(context, state, nowMs);
   const inTime = isOverdue(run, timeouts) ? succeededInTime(run, endsIn(allEvents), nowMs) : undefined;
   if (room.isShort) state.narrowed.add(runId);
   const startsMax = batchLimit(context, Infinity);
@@ -180,6 +180,11 @@ function checkRun(
   state.unsettled.set(runId, { isHinted: hinted !== undefined, isAtRest });
   if (awaitsSlot(context, state, runId, move, steps)) room.countLater(() => withQueued(move, steps));
   else sendMove(context, state, runId, room.counted(withQueued(move, steps)));
+}
+
+function timeoutsOf(context: ConductorContext, state: ConductorState, nowMs: number): Timeouts {
+  const steadyForMs = Math.floor(context.nowMs() - state.steadySinceMs);
+  return new Timeouts(nowMs, steadyForMs, finishingMs(state.options.abortGraceMs ?? 0));
 }
 
 /** Steps may have succeeded in time although the watch cache lacks their events. A deadline must not fail those. */

@@ -25,6 +25,7 @@ import {
   OR_FRESH,
   resumedCompensationId,
   SAME_SIGNALS,
+  SAME_VALUES,
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import type { SchedulerAnswer, SchedulerRequest } from '../../scheduler/requests/index.js';
@@ -56,6 +57,8 @@ export function reasonOf(error: unknown): string {
   if (error instanceof Refusal) return error.message;
   throw error;
 }
+
+const MAY_REUSE_VALUE = `the input may have a random value from before continueAsNew. If no service takes it as the key of the undone work, add "${SAME_VALUES}" to repeat. Otherwise pass a new input`;
 
 /** The retry of a run, and of the durable children that continue with it. */
 interface Plan {
@@ -127,6 +130,8 @@ export class RetryJournals {
     const signal = mayHaveRead ? 'a signal from before continueAsNew' : messages.length > 0 && 'an unread signal';
     const mayBeRefunded = `the undone work may have reversed a payment that ${signal} has reported. If it has not, ${KEEP_OTHERS}. Or ${OR_FRESH}`;
     if (doubtsSignals && !onlyReplays && signal) doubts.push(mayBeRefunded);
+    if (hasUndone && !onlyReplays && isContinued && run.past?.hasValues === true && !repeat.includes(SAME_VALUES))
+      doubts.push(MAY_REUSE_VALUE);
     const waits = [...new Map(stale.map((one) => [unreadName(one), one]))].map(([id, { isOmitted }]): PlannedStep => {
       const obstacle = isOmitted ? 'omittedSignal' : 'signal';
       return { path: [...parents, id], kind: 'signal', action: 'wait', ...(!isNamed(id) && { obstacle }) };

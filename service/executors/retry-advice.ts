@@ -31,8 +31,8 @@ export function deniesEffect(thrown: unknown): boolean {
 }
 
 /**
- * Whether a request may still be in progress after this error. Only a final status proves that it has ended. Any
- * other error may stand for a timeout that the application has caught.
+ * Whether a request may still be in progress after this error. Only a client error status proves that it has ended.
+ * Any other error may stand for a timeout that the application has caught.
  */
 export function mayLeaveRequest(thrown: unknown): boolean {
   if (deniesEffect(thrown)) return false;
@@ -40,8 +40,8 @@ export function mayLeaveRequest(thrown: unknown): boolean {
     const status = [thrown as Statuses, (thrown as { response?: Statuses }).response]
       .flatMap((one) => [one?.status, one?.statusCode])
       .find((one) => typeof one === 'number');
-    // A body can break off after 200. A gateway that gives up sends 502 or more, and 409 can mean "still in progress".
-    return status === undefined || status < 400 || status > 501 || [408, 409, 499].includes(status);
+    // A body can break off after 200. A server that gives up on another sends 5xx, and 409 can mean "still in progress".
+    return status === undefined || status < 400 || status >= 499 || status === 408 || status === 409;
   } catch {
     return true;
   }

@@ -272,3 +272,8 @@ export function inAppends(records: readonly JournalRecord[]): JournalRecord[][] 
   }
   return appends;
 }
+
+/** A service may take such a result as its key, like a random value. */
+export function hasHarmlessResult(outcome: Ended | undefined): boolean {
+  return outcome?.isHarmless === true && (outcome.value ?? null) !== null;
+}

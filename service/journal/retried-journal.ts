@@ -2,6 +2,7 @@ import { runIdOfScope } from '../../scheduler/durable/index.js';
 import { SAME_SIGNALS, SAME_VALUES, type Obstacle, type RetryRequest } from '../../scheduler/retries/index.js';
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import {
+  hasHarmlessResult,
   isWork,
   nameInStepId,
   NEWER_FORMAT,
@@ -134,13 +135,9 @@ function withUsedResultsStanding(run: FailedRun): FailedRun {
   const isUsed = ({ turn = Infinity }: Call): boolean => usedTurns.has(turn);
   const calls = run.calls.map((call): Call => {
     const { isUndone, ...standing } = call;
-    return isUndone && hasHarmlessResult(call) && !call.isNamed && isUsed(call) ? standing : call;
+    return isUndone && hasHarmlessResult(call.outcome) && !call.isNamed && isUsed(call) ? standing : call;
   });
   return { ...run, calls };
-}
-
-function hasHarmlessResult({ outcome }: Call): boolean {
-  return outcome?.isHarmless === true && (outcome.value ?? null) !== null;
 }
 
 /** Returns a test for the signals that may be about a step which a child has compensated by itself. */
@@ -194,7 +191,7 @@ function drawsToRepeat(
   const [keptUntil, repeatedUntil] = [lastOf(keeping), lastOf(repeated)];
   const usedUntil = lastOf(keeping.filter((call) => call.outcome?.isHarmless !== true));
   const isBetween = ({ turn = Infinity }: Call): boolean => turn > usedUntil && turn <= repeatedUntil;
-  const mayBeKey = (call: Call): boolean => hasHarmlessResult(call) && !call.isUndone && isBetween(call);
+  const mayBeKey = (call: Call): boolean => hasHarmlessResult(call.outcome) && !call.isUndone && isBetween(call);
   return [...drawTurns.filter((own) => own > keptUntil && own <= undoneUntil), ...calls.filter(mayBeKey).map(calledBy)];
 }
 

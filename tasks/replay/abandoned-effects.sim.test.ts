@@ -359,7 +359,8 @@ test.each(['has ended', 'was interrupted'])('a deploy cannot drop the undo of a 
   const undo = { state: 'UNDO_FAILED', reason: expect.stringContaining('"charge"') };
   expect(await journal.execute(order({}))).toMatchObject({ type: 'failed', undo });
   journal.records.push({ type: 'undo-resumed', runId: 'retry' });
-  expect([await journal.execute(withUndo), refunds]).toMatchObject([{ undo: { state: 'UNDONE' } }, ['refund']]);
+  const resumed = await journal.execute(withUndo, { nowMs: () => 2_000 });
+  expect([resumed, refunds]).toMatchObject([{ undo: { state: 'UNDONE' } }, ['refund']]);
 });
 
 test('a loser keeps the steps that release 0.5.0 has recorded', async () => {

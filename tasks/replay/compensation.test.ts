@@ -134,7 +134,10 @@ test('a resumed compensation repeats the one that failed, and those whose steps 
   isDown = false;
   journal.records.push({ type: 'undo-resumed', runId: 'retry' });
   for (let replay = 0; replay < 2; replay++)
-    expect(await journal.execute(durable)).toMatchObject({ type: 'failed', undo: { state: 'UNDONE' } });
+    expect(await journal.execute(durable, { nowMs: () => 2_000 })).toMatchObject({
+      type: 'failed',
+      undo: { state: 'UNDONE' },
+    });
   expect(effects).toEqual(['undo stuck: undefined', 'undo failing', 'undo first: 1']);
 });
 
@@ -157,14 +160,14 @@ test('the result of a compensation is dropped, even if it cannot be stored', asy
   expect(outcome).toMatchObject({ undo: 'UNDONE', effects: ['undo charge: charge'] });
 });
 
-test('a worker of 0.5.0 pauses before a compensation in a run that goes on, and before no other', async () => {
+test('a worker of 0.5.0 pauses before a compensation in a run that goes on, and at version 14 before no other', async () => {
   const recordsOf = async (catches: boolean): Promise<string[]> => {
     const journal = new TestJournal();
-    await journal.execute((run) =>
+    const order = (run: DurableContext) =>
       run
-        .step('charge', () => Promise.reject({ status: 500 }), { ...ONCE, undo: () => 0 })
-        .catch(() => (catches ? run.step('backup', () => 1) : fail('no'))),
-    );
+        .step('charge', () => Promise.reject({ status: 402 }), { ...ONCE, undo: () => 0 })
+        .catch(() => (catches ? run.step('backup', () => 1) : fail('no')));
+    await journal.execute(order, { isClusterOld: true });
     const shown = journal.records.filter((record) => record.type === 'patch' || record.type === 'ended');
     return shown.map((record) => (record.type === 'patch' ? record.name : record.kind));
   };

@@ -50,6 +50,18 @@ test.each([1, 2])(
   },
 );
 
+test('an interrupted compensation is repeated only after its request has had time to arrive', async () => {
+  const [journal, stop] = [new TestJournal(), new AbortController()];
+  const undo = vi.fn(() => stop.abort());
+  const body = (run: DurableContext) => run.step('charge', () => 1, { undo, ...ONCE }).then(() => fail('sold out'));
+  const executeAt = (nowMs: number) => journal.execute(body, { nowMs: () => nowMs }, { abortGraceMs: 30_000 });
+  await journal.execute(body, { signal: stop.signal });
+  expect(await executeAt(2_000)).toMatchObject({ type: 'suspended', untilMs: 32_000 });
+  expect(await executeAt(10_000)).toMatchObject({ type: 'suspended', untilMs: 32_000 });
+  expect(undo).toHaveBeenCalledOnce();
+  expect(await executeAt(32_000)).toMatchObject({ type: 'failed', undo: { state: 'UNDONE' } });
+});
+
 test.each([
   [1, new Error('in use')],
   [2, new Error('in use')],

@@ -1,11 +1,19 @@
 import { createHash } from 'node:crypto';
 import type { Random } from '../../runtime/ports.js';
 import { DURABLE_LIMITS, untilRetryMs } from '../../scheduler/durable/index.js';
+import { finishingMs } from '../../scheduler/model/index.js';
 import type { JournalWriter } from './journal-writer.js';
-import type { Operation, Request, Work } from './operation.js';
+import { wasCutOff, type Operation, type Request, type Work } from './operation.js';
 import type { Attachment } from './port.js';
 import { outcomeOf, recordError } from '../../service/journal/recorded-values.js';
-import { canBeCut, labelOf, type Ended, type Started, type Stopped } from '../../service/journal/records.js';
+import {
+  canBeCut,
+  labelOf,
+  NEWER_FORMAT,
+  type Ended,
+  type Started,
+  type Stopped,
+} from '../../service/journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import { STOP_MESSAGES } from './stopping.js';
 import type { ReadyWait } from './waits.js';
@@ -17,6 +25,7 @@ export const OUTCOME_UNKNOWN = {
   name: 'OutcomeUnknown',
   message: 'its worker was lost during an attempt that must not be repeated, so it may have had its effect',
 };
+const INTERRUPTED = { name: 'AbortError', message: 'its worker has stopped during the attempt' };
 const NO_TIME_LEFT = { name: 'TimeoutError', message: 'timed out before it started, because timeoutMs was 0 or less' };
 
 /**
@@ -85,7 +94,7 @@ export class Launcher {
       case 'step':
         return this.#launchStep(operation, request);
       case 'undo':
-        return this.#attempt(operation, request);
+        return this.#launchCompensation(operation, request);
       case 'sleep':
         return this.#recordStart(operation, { untilMs: request.untilMs(this.#nowMs()) });
       case 'signal': {
@@ -124,7 +133,7 @@ export class Launcher {
     const work = this.#starting.get(operation);
     if (mustWait) return false;
     this.#starting.delete(operation);
-    if (work === undefined || this.isStopping) return false;
+    if (work === undefined || (this.isStopping && operation.kind === 'step')) return false;
     operation.apply(record);
     this.#attempt(operation, work);
     return true;
@@ -243,6 +252,29 @@ export class Launcher {
     this.writer.add(this.#ended(operation, { ...unknown, attempts: attempts + 1, startedMs: started.atMs }));
   }
 
+  /**
+   * Each attempt of a compensation has a `started` record, so that the next execution knows if it was interrupted. A
+   * worker of 0.5.0 would take that record for a wait.
+   */
+  #launchCompensation(operation: Operation, work: Work): void {
+    const { step, kind, started, attempts, isInFlight } = operation;
+    if (this.#starting.delete(operation)) return this.#attempt(operation, work);
+    if (isInFlight && started !== undefined) {
+      const atMs = this.#nowMs();
+      const failure = { error: INTERRUPTED, mayHaveHappened: true, isCutOff: true, attempts } as const;
+      const times = { atMs, startedMs: started.atMs, untilMs: atMs + this.#finishingMs };
+      return this.writer.add({ type: 'retrying', step, kind, ...failure, ...times });
+    }
+    if (this.attachment.port.isClusterOld === true) return this.#attempt(operation, work);
+    this.#starting.set(operation, work);
+    if (started === undefined) this.writer.add(NEWER_FORMAT);
+    this.#recordStart(operation);
+  }
+
+  get #finishingMs(): number {
+    return finishingMs(this.attachment.options.abortGraceMs);
+  }
+
   #attempt(operation: Operation, { call, policy }: Work): void {
     const { port, options } = this.attachment;
     const startedMs = this.#nowMs();
@@ -260,7 +292,7 @@ export class Launcher {
       this.changed();
     });
     this.#attempts.set(attempt, operation);
-    operation.isInFlight = kind === 'step';
+    operation.isInFlight = true;
     const { aroundStep } = options;
     const watched: Work['call'] = aroundStep ? (given) => aroundStep(() => call(given)) : call;
     operation.scope.runInAsyncScope(() => attempt.start(watched, context, policy.timeoutMs));
@@ -281,7 +313,9 @@ export class Launcher {
     const ended = this.#ended(operation, { startedMs, attempts, ...failure });
     const delayMs = untilRetryMs(retry, attempts, end.advice, jitterOf(`${key} ${attempts}`));
     if (delayMs === undefined || (this.isStopping && operation.kind !== 'undo')) return this.writer.add(ended);
-    const untilMs = ended.atMs + delayMs;
+    // A late request of a compensation could reverse later work, so it must arrive before the compensation succeeds.
+    const mustWait = operation.kind === 'undo' && wasCutOff(ended);
+    const untilMs = ended.atMs + Math.max(delayMs, mustWait ? this.#finishingMs : 0);
     this.writer.add({ ...ended, ...failure, type: 'retrying', startedMs, attempts, untilMs });
   }
 

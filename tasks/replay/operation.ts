@@ -50,6 +50,13 @@ export type Request = Reversal &
     | ({ readonly kind: 'call' } & Omit<ChildRequest, 'step' | 'retryOf' | 'wasDurable' | 'isInSaga'>)
   );
 
+/** Whether the attempt has ended without a response, so that its request may still be on its way. */
+export function wasCutOff({ kind, error, mayHaveHappened, isCutOff }: Retrying | Ended): boolean {
+  // A child says so itself, because a durable one has already waited.
+  const lacksResponse = isCutOff ?? (kind !== 'call' && reportsNoResponse(`${error?.name}: ${error?.message}`));
+  return mayHaveHappened === true && lacksResponse;
+}
+
 /** One call of `step`, `sleep`, `waitFor` or `call`, or one compensation, and what the journal says about it so far. */
 export class Operation {
   readonly kind: StepKind;
@@ -72,7 +79,7 @@ export class Operation {
   compensation: Operation | undefined;
   /** Whether it is the real compensation of a call that the journal has as harmless, because a deploy has changed that. */
   reversesHarmless = false;
-  /** Whether it is a step whose latest attempt has started, here or in an earlier execution, and has no recorded end. */
+  /** Whether its latest attempt has started, here or in an earlier execution, and has no recorded end. */
   isInFlight = false;
   /** Whether the running attempt repeats one that was in flight when its worker stopped. */
   isRepeat = false;
@@ -265,13 +272,10 @@ export class Operation {
     if (record.type !== 'started' && record.mayHaveHappened && !this.isHarmless) {
       const wasInterrupted =
         this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
-      const { name, message } = record.error ?? {};
-      // A child says so itself, because a durable one has already waited.
-      const isCutOff = record.isCutOff ?? (this.kind !== 'call' && reportsNoResponse(`${name}: ${message}`));
-      if (wasInterrupted || isCutOff) this.cutOffMs = record.atMs;
+      if (wasInterrupted || wasCutOff(record)) this.cutOffMs = record.atMs;
     }
     this.isRepeat = false;
-    this.isInFlight = record.type === 'started' && this.kind === 'step';
+    this.isInFlight = record.type === 'started' && this.runsCode;
     if (record.type === 'started') {
       this.started = record;
       this.firstStartedMs ??= record.atMs - (record.leadMs ?? 0);

@@ -13,6 +13,7 @@ import type { Readers } from './races/readers.js';
 import { followToDeadEnd } from './races/dead-ends.js';
 import { Races, turnEnded, turnOpened } from './races/races.js';
 import {
+  hasHarmlessResult,
   isFailure,
   isLongJournal,
   isWork,
@@ -64,6 +65,8 @@ export class ReplayedFunction implements ContextHost {
   readonly effects: AbandonedEffects = new AbandonedEffects(this.#races);
   /** Whether the function has got a signal, or the outcome of a child, which may have read one. */
   mayHaveReadSignal = false;
+  /** Whether it has got a random value or the result of a harmless step, which a service may take as a key. */
+  hasValues = false;
   #callsInTurn: Operation[] = [];
   /** The number of calls whose outcome the function has not got yet. */
   #openCount = 0;
@@ -304,6 +307,7 @@ export class ReplayedFunction implements ContextHost {
     this.#isTurnNew = !isRepeated && this.#recordCount > this.#storedRecords;
     this.#origin = operation;
     this.mayHaveReadSignal ||= ended.kind === 'call' || (ended.kind === 'signal' && ended.value !== undefined);
+    this.hasValues ||= hasHarmlessResult(ended);
     if (isWork(operation)) this.#races.openWorkCount--;
     if (isFailure(ended)) this.#failures.push(operation);
     this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
@@ -365,6 +369,7 @@ export class ReplayedFunction implements ContextHost {
   recorded<Value extends number | string>(method: string, make: () => Value): Value {
     const count = (this.#valuesInTurn.get(method) ?? 0) + 1;
     this.#valuesInTurn.set(method, count);
+    this.hasValues ||= method !== 'now';
     const key = `${method} ${this.#turnNumber}.${count}`;
     const stored = this.#values.get(key);
     if (stored !== undefined) return stored as Value;

@@ -344,7 +344,7 @@ class Execution {
     this.#window.recorded(operation, record);
     operation.apply(record);
     // This execution is not running the step, so the record is from an earlier one. The launcher decides what to do.
-    if (record.type === 'started' && operation.kind === 'step') this.#runnable.add(operation);
+    if (record.type === 'started' && operation.runsCode) this.#runnable.add(operation);
     else if (record.type !== 'ended') this.#waits.add(operation, record.untilMs);
     else if (operation.kind !== 'undo') {
       const isAfterEnd = this.#function.end !== undefined;

@@ -213,6 +213,7 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
     const { isFinal: hasPassed, hasReversed, hasChildReversed } = status.compensations;
     const marks = {
       ...(hasPassed && { isFinal: true }),
+      ...(durable.hasValues && { hasValues: true }),
       ...((hasReversed || hasChildReversed) && { hasReversed: true }),
     };
     return { ...outcome, past: { ...past, ...marks } };

@@ -135,6 +135,7 @@ describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (k
     new (class ProviderError extends Error {})('no luck'),
     new Error('no luck', { cause: { errno: -104 } }),
     errorWith({ type: 'StripeConnectionError' }),
+    errorWith({ statusCode: 500 }),
     errorWith({ statusCode: 502 }),
     errorWith({ status: 409 }),
     errorWith({ response: { status: 503 } }),
@@ -146,7 +147,7 @@ describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (k
     expect(await endAfter(error)).toBe('FAILED charge refund');
   });
 
-  test.each([errorWith({ statusCode: 402 }), errorWith({ response: { status: 500 } })])(
+  test.each([errorWith({ statusCode: 402 }), errorWith({ response: { status: 429 } })])(
     'does not wait after response %#',
     async (error) => expect(await endAfter(error)).toBe('FAILED refund charge'),
   );

@@ -132,3 +132,20 @@ test('a refunded charge gets a new id, although a later step stands', async () =
   await reasonOf(run);
   expect(await endOf(await run.retry({ keepOthers: true }))).toBe('SUCCEEDED charge notify refund charge');
 });
+
+test.each([
+  ['a uuid', (run: DurableContext) => run.uuid()],
+  ['the result of a harmless step', chargeId],
+])('a retry is refused if a refunded charge may have %s from before continueAsNew as its key', async (_what, draw) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = failsOnce(new PermanentFailure('sold out'));
+  const order = scheduler.durable('order', async ({ id, round }: { id: string; round: number }, run) => {
+    if (round < 2) return run.continueAsNew({ id: round === 0 ? await draw(run) : id, round: round + 1 });
+    await run.step('charge', act('charge'), { undo: act('refund') });
+    return run.step('ship', ship);
+  });
+  const run = await order.submit({ id: '', round: 0 });
+  await reasonOf(run);
+  await expect(run.retry()).rejects.toThrow('a random value from before continueAsNew');
+  expect(await endOf(await run.retry({ repeat: ['same:values'] }))).toBe('SUCCEEDED charge refund charge');
+});

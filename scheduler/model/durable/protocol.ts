@@ -32,6 +32,8 @@ export const pastType = t.object({
   isFinal: t.optional(t.bool),
   /** A step that was compensated. */
   hasReversed: t.optional(t.bool),
+  /** A random value or the result of a harmless step, which the new input may carry as a key. */
+  hasValues: t.optional(t.bool),
 });
 export type Past = Infer<typeof pastType>;
 

@@ -3,6 +3,7 @@ import type { WorkResult } from '../../../runtime/ports.js';
 import { t, type Infer } from '../../../runtime/schema/schema.js';
 import { executorType, simulateType, type Executor, type TaskDefinition } from '../task.js';
 import { contextFields, type RunRecord } from '../run/records.js';
+import { reportsLostCompensation } from '../run/run.js';
 import { withFieldsInBody } from './body-template.js';
 import { handlerOptionsType, type Amendment, type HandlerOptions } from '../handler-options.js';
 import type { RetryAdvice } from '../retry/backoff.js';
@@ -151,7 +152,9 @@ export function workInput(run: RunRecord, fencingToken: number, startedMs = 0, o
   if (task.heartbeatMs !== undefined) input = { ...input, heartbeatMs: task.heartbeatMs };
   if (run.progress !== undefined) input = { ...input, checkpoint: run.progress.value };
   if (run.progress?.types !== undefined) input = { ...input, checkpointTypes: run.progress.types };
-  const { failure, defaults } = run;
+  const { defaults } = run;
+  const failure =
+    run.failure && reportsLostCompensation(run.failure.reason) ? { ...run.failure, keepsEffects: true } : run.failure;
   if (defaults !== undefined) input = { ...input, defaults };
   if (failure !== undefined) input = { ...input, executor: reporting(executor, failure), failure };
   const { stepsBefore, element, idempotencyKey, trace } = run;

@@ -21,7 +21,7 @@ export function mayHaveHappened(attempt: Attempt): boolean {
 
 /** How clients and gateways say that they have stopped waiting, while the server may still be working. */
 const NO_RESPONSE =
-  /time(d |d-|d_|d)?out|deadline.exceeded|aborted|ECONNRESET|EPIPE|hang up|other side closed|connection|socket|network|terminated|fetch failed|gateway|unavailable|conflict|in progress|no answer: |\b(40[89]|499|50[234]|52\d)\b/i;
+  /time(d |d-|d_|d)?out|deadline.exceeded|aborted|ECONNRESET|EPIPE|hang up|other side closed|connection|socket|network|terminated|fetch failed|gateway|unavailable|conflict|in progress|no answer: |answered 5|\b(40[89]|499|50[234]|52\d)\b/i;
 
 /** Whether the text of an error says that a request got no response. The frames of a stack trace do not count. */
 export function reportsNoResponse(text: string): boolean {

@@ -111,6 +111,11 @@ export function attemptFailed(
 
 const NOT_COMPENSATED = 'The run has lost too many workers, and was not compensated. Retry it to compensate.';
 
+/** Whether this is the reason of such a run, or of a workflow that it has failed. Cluster version 14 has no field for it. */
+export function reportsLostCompensation(reason: string): boolean {
+  return reason.includes(NOT_COMPENSATED);
+}
+
 export function workerLost(run: RunRecord, atMs: number, random: Random): RunRecord {
   return attemptFailed(run, 'lost', atMs, workerGone(run), random);
 }

@@ -20,7 +20,7 @@ const endFields = {
   reason: t.string,
   /** The step did not succeed but may have had its side effect. */
   isUncertain: t.optional(t.bool),
-  /** The request of an attempt may still be on its way, for example after a timeout. Only a saga's steps have this. */
+  /** A request of the step or its compensation may still be on its way, as after a timeout. Only sagas have this. */
   isCutOff: t.optional(t.bool),
   /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),

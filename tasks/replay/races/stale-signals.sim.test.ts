@@ -70,7 +70,7 @@ test.each([
   const body = { kind: 'signal', name: 'paid', value: true } as const;
   const subscribe: DurablePort['subscribe'] = (receive) => receive({ id: 'm1', sequence: 1, atMs: 800, body });
   const options = { undo() {}, retry: { maxAttempts: 1 } };
-  const charge = () => Promise.reject(Object.assign(new Error('server error'), { status: 500 }));
+  const charge = () => Promise.reject(Object.assign(new Error('server error'), { status: 402 }));
   const outcome = await new TestJournal().execute(
     (run) => run.step('charge', charge, options).catch(() => run.waitFor('paid')),
     { leadMs, subscribe },
