@@ -201,7 +201,7 @@ export function decodeBatchLimit(body: Uint8Array): number | undefined {
 }
 
 /** The version in package.json, which a bundle cannot read. Every ping carries it. */
-export const RELEASE = '0.5.0';
+export const RELEASE = '0.6.0';
 
 /** Returns the peer's release from the body of a ping, or null if there is none. */
 export function decodeRelease(body: Uint8Array): string | null {
