@@ -317,3 +317,15 @@ test('a cancelled order names its child that has shipped, and whose own child co
   await scheduler.advance('1s').then(() => run.cancel());
   expect(await reasonOf(run)).toContain('any effect of call "item" remains');
 });
+
+test('a parent names a child that has charged before it continued as new', async () => {
+  const { scheduler, act } = await startedShop();
+  const pay = scheduler.durable('pay', async (isPaid: boolean, run): Promise<void> => {
+    if (!isPaid) await run.step('charge', act('charge'), { undo: act('refund') }).then(() => run.continueAsNew(true));
+  });
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.call('pay', pay, false);
+    throw new Error('sold out');
+  });
+  expect(await reasonOf(await order.submit(null))).toContain('call "pay"');
+});
