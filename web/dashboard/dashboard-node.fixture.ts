@@ -60,8 +60,8 @@ export class DashboardNode {
   }
 
   /** Connects a remote worker, after `define` has registered its functions. */
-  async startWorker(define: (worker: Scheduler) => void): Promise<void> {
-    this.#worker = new Scheduler({ url: this.origin, token: 'root', name: 'orders-7c9d' });
+  async startWorker(define: (worker: Scheduler) => void, options: { abortGraceMs?: number } = {}): Promise<void> {
+    this.#worker = new Scheduler({ url: this.origin, token: 'root', name: 'orders-7c9d', ...options });
     define(this.#worker);
     await this.#worker.start();
   }

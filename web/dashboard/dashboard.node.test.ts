@@ -60,6 +60,7 @@ describe.skipIf(!hasBrowser)('the dashboard', () => {
     await follow(`bank: ${SHOWN}`);
     await text(note('Why it failed')).toContain(`bank: ${SHOWN}`);
     await press('Retry');
+    await confirm();
     await text(page.getByRole('status')).toMatch(/^Retried payroll/);
     await text(heading()).toMatch(/payroll\s+Pending/);
   });

@@ -163,7 +163,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await page.getByLabel('Select all').check();
     await press('Retry 1 run');
     await confirm();
-    await text(toast()).toMatch(/^Retried 0 runs\. .*it has succeeded/);
+    await text(toast()).toMatch(/^Retried 0 runs\. .*it has succeeded/s);
   });
 
   it('asks before it repeats finished steps', async () => {
@@ -182,7 +182,7 @@ describe.skipIf(findBrowser() === undefined)('the dashboard with large values, h
     await press('Retry from failed step');
     await text(note('This retry would be refused')).toContain('"apologise"');
     expect(await page.locator('dialog [type=submit]').isDisabled()).toBe(true);
-    await page.getByLabel('No effect was reversed').check();
+    await page.getByLabel('keepOthers').check();
     await text(dialog()).toMatch(/apologise\s+runs again with the same key/);
     await confirm();
     await expect.poll(() => effects['refused']).toEqual(['charge', 'ship', 'apologise', 'ship']);

@@ -36,6 +36,6 @@ export function locatorsFor(page: () => Page): Locators {
     follow: (name, within = page()) => within.getByRole('link', { name, exact: true }).first().click(),
     press: (name) => button(name).click(),
     confirm: () => page().locator('dialog [type=submit]').click(),
-    listed: () => expect.poll(() => card('Results').locator('td.main a').allInnerTexts(), POLL),
+    listed: () => expect.poll(() => card('Results').locator('td.main > a').allInnerTexts(), POLL),
   };
 }

@@ -3,13 +3,14 @@ import { createContext, type ComponentChildren, type VNode } from 'preact';
 import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useCaller } from '../api/queries.js';
 import { Notice } from './layout.js';
+import { Reason } from './run-id.js';
 
 const TOAST_MS = 8_000;
 /** Longer than the time between the clicks of a slow double click. */
 const SETTLE_MS = 1_000;
 
 /** The result of an action. An error stays on the page until it is dismissed. */
-export type Outcome = { readonly message: string; readonly href?: string; readonly isError?: boolean };
+export type Outcome = { readonly message: ComponentChildren; readonly href?: string; readonly isError?: boolean };
 
 const ShowOutcome = createContext<(outcome: Outcome) => void>(() => undefined);
 
@@ -35,7 +36,7 @@ export function Toasts({ children }: { readonly children: ComponentChildren }): 
       <div role="status">
         {outcome && (
           <div class={`toast ${outcome.isError ? 'error' : ''}`}>
-            <span>{outcome.message}</span>
+            <div>{outcome.message}</div>
             {outcome.href && <a href={outcome.href}>View run</a>}
             <button type="button" class="icon" aria-label="Dismiss" onClick={() => setOutcome(undefined)}>
               <X />
@@ -163,7 +164,11 @@ function Confirmation(props: ConfirmationProps): VNode {
     <Dialog title={dialog} onClose={onClose}>
       <form onSubmit={submit}>
         <SetRefused.Provider value={setRefused}>{children}</SetRefused.Provider>
-        {error && <Notice tone="danger">{error}</Notice>}
+        {error && (
+          <Notice tone="danger">
+            <Reason text={error} />
+          </Notice>
+        )}
         <div class="buttons">
           <button type="button" onClick={onClose}>
             Close

@@ -9,6 +9,7 @@ import { runHref, type Location, type Query } from '../location.js';
 import { Action, useRefusal, type Outcome } from './action.js';
 import { Facts, Notice } from './layout.js';
 import { CANCEL_WARNING } from './run-actions.js';
+import { Reason, RunId } from './run-id.js';
 
 /** The most runs that one bulk request accepts. */
 const BATCH_RUNS = 200;
@@ -55,7 +56,6 @@ async function changeRuns(
 
 function outcomeOf(verb: Verb, results: Results, left: number, failure: Error | undefined): Outcome {
   const refused = results.filter(({ error }) => error !== null);
-  const [first] = refused;
   const countOf = (reason: Results[number]['skipped']): number =>
     results.filter(({ error, skipped }) => error === null && skipped === reason).length;
   const [retried, children] = [countOf('already-retried'), countOf('with-parent')];
@@ -68,10 +68,31 @@ function outcomeOf(verb: Verb, results: Results, left: number, failure: Error | 
       (failure === undefined
         ? `${formatCount(left)} ${left === 1 ? 'was' : 'were'} left, because the dialog was closed.`
         : `${formatCount(left)} may be left. ${failure.message}`),
-    first && `It failed for ${plural(refused.length, 'run')}. ${first.executionId}: ${first.error}`,
+    refused.length > 0 && `It failed for ${plural(refused.length, 'run')}.`,
+    verb === 'retry' &&
+      refused.length > 0 &&
+      'To choose an option that a refusal names, open a run and retry it there.',
   ];
-  const message = sentences.filter(Boolean).join(' ');
-  return { message, isError: left + refused.length > 0, ...(first && { href: runHref(first.executionId) }) };
+  const message = (
+    <>
+      {sentences.filter(Boolean).join(' ')}
+      {refused.length > 0 && <Refusals refused={refused} />}
+    </>
+  );
+  return { message, isError: left + refused.length > 0 };
+}
+
+function Refusals({ refused }: { readonly refused: Results }): VNode {
+  return (
+    <ul class="refusals">
+      {refused.slice(0, LISTED_RUNS).map(({ executionId, error }) => (
+        <li>
+          <RunId id={executionId} />: <Reason text={error ?? ''} />
+        </li>
+      ))}
+      {refused.length > LISTED_RUNS && <li>and {formatCount(refused.length - LISTED_RUNS)} more</li>}
+    </ul>
+  );
 }
 
 type ChangeProps = {
@@ -112,12 +133,17 @@ function ChangeRuns({ verb, label, dialog, runIds, onDone, children }: ChangePro
   );
 }
 
+/** The links open a new tab, because leaving the view would drop the selection and stop the change. */
 function RunIds({ runIds }: { readonly runIds: readonly string[] }): VNode {
   const more = runIds.length - LISTED_RUNS;
   return (
     <ul class="code run-ids" tabIndex={0}>
       {runIds.slice(0, LISTED_RUNS).map((runId) => (
-        <li>{runId}</li>
+        <li>
+          <a href={runHref(runId)} target="_blank">
+            {runId}
+          </a>
+        </li>
       ))}
       {more > 0 && <li class="muted">and {formatCount(more)} more</li>}
     </ul>

@@ -50,7 +50,12 @@ function nameOf(row: TaskRow): VNode {
   return (
     <>
       <RunLink row={row} />
-      <div class="id">{row.executionId}</div>
+      <div class="id">
+        {/* The keyboard already stops at the link above. */}
+        <a href={runHref(row.executionId)} tabIndex={-1}>
+          {row.executionId}
+        </a>
+      </div>
     </>
   );
 }

@@ -7,6 +7,7 @@ import { isOpen, useRun, type ShownRun } from '../api/queries.js';
 import { Action, type Outcome } from '../components/action.js';
 import { Card, Code, Empty, Facts, Json, Loaded, Page } from '../components/layout.js';
 import { CANCEL_WARNING, RunAction } from '../components/run-actions.js';
+import { RunId } from '../components/run-id.js';
 import { Badge } from '../components/state.js';
 import { Absolute, Elapsed } from '../components/time.js';
 import { formatDuration, withoutColours } from '../format.js';
@@ -81,6 +82,7 @@ function factsOf(run: RunRecord, isWorkflow: boolean): Record<string, ComponentC
   const startedMs = task.durable
     ? createdMs
     : (history[0]?.startedMs ?? claim?.claimedMs ?? steps.find((step) => step.startedMs > 0)?.startedMs);
+  const retriedId = run.resumes?.executionId ?? run.retryOf;
   const attributes = Object.entries(task.attributes ?? {}).map(([name, value]) => (
     <a
       class="chip"
@@ -97,7 +99,8 @@ function factsOf(run: RunRecord, isWorkflow: boolean): Record<string, ComponentC
     Steps: isWorkflow && `${steps.filter((step) => step.state === 'SUCCEEDED').length} of ${steps.length} succeeded`,
     Attempts: !isWorkflow && !task.durable && `${attempt} of ${task.retry.maxAttempts}`,
     Worker: claim?.worker ?? history.at(-1)?.worker,
-    Parent: run.parent && <a href={runHref(run.parent.executionId)}>{run.parent.executionId}</a>,
+    Parent: run.parent && <RunId id={run.parent.executionId} />,
+    'Retry of': retriedId && <RunId id={retriedId} />,
     Key: task.dedupeKey,
     Limit: task.limit?.key,
     Attributes: attributes.length > 0 && attributes,
@@ -165,7 +168,8 @@ function Actions({ run, isStep }: Props & { readonly isStep: boolean }): VNode {
   const cancel = async (form: FormData): Promise<Outcome> => {
     const query = form.has('force') ? { force: 'true' } : {};
     const { isRequested } = await post<{ isRequested?: boolean }>(path`tasks/${executionId}/cancel`, query);
-    return { message: isRequested ? `Asked ${executionId} to stop and compensate.` : `Cancelled ${executionId}.` };
+    const link = <RunId id={executionId} />;
+    return { message: isRequested ? <>Asked {link} to stop and compensate.</> : <>Cancelled {link}.</> };
   };
   return (
     <>
