@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import pc from 'picocolors';
 import { exitCodeOf } from './exit-code.js';
-import { formatDuration, formatNumber, renderTable, type Output } from './output.js';
+import { formatDuration, formatNumber, renderColumns, renderTable, type Output } from './output.js';
 import { describeRate, progressDisplay } from './progress.js';
 import { orreryCommand, quoted } from './orrery-command.js';
 
@@ -65,4 +65,17 @@ test('the replay command can be pasted into a shell', () => {
   expect(orreryCommand('/p/node_modules/orrery/dist/cli/main.js', '/p/src')).toBe('npx orrery');
   expect(orreryCommand('/p/node_modules/orrery/dist/cli/main.js', '/')).toMatch(/^node /);
   expect(quoted(`it's`)).toBe(`'it'\\''s'`);
+});
+
+test.each([true, false])('aligns the columns of a report, on a terminal: %s', (isTerminal) => {
+  const output: Output = { isTerminal, colours: pc.createColors(false), print: () => undefined, note: () => undefined };
+  const rows = [
+    ['n1', '7', 'leader'],
+    ['orrery-2', '120', 'a\x1b[2J'],
+  ];
+  expect(renderColumns(output, ['NODE', 'SLOTS', 'STATE'], rows, [1]).split('\n')).toEqual([
+    'NODE      SLOTS  STATE',
+    'n1            7  leader',
+    'orrery-2    120  a\\u001b[2J',
+  ]);
 });

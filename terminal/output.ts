@@ -37,6 +37,23 @@ export function processOutput(...documents: readonly (string | undefined)[]): Ou
 }
 
 const NO_LINES_BETWEEN_ROWS = { mid: '', 'left-mid': '', 'mid-mid': '', 'right-mid': '' };
+const NO_BORDERS = {
+  chars: {
+    ...NO_LINES_BETWEEN_ROWS,
+    top: '',
+    'top-left': '',
+    'top-mid': '',
+    'top-right': '',
+    bottom: '',
+    'bottom-left': '',
+    'bottom-mid': '',
+    'bottom-right': '',
+    left: '',
+    right: '',
+    middle: '  ',
+  },
+  style: { 'padding-left': 0, 'padding-right': 0 },
+};
 
 /** Renders a table with borders on a terminal, and as tab-separated lines otherwise. */
 export function renderTable(
@@ -48,10 +65,22 @@ export function renderTable(
   if (!output.isTerminal) {
     return [heads, ...rows].map((row) => row.map((cell) => cell.replace(/\r?\n|\t/g, ' ')).join('\t')).join('\n');
   }
+  return drawTable({ chars: NO_LINES_BETWEEN_ROWS }, output, heads, rows, rightAligned);
+}
+
+/** Renders a table within a report for people. It has no borders, and stays aligned in a pipe or a log. */
+export function renderColumns(...[output, heads, rows, rightAligned = []]: Parameters<typeof renderTable>): string {
+  return drawTable(NO_BORDERS, output, heads, rows, rightAligned).replace(/ +$/gm, '');
+}
+
+function drawTable(
+  { chars, style }: Table.TableConstructorOptions,
+  ...[output, heads, rows, rightAligned = []]: Parameters<typeof renderTable>
+): string {
   const table = new Table({
     head: heads.map((head) => printable(output.colours.bold(head))),
-    style: { head: [], border: [] },
-    chars: NO_LINES_BETWEEN_ROWS,
+    style: { head: [], border: [], ...style },
+    chars: { ...chars },
     colAligns: heads.map((_, index) => (rightAligned.includes(index) ? 'right' : 'left')),
   });
   for (const row of rows) table.push(row.map((cell) => printable(cell).replaceAll('\t', ' ')));

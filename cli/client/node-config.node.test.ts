@@ -36,7 +36,9 @@ it('a node starts in an empty folder, and commands in that folder connect to it'
   node.stderr.on('data', (text) => (said += String(text)));
   try {
     await expect.poll(async () => (await orrery('status')).code, { timeout: 60_000, interval: 200 }).toBe(0);
-    expect((await orrery('status')).out).toMatch(/^n1: coordinated by raft, .*started once\nreleases: n1 \S+\n$/);
+    expect((await orrery('status')).out).toMatch(
+      /^n1: coordinated by raft, .*started once\n\nNODE  RELEASE  STATE\nn1    \d\S+ +this node.*\n$/,
+    );
     expect(said).toContain('created orrery.yaml');
     expect(readFileSync(join(folder, 'orrery.yaml'), 'utf8')).toMatch(
       /^executors: \{ shell: \{ enabled: true, directory: \. \} \}$/m,

@@ -41,7 +41,7 @@ it('a member that has lost its disk reports it and stops voting, and is replaced
   for (const node of ['n1', 'n2']) {
     await expect.poll(() => nodes.ask(node, { verb: 'status' }), WAIT).toMatchObject({ diskProblems });
     const { stdout, stderr } = await runHere(nodes.folder, 'status', '--config', `${node}.json`);
-    expect(stdout).toMatch(/n3\t\S+\treachable, has lost its disk/);
+    expect(stdout).toMatch(/n3 +\S+ +\S+ +reachable, has lost its disk/);
     expect(stderr).toContain('orrery member replace n3 NEW');
   }
   const removal = await runHere(nodes.folder, 'member', 'remove', 'n2', '--config', 'n1.json');
@@ -74,7 +74,7 @@ it('a member that has lost its disk reports it and stops voting, and is replaced
     .toMatchObject({ execution: { state: 'SUCCEEDED' } });
   nodes.start('n1');
   await nodes.ask('n1', { verb: 'list', limit: 1 });
-  expect((await runHere(nodes.folder, 'status', '--config', 'n1.json')).stdout).toMatch(/n3\t\S+\tnot a member\n/);
+  expect((await runHere(nodes.folder, 'status', '--config', 'n1.json')).stdout).toMatch(/n3 +\S+ +- +not a member\n/);
 }, 200_000);
 
 it('a founder without the backup of the others does not start an empty cluster, and reports the problem', async () => {

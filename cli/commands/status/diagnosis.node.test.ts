@@ -34,9 +34,9 @@ it('status shows missing members, the leader, lagging members, open breakers and
   };
   await expect
     .poll(atLeader, WAIT)
-    .toMatch(
-      /this node, leader[^]*unreachable, \d+ entries behind\nreleases: n1 \S+, n2 \S+\n[^]*was lost\treconnect[^]*breakers: crm/,
-    );
+    .toMatch(/\d +this node, leader[^]*- +unreachable, \d+ entries behind\n\n[^]*was lost +reconnect[^]*breakers: crm/);
+  const { stdout } = await runHere(nodes.folder, 'status', '--folder', 'n1');
+  expect(stdout).toMatch(/\nNODE  RELEASE  STATE\nn1 +\d\S+ +this node.*\nn2 +\d\S+ +reachable.*\nn3 +- +unreachable/);
   const shown = async (): Promise<string> =>
     (await runHere(nodes.folder, 'task', 'show', 'fails=1', '-c', 'n1.json')).stdout;
   await expect.poll(shown, WAIT).toContain('its circuit breaker is open');

@@ -23,6 +23,13 @@ it('describes a node in one line', () => {
   );
 });
 
+it('names the role of every Raft member, even if it has never changed', () => {
+  const member = { ...status, role: '', plannerToken: null, members: ['n1', 'n2'] };
+  expect(describeStatus(member)).toContain('raft, follower, cluster');
+  expect(describeStatus({ ...member, role: 'follower', learners: ['n2'] })).toContain('raft, learner, cluster');
+  expect(describeStatus({ ...member, members: ['n1'] })).toContain('raft, cluster');
+});
+
 it('describes the store and the backlog unless they are negligible', () => {
   const capacity = { used: 6e6, limit: 8e6, unit: 'bytes' } as const;
   expect(describeLoad({ capacity, backlogAgeMs: 180_000 })).toEqual([

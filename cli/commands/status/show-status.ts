@@ -1,10 +1,10 @@
 import { describeCapacity, isFull } from '../../../service/status/capacity.js';
 import type { Recovery } from '../../../service/status/recoveries.js';
 import type { NodeOverview } from '../../../service/http/api/node-overview.js';
-import { adviceOn, clusterNodes, type NodeStatus } from '../../../service/status/node-status.js';
+import { adviceOn, clusterNodes, type ClusterNode, type NodeStatus } from '../../../service/status/node-status.js';
 import type { Diagnosis } from '../../../service/status/diagnosis.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';
-import { formatDuration, renderTable, printTable, type Output } from '../../../terminal/output.js';
+import { formatDuration, renderColumns, type Output } from '../../../terminal/output.js';
 import type { TaskFlags } from '../../client/flags.js';
 import { stripControls } from '../../client/format.js';
 import type { RemoteWorkers } from '../../../service/status/remote-workers.js';
@@ -22,36 +22,41 @@ const CAUSES: Readonly<Record<string, string>> = { 'a worker was lost at work': 
 
 export async function showStatus(flags: TaskFlags): Promise<ExitCode> {
   return withNode(flags, async (client, output) => {
-    const { status, diagnosis, nodes } = await readView(client, flags);
+    const view = await readView(client, flags);
+    const { status, diagnosis } = view;
     const { capacity } = diagnosis;
     const code = status.outage === undefined && !(capacity && isFull(capacity)) ? EXIT.fine : REFUSED;
     if (flags.json === true) {
       output.print(JSON.stringify({ ...status, ...diagnosis }, null, 2));
       return code;
     }
-    output.print(describeStatus(status));
-    const rows = nodes.map(({ node, address, state }) => [
-      node,
-      address,
-      NODE_STATES[state] + statusSuffixOf(node, status, diagnosis),
-    ]);
-    if (rows.length > 1) printTable(output, ['NODE', 'ADDRESS', 'STATE'], rows);
-    const releases = status.releases.map(({ node, release }) => `${node} ${release ?? 'unknown'}`);
-    output.print(`releases: ${releases.join(', ')}`);
-    for (const line of describeLoad(diagnosis)) output.print(line);
-    if (diagnosis.remoteWorkers !== undefined) printRemoteWorkers(output, diagnosis.remoteWorkers);
-    if (status.recoveries !== undefined) output.print(recoveryTable(output, status.recoveries));
-    if (diagnosis.openBreakers.length > 0)
-      output.note(`tasks are blocked by open circuit breakers: ${diagnosis.openBreakers.join(', ')}`);
-    const { loweredSlots } = diagnosis;
-    if (loweredSlots === 0)
-      output.note('this node is not taking work: it is shutting down, or a "healing" rule is active');
-    else if (loweredSlots !== null) output.note(`this node's slots are reduced to ${loweredSlots}`);
-    const advice = adviceOn(nodes, status, capacity, diagnosis.reserveHolders);
-    const consequence = status.outage === undefined ? '' : `${output.colours.red('not serving:')} `;
-    if (advice !== undefined) output.note(`${consequence}${advice}`);
+    const { remoteWorkers } = diagnosis;
+    const sections = [
+      [describeStatus(status), ...describeLoad(diagnosis)].join('\n'),
+      nodeTable(output, view),
+      remoteWorkers && remoteWorkerTable(output, remoteWorkers),
+      status.recoveries && recoveryTable(output, status.recoveries),
+    ];
+    output.print(sections.filter(Boolean).join('\n\n'));
+    const notes = notesOn(output, view);
+    if (notes.length > 0) output.note(`\n${notes.join('\n')}`);
     return code;
   });
+}
+
+function notesOn(output: Output, { status, diagnosis, nodes }: View): string[] {
+  const { remoteWorkers: workers, openBreakers, loweredSlots, capacity, reserveHolders } = diagnosis;
+  const notes = [];
+  if (workers && workers.count > Math.min(workers.listed.length, REMOTE_WORKERS_SHOWN))
+    notes.push(`${workers.count} remote workers have ${workers.slots} slots; "orrery task workers" lists them all`);
+  if (openBreakers.length > 0) notes.push(`tasks are blocked by open circuit breakers: ${openBreakers.join(', ')}`);
+  if (loweredSlots === 0)
+    notes.push('this node is not taking work: it is shutting down, or a "healing" rule is active');
+  else if (loweredSlots !== null) notes.push(`this node's slots are reduced to ${loweredSlots}`);
+  const advice = adviceOn(nodes, status, capacity, reserveHolders);
+  const consequence = status.outage === undefined ? '' : `${output.colours.red('not serving:')} `;
+  if (advice !== undefined) notes.push(`${consequence}${advice}`);
+  return notes;
 }
 
 type View = { readonly status: NodeStatus; readonly diagnosis: Diagnosis; readonly nodes: NodeOverview['nodes'] };
@@ -78,21 +83,42 @@ async function readView(client: NodeClient, { config, json }: TaskFlags): Promis
   };
 }
 
-function statusSuffixOf(node: string, { diskProblems }: NodeStatus, { leader, behind }: Diagnosis): string {
-  const problem = diskProblems?.find((peer) => peer.node === node)?.problem;
-  if (problem !== undefined) return problem === 'disk-lost' ? ', has lost its disk' : ', was not restored';
-  const entries = behind.find((member) => member.node === node)?.entries;
-  if (entries !== undefined) return `, ${entries} ${entries === 1 ? 'entry' : 'entries'} behind`;
-  return node === leader ? ', leader' : '';
+function nodeTable(output: Output, { status, diagnosis, nodes }: View): string {
+  // No peer connects to a single node, and its configured port may be 0.
+  const hasAddresses = nodes.length > 1;
+  const rows = (nodes.length > 0 ? nodes : nodesIn(status)).map(({ node, state }, index) => [
+    node,
+    ...(hasAddresses ? [nodes[index]!.address] : []),
+    status.releases.find((one) => one.node === node)?.release ?? '-',
+    [NODE_STATES[state], ...remarksOn(node, status, diagnosis)].join(', '),
+  ]);
+  return renderColumns(output, ['NODE', ...(hasAddresses ? ['ADDRESS'] : []), 'RELEASE', 'STATE'], rows);
 }
 
-function printRemoteWorkers(output: Output, { count, slots, listed }: RemoteWorkers): void {
+/** The nodes that the status names, for when their addresses are not known. */
+function nodesIn({ node: self, connectedTo, members = [] }: NodeStatus): Omit<ClusterNode, 'address'>[] {
+  return [...new Set([self, ...connectedTo, ...members])].sort().map((node) => ({
+    node,
+    state: node === self ? 'this node' : connectedTo.includes(node) ? 'answers' : 'does not answer',
+  }));
+}
+
+function remarksOn(node: string, { diskProblems, learners }: NodeStatus, { leader, behind }: Diagnosis): string[] {
+  const problem = diskProblems?.find((peer) => peer.node === node)?.problem;
+  if (problem !== undefined) return [problem === 'disk-lost' ? 'has lost its disk' : 'was not restored'];
+  const entries = behind.find((member) => member.node === node)?.entries;
+  return [
+    ...(node === leader ? ['leader'] : []),
+    ...(learners?.includes(node) ? ['learner'] : []),
+    ...(entries === undefined ? [] : [`${entries} ${entries === 1 ? 'entry' : 'entries'} behind`]),
+  ];
+}
+
+function remoteWorkerTable(output: Output, { listed }: RemoteWorkers): string {
   const rows = listed
     .slice(0, REMOTE_WORKERS_SHOWN)
-    .map((one) => [stripControls(one.worker), stripControls(one.member), String(one.slots), String(one.given ?? '')]);
-  printTable(output, ['REMOTE WORKER', 'MEMBER', 'SLOTS', 'IN FLIGHT'], rows, [2, 3]);
-  if (count > rows.length)
-    output.note(`${count} remote workers have ${slots} slots; "orrery task workers" lists them all`);
+    .map((one) => [stripControls(one.worker), stripControls(one.member), String(one.slots), String(one.given ?? '-')]);
+  return renderColumns(output, ['REMOTE WORKER', 'MEMBER', 'SLOTS', 'IN FLIGHT'], rows, [2, 3]);
 }
 
 function recoveryTable(output: Output, recoveries: readonly Recovery[]): string {
@@ -102,7 +128,7 @@ function recoveryTable(output: Output, recoveries: readonly Recovery[]): string 
     String(count),
     new Date(lastMs).toISOString(),
   ]);
-  return renderTable(output, ['CAUSE', 'ACTION', 'TIMES', 'LAST'], rows);
+  return renderColumns(output, ['CAUSE', 'ACTION', 'TIMES', 'LAST'], rows, [2]);
 }
 
 /**
@@ -111,7 +137,15 @@ function recoveryTable(output: Output, recoveries: readonly Recovery[]): string 
  */
 const START_COUNT_MAX = 1_000_000;
 
-export function describeStatus({ node, coordinator, role, plannerToken, version, incarnation }: NodeStatus): string {
+/** A member reports a role only once that has changed, and it starts as a follower. */
+function roleOf({ node, role, members, learners }: NodeStatus): string {
+  if (learners?.includes(node)) return 'learner';
+  return role === '' && members?.includes(node) ? 'follower' : role;
+}
+
+export function describeStatus(status: NodeStatus): string {
+  const { node, coordinator, plannerToken, version, incarnation } = status;
+  const role = roleOf(status);
   const parts = [
     `coordinated by ${coordinator}`,
     ...(role === '' ? [] : [role]),
