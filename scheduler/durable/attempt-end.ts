@@ -118,19 +118,25 @@ export function hasUnreadSignal({ history, undo }: RunRecord): boolean {
   return undo === undefined && history.at(-1)?.detail.startsWith(UNREAD_SIGNAL) === true;
 }
 
-/** The operations to add to the report of a durable attempt. `seen` is the last message that the function has had. */
+/**
+ * The operations to add to the report of a durable attempt.
+ * @param seen The last message that the function has had.
+ * @param needsEmptyInbox Whether the report commits only if the inbox is empty. Then it leaves nothing unread, and
+ * needs no nested transaction, which would keep it from merging with other reports.
+ */
 export function operationsOnReport(
   before: RunRecord,
   after: RunRecord,
   seen: number,
   token: number,
+  needsEmptyInbox: boolean,
 ): readonly Operation[] {
   const { executionId } = after;
   const wait = waitOf(after);
   const operations: Operation[] = [];
   if (after.continued !== before.continued) operations.push(deleteJournal(executionId));
   if (wait !== undefined) operations.push(wakeIfUnread(executionId, seen, token));
-  if (isTerminal(after.state)) operations.push(markIfUnread(executionId));
+  if (isTerminal(after.state) && !needsEmptyInbox) operations.push(markIfUnread(executionId));
   if (wait?.kind === 'paused') operations.push(put(pausedRunKey(executionId), workTypeOf(after.task.executor)));
   else if (before.snooze?.pauses !== undefined) operations.push({ kind: 'delete', key: pausedRunKey(executionId) });
   return operations;

@@ -8,7 +8,7 @@ import { notificationOf } from '../store/failure-notification.js';
 import { workerLost } from '../model/run/run.js';
 import { rememberedKey } from '../retention/remembered-key.js';
 import { groupsOf } from '../../protocols/recipes/client/merge.js';
-import { MERGE_ENDS } from '../store/ended-runs.js';
+import { endedRunsIn, MERGE_ENDS } from '../store/ended-runs.js';
 import { CANCEL_CHILD, childEndOf, messageIdOf, putMarker, putMessage, sendChildEnd } from '../store/inbox.js';
 import { doneKey, KEYS, signalKey, wakeKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
@@ -127,6 +127,24 @@ it('children that end in one transaction leave one wake marker for each parent, 
     expect.stringMatching(/\/order=b$/),
     wakeKey(CANCEL_CHILD, 'order=a'),
   ]);
+});
+
+it('durable runs that succeed together share a transaction, unless one of them has got a signal', () => {
+  const member = new DurableMember(6);
+  const finishTogether = (): void => {
+    for (const { workId } of member.node.works.splice(0)) member.node.node.workDone(workId, { ok: true, value: null });
+    member.passMs(40, 2);
+  };
+  const listed = (): string[][] =>
+    member.read(KEYS.ended).map((entry) => endedRunsIn(entry).map(({ executionId }) => executionId));
+  for (const name of ['a', 'b', 'c']) member.start(name);
+  finishTogether();
+  expect(listed()).toEqual([['order=a', 'order=b', 'order=c']]);
+  for (const name of ['d', 'e', 'f']) member.start(name);
+  member.signal('order=e', 'late');
+  finishTogether();
+  expect(listed().slice(1)).toEqual([['order=d'], ['order=f']]);
+  expect([member.running, member.inbox('order=e').length]).toEqual([['order=e'], 1]);
 });
 
 it('a parent hears of a cancelled child only when its handler has stopped', () => {

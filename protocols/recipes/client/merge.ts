@@ -78,7 +78,7 @@ function addSubject(subjects: Set<string>, { key }: Put): boolean {
 }
 
 function isPlainWrite({ kind }: Operation): boolean {
-  return kind === 'put' || kind === 'delete';
+  return kind === 'put' || kind === 'delete' || kind === 'delete-prefix';
 }
 
 function isSame(one: Compare, other: Compare | undefined): boolean {

@@ -66,11 +66,12 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];
     const { execution, seenSequence = 0, token } = attempt;
+    const finalSequence = finalSequenceOf(attempt, after);
     const writes =
       after.task.durable === true
         ? [
             ...then,
-            ...operationsOnReport(execution, after, seenSequence, token),
+            ...operationsOnReport(execution, after, seenSequence, token, finalSequence === 0),
             ...holdSignalKeys(after, state.options.dedupeKeyMs),
           ]
         : then;
@@ -85,7 +86,6 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
       after.task.durable === true &&
       !isTooLarge(state.store, attempt);
     let report = mayBeCancelled ? unlessCancelled(after.executionId, always) : always;
-    const finalSequence = finalSequenceOf(attempt, after);
     if (finalSequence !== undefined) report = unlessMessageCame(after.executionId, finalSequence, report);
     // A batch could also delete the loan that this report passes on, and etcd rejects that.
     if (execution.room?.loan !== undefined) return transact(context, state.store, report, continuation);
