@@ -13,10 +13,19 @@ export function hasCommit(commit: string): boolean {
   return isThere;
 }
 
-/** Builds modules of a commit. `exports` lists the wanted names for each module. */
-export async function loadCommit(commit: string, exports: Record<string, string>): Promise<unknown> {
+/** Builds modules of a commit. `exports` lists the wanted names for each module, and `imported` other folders that they need. */
+export async function loadCommit(
+  commit: string,
+  exports: Record<string, string>,
+  imported: readonly string[] = [],
+): Promise<unknown> {
   const folder = temporaryFolder();
-  const folders = new Set(['protocols', 'runtime', ...Object.keys(exports).map((path) => path.replace(/\/.*/, ''))]);
+  const folders = new Set([
+    'protocols',
+    'runtime',
+    ...imported,
+    ...Object.keys(exports).map((path) => path.replace(/\/.*/, '')),
+  ]);
   const sources = execFileSync('git', ['archive', commit, ...folders], { cwd: root, maxBuffer: 2 ** 28 });
   execFileSync('tar', ['-x', '-C', folder], { input: sources });
   const lines = Object.entries(exports).map(([place, names]) => `export { ${names} } from './${place}.js';`);

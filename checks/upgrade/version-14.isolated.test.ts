@@ -7,7 +7,7 @@ import { journalPrefix } from '../../scheduler/store/keys.js';
 import { decodePlaced } from '../../scheduler/store/places.js';
 import { runIn } from '../../scheduler/store/stored-run.js';
 import { workflowEventType } from '../../scheduler/store/workflow-events.js';
-import { NEWER_FORMAT } from '../../service/journal/records.js';
+import { FORMAT_15 } from '../../service/journal/records.js';
 import { startedShop } from '../../testing/clock/shop.fixture.js';
 import { fail, ONCE } from '../../testing/durable/trial.fixture.js';
 import { hasCommit, loadCommit } from './old-build.fixture.js';
@@ -156,7 +156,7 @@ describe.skipIf(!hasCommit(RELEASE))('at version 14, release 0.5.0 can decode th
     const run = await order.submit(null);
     await scheduler.advance('1m');
     const journal = JSON.stringify(written.filter(({ key }) => key.startsWith(journalPrefix(run.id))));
-    expect(journal.split('stopped')[0]).toContain(NEWER_FORMAT.name.trim());
+    expect(journal.split('stopped')[0]).toContain(FORMAT_15.name.trim());
     expect(JSON.stringify(await run.heldBack())).toContain('version 15');
   });
 });

@@ -12,7 +12,6 @@ import { randomStream } from '../../runtime/random.js';
 import { rootRunIdOf, submittedRunId } from '../model/run/ids.js';
 import { firstRunIdOf, isChildRunId, runIdOfScope } from '../model/durable/durable-run.js';
 import { isSameExceptRemoved } from '../model/workflow/sub-workflows.js';
-import { branchesOf } from '../model/workflow/tree.js';
 
 /*
  * A retry resumes a failed compensation, continues the run, or starts afresh. Its plan says what becomes of each step.
@@ -137,14 +136,9 @@ function inputIn(executor: Executor): Plain {
   return executor.kind === 'script' ? executor.args : null;
 }
 
-/**
- * A retry is due immediately, with two exceptions. A delayed run that was cancelled before it started keeps its due time.
- * And the request of a workflow's compensation that was cut off gets `finishingMs`, or it could reverse the retry's work.
- */
-export function retryDueMs(run: RunRecord, nowMs: number, finishingMs: number): number {
-  if (run.task.schedule.kind === 'delay' && !hasStarted(run)) return Math.max(nowMs, run.notBeforeMs);
-  const wasCutOff = branchesOf(run.steps ?? []).some(({ undo, isCutOff }) => undo !== undefined && isCutOff === true);
-  return wasCutOff && !resumesCompensation(run) ? Math.max(nowMs, run.finishedMs + finishingMs) : nowMs;
+/** A delayed run that was cancelled before it started keeps its due time. Any other retry is due immediately. */
+export function retryDueMs(run: RunRecord, nowMs: number): number {
+  return run.task.schedule.kind === 'delay' && !hasStarted(run) ? Math.max(nowMs, run.notBeforeMs) : nowMs;
 }
 
 /** The submission id of the retry that starts afresh. */

@@ -43,7 +43,9 @@ export function advanceCompensation(turn: Turn, given: RunRecord): RunRecord {
     return notUndone(run, turn.nowMs, keptEffectsNote(done.map(({ id }) => `step ${id}`)));
   }
   const { steps, isOver } = compensateNext(turn, scopeOfRun(run), stepsIn(run.task), run.steps ?? []);
-  if (!isOver) return { ...run, steps };
+  // A compensation's late request could reverse the work of a retry, or of any other run that follows this one.
+  if (!isOver || branchesOf(steps).some(({ undo }) => turn.timeouts.awaitsRequest(undo?.cutOffMs)))
+    return { ...run, steps };
   const labels = new Set(irreversibleSteps(stepsIn(run.task), steps, true).map(({ path }) => `step ${path}`));
   const problem = describeFailedCompensation(steps) ?? findStillRunning(steps);
   return undone({ ...run, steps }, turn.nowMs, problem, remainingEffectsNote([...labels]));

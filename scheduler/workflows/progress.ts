@@ -177,11 +177,11 @@ function withEnds(
       const kept = room.keep(typedResult(result, resultTypes));
       return { ...branch, ...end, ...kept, ...('endedMs' in branch ? { endedMs } : {}) };
     }
-    const undone = undo?.state === 'RUNNING' ? ends.get(undo.executionId)?.end : undefined;
+    const undone = undo?.state === 'RUNNING' ? ends.get(undo.executionId) : undefined;
     if (undo === undefined || undone === undefined) return branch;
-    // The compensation has waited for the step's request, so only its own can still be on its way.
-    const cutOff = (undone.isCutOff ?? branch.isCutOff) !== undefined && { isCutOff: undone.isCutOff === true };
-    return { ...branch, ...cutOff, undo: { ...undo, state: undone.state, reason: undone.reason } };
+    const { end, endedMs } = undone;
+    const cutOff = end.isCutOff === true && { cutOffMs: endedMs };
+    return { ...branch, undo: { ...undo, state: end.state, reason: end.reason, ...cutOff } };
   });
   return withFinalSteps(stepsIn(task), after);
 }

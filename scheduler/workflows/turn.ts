@@ -41,7 +41,7 @@ export interface Turn {
  * never early.
  */
 export class Timeouts {
-  /** The earliest expiry of any timeout that `isOver` has restarted, or Infinity if there is none. */
+  /** The earliest expiry of a timeout that `isOver` has restarted or of a wait for a request, or Infinity. */
   nextEndMs = Infinity;
 
   /**
@@ -59,6 +59,13 @@ export class Timeouts {
     const leftMs = lengthMs - this.steadyForMs;
     if (leftMs > 0) this.nextEndMs = Math.min(this.nextEndMs, this.nowMs + leftMs);
     return leftMs <= 0;
+  }
+
+  /** Whether a request that was cut off at this time may still arrive. */
+  awaitsRequest(cutOffMs: number | undefined): boolean {
+    if (cutOffMs === undefined || this.isOver(cutOffMs + this.finishingMs, this.finishingMs)) return false;
+    this.nextEndMs = Math.min(this.nextEndMs, cutOffMs + this.finishingMs);
+    return true;
   }
 }
 

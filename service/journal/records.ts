@@ -176,10 +176,17 @@ export type Earlier = {
 export type Patch = { readonly type: 'patch'; readonly name: string; readonly isDeprecated?: true };
 
 /**
- * Workers ignore a type of record that they do not know, but pause at an unknown patch. So this patch precedes
+ * Workers ignore a type of record that they do not know, but pause at an unknown patch. So a format mark precedes
  * the records that must not be ignored. No function can have a patch with a control character in its name.
+ * Release 0.5.0 knows this mark, so it stops only earlier workers.
  */
 export const NEWER_FORMAT: Patch = Object.freeze({ type: 'patch', name: 'needs a newer release of Orrery\n' });
+/** The mark that stops a worker of 0.5.0 too. */
+export const FORMAT_15: Patch = Object.freeze({ type: 'patch', name: 'needs release 0.6.0 of Orrery\n' });
+
+export function isFormatMark({ name }: Patch): boolean {
+  return name === NEWER_FORMAT.name || name === FORMAT_15.name;
+}
 
 /** Whether the journal is long enough that the function should call `continueAsNew`. */
 export function isLongJournal(records: number, length: number): boolean {

@@ -3,6 +3,7 @@ import { SAME_SIGNALS, SAME_VALUES, type Obstacle, type RetryRequest } from '../
 import { drawnKeyOf, firstOf, wasMade, type Call, type FailedRun } from './failed-run.js';
 import {
   hasHarmlessResult,
+  isFormatMark,
   isWork,
   nameInStepId,
   NEWER_FORMAT,
@@ -268,8 +269,7 @@ export function retriedJournal(
     const ended = record.type === 'earlier' ? record.outcome : record;
     isPastCut ||= ended?.type === 'ended' && !kept.has(ended.step);
     // A patch is checked before any step runs, but the function gets past the cut only later.
-    if (record.type === 'patch' && record.name !== NEWER_FORMAT.name)
-      return isPastCut ? { ...record, isDeprecated: true } : record;
+    if (record.type === 'patch' && !isFormatMark(record)) return isPastCut ? { ...record, isDeprecated: true } : record;
     if (record.type !== 'value') return [];
     const key = drawnKeyOf(record.key);
     if (key === undefined) return startsOver && record.key.startsWith('now ') ? [] : record;

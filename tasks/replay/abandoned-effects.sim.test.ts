@@ -14,10 +14,12 @@ describe.each<[string, Order]>([
   ['that ends before its all rejects', (shop) => Promise.all([shop.charge(), shop.soldOut(50)]).catch(String)],
   ['that ends after its all rejects', (shop) => Promise.all([shop.charge(90), shop.soldOut(50)]).catch(String)],
   ['that ends after its deadline', (shop) => Promise.race([shop.charge(90), shop.sleep(50)])],
-])('a step with an undo %s', (_where, lose) => {
+])('a step with an undo %s', (where, lose) => {
   test.each([0, 5_000])('is compensated if the function returns %i ms later', async (ms) => {
     const order: Order = (shop) => lose(shop).then(() => shop.sleep(ms));
-    expect(await ledgerOf(order)).toBe('SUCCEEDED charge refund');
+    // Other code may have awaited the helper, and so rely on a charge that has finished.
+    const state = ms > 0 && where.includes('helper') ? 'FAILED' : 'SUCCEEDED';
+    expect(await ledgerOf(order)).toBe(`${state} charge refund`);
   });
 
   test.each([1, 5_000])('fails the run before a later step of %i ms can rely on it', async (ms) => {

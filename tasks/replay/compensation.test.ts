@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { NEWER_FORMAT } from '../../service/journal/records.js';
+import { FORMAT_15 } from '../../service/journal/records.js';
 import type { Effect } from '../../testing/durable/options.js';
 import { DAY_MS, delay, fail, ONCE, trialOf } from '../../testing/durable/trial.fixture.js';
 import { runTrial } from '../../testing/durable/trial.js';
@@ -172,7 +172,7 @@ test('a worker of 0.5.0 pauses before a compensation in a run that goes on, and 
     return shown.map((record) => (record.type === 'patch' ? record.name : record.kind));
   };
   // That release pauses at a patch that its function has not asked for.
-  expect(await recordsOf(true)).toEqual(['step', NEWER_FORMAT.name, 'undo', 'step']);
+  expect(await recordsOf(true)).toEqual(['step', FORMAT_15.name, 'undo', 'step']);
   expect(await recordsOf(false)).toEqual(['step', 'undo']);
 });
 

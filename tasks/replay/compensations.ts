@@ -206,6 +206,7 @@ export class Compensations {
     this.#current = new Operation(compensated.step, { kind: 'undo', ...this.#workFor(compensated) }, compensated.scope);
     this.#current.earlier = compensated.earlier;
     this.#current.cutOffMs = compensated.compensation?.cutOffMs ?? compensated.cutOffMs;
+    this.#current.isEmpty = compensated.isHarmless;
     this.#current.reversesHarmless = compensated.outcome.isHarmless === true && !compensated.isHarmless;
     compensated.compensation = this.#current;
     return this.#current;

@@ -6,14 +6,7 @@ import type { JournalWriter } from './journal-writer.js';
 import { wasCutOff, type Operation, type Request, type Work } from './operation.js';
 import type { Attachment } from './port.js';
 import { outcomeOf, recordError } from '../../service/journal/recorded-values.js';
-import {
-  canBeCut,
-  labelOf,
-  NEWER_FORMAT,
-  type Ended,
-  type Started,
-  type Stopped,
-} from '../../service/journal/records.js';
+import { canBeCut, FORMAT_15, labelOf, type Ended, type Started, type Stopped } from '../../service/journal/records.js';
 import { StepAttempt, type AttemptEnd } from './step-attempt.js';
 import { STOP_MESSAGES } from './stopping.js';
 import type { ReadyWait } from './waits.js';
@@ -47,6 +40,7 @@ export class Launcher {
   /** Set once the function has made a call with an `undo` that is not `'harmless'`. */
   #hasUndo = false;
   #hasChild = false;
+  #excludesOldWorkers = false;
   readonly #attempts = new Map<StepAttempt, Operation>();
   /** The steps that wait for their `started` record to be written. */
   readonly #starting = new Map<Operation, Work>();
@@ -137,6 +131,12 @@ export class Launcher {
     operation.apply(record);
     this.#attempt(operation, work);
     return true;
+  }
+
+  /** Makes a worker of 0.5.0 pause the run before the next record. */
+  excludeOldWorkers(): void {
+    if (!this.#excludesOldWorkers) this.writer.add(FORMAT_15);
+    this.#excludesOldWorkers = true;
   }
 
   /** Records the outcome of a sleep, a `waitFor` or a child. */
@@ -261,13 +261,13 @@ export class Launcher {
     if (this.#starting.delete(operation)) return this.#attempt(operation, work);
     if (isInFlight && started !== undefined) {
       const atMs = this.#nowMs();
-      const failure = { error: INTERRUPTED, mayHaveHappened: true, isCutOff: true, attempts } as const;
+      const failure = { error: INTERRUPTED, mayHaveHappened: true, isCutOff: true, attempts: attempts + 1 } as const;
       const times = { atMs, startedMs: started.atMs, untilMs: atMs + this.#finishingMs };
       return this.writer.add({ type: 'retrying', step, kind, ...failure, ...times });
     }
-    if (this.attachment.port.isClusterOld === true) return this.#attempt(operation, work);
+    if (operation.isEmpty || this.attachment.port.isClusterOld === true) return this.#attempt(operation, work);
     this.#starting.set(operation, work);
-    if (started === undefined) this.writer.add(NEWER_FORMAT);
+    this.excludeOldWorkers();
     this.#recordStart(operation);
   }
 

@@ -77,6 +77,8 @@ export class Operation {
   previousIrreversible: Operation | undefined;
   /** Its compensation, once that is due. */
   compensation: Operation | undefined;
+  /** Whether it is the compensation of a harmless call, and so sends no request. */
+  isEmpty = false;
   /** Whether it is the real compensation of a call that the journal has as harmless, because a deploy has changed that. */
   reversesHarmless = false;
   /** Whether its latest attempt has started, here or in an earlier execution, and has no recorded end. */

@@ -94,6 +94,10 @@ export function halfDoneReason(effect: Operation): string {
   return `the function ended, but ${labelOf(effect)} belongs to code that has lost a race or a Promise.all halfway, and was not compensated; throw an error to compensate the run, or race only the waits to keep its steps`;
 }
 
+export function finishedLoserReason(effect: Operation): string {
+  return `${labelOf(effect)} has finished in an async function that had lost a race, and other code may have awaited it; race the step itself, or await the promise that was in the race`;
+}
+
 function lackOf({ isFinal }: Operation): string {
   return isFinal ? 'cannot be undone' : 'has no undo';
 }

@@ -15,9 +15,9 @@ import { Races, turnEnded, turnOpened } from './races/races.js';
 import {
   hasHarmlessResult,
   isFailure,
+  isFormatMark,
   isLongJournal,
   isWork,
-  NEWER_FORMAT,
   stepIdOf,
   type JournalRecord,
   type Patch,
@@ -393,8 +393,8 @@ export class ReplayedFunction implements ContextHost {
   }
 
   /** Whether the function has passed this patch without a call, so that it may be on the old branch. */
-  lacksPatch({ name, isDeprecated }: Patch): boolean {
-    return isDeprecated !== true && !this.#patches.has(name) && name !== NEWER_FORMAT.name;
+  lacksPatch(patch: Patch): boolean {
+    return patch.isDeprecated !== true && !this.#patches.has(patch.name) && !isFormatMark(patch);
   }
 
   continueAsNew(input: StoredValue): void {

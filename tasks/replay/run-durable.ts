@@ -13,7 +13,6 @@ import type { Attachment, DurablePort, ExecutionOptions, LastRead, Outcome, Prep
 import { Interruptions } from './races/interruptions.js';
 import { drawsReason, lateCallReason, mismatchReason, missingPatchReason, stuckReason, waitReason } from './reasons.js';
 import {
-  NEWER_FORMAT,
   canBeCut,
   labelOf,
   type Ended,
@@ -384,9 +383,8 @@ class Execution {
     this.#interruptions.untilMs = undefined;
     if (!this.#launcher.isStopping) this.#stopIfNeeded();
     const owesUndo = !this.#launcher.isStopping && this.#compensations.owesUnwanted && !this.#awaitsForeignPromise();
-    // `NEWER_FORMAT` makes a worker of 0.5.0 pause the run. It would count this compensation as a turn, and draw other
-    // values after it.
-    if (owesUndo && this.#nextCompensation() !== undefined) this.#writer.add(NEWER_FORMAT);
+    // A worker of 0.5.0 would count this compensation as a turn, and draw other values after it.
+    if (owesUndo && this.#nextCompensation() !== undefined) this.#launcher.excludeOldWorkers();
     if (this.#stopped !== undefined && !this.#isWoundDown) {
       this.#isWoundDown = true;
       this.#runnable.windDown(this.#stopped);

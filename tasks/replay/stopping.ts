@@ -11,7 +11,7 @@ import {
   whyNotKept,
 } from '../../scheduler/model/index.js';
 import { resultOfReturnValue } from '../../service/executors/function/function-result.js';
-import { labelOf, NEWER_FORMAT, type JournalRecord, type Stopped } from '../../service/journal/records.js';
+import { FORMAT_15, labelOf, type JournalRecord, type Stopped } from '../../service/journal/records.js';
 import type { AcceptedSignals } from './accepted-signals.js';
 import type { Compensations, Extent } from './compensations.js';
 import type { Deliveries } from './deliveries.js';
@@ -137,7 +137,7 @@ export function stopRecordsOf(
   };
   const stopped: Stopped = { type: 'stopped', atMs: Math.ceil(nowMs), cause, reason, ...forRetry };
   // A worker of 0.5.0 would compensate the run.
-  return (keepsEffects ?? isFinal(status)) ? [NEWER_FORMAT, stopped] : [stopped];
+  return (keepsEffects ?? isFinal(status)) ? [FORMAT_15, stopped] : [stopped];
 }
 
 /** Whether the run may be past a point of no return, or has a child that has kept its effects. */

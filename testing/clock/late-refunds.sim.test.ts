@@ -35,6 +35,16 @@ test.each([
   expect(ledger).toContain('late-refund');
 });
 
+test('a workflow ends only after its late refund, so that the order can be submitted again', async () => {
+  const { scheduler, act, endOf, refund, ship } = await shopWithLateRefund();
+  const order = scheduler
+    .workflow('order')
+    .step('charge', [], act('charge'), { undo: refund })
+    .step('ship', ['charge'], ship);
+  await reasonOf(await order.submit(null));
+  expect(await endOf(await order.submit(null))).toBe('SUCCEEDED charge refund late-refund charge ship');
+});
+
 test('a backup card is charged after a late refund', async () => {
   const { scheduler, act, endOf, refund } = await shopWithLateRefund();
   const order = scheduler.durable('order', (_input: null, run) =>

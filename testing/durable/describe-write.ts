@@ -1,4 +1,4 @@
-import { labelOf, NEWER_FORMAT, type JournalRecord } from '../../service/journal/records.js';
+import { isFormatMark, labelOf, type JournalRecord } from '../../service/journal/records.js';
 
 /** Describes a journal write for a report, such as `the outcome of step "charge"`. */
 export function describeWrite(records: readonly JournalRecord[]): string {
@@ -27,7 +27,7 @@ export function describeRecord(record: JournalRecord): string {
     case 'earlier':
       return 'the steps of the failed run';
     case 'patch':
-      return record.name === NEWER_FORMAT.name ? 'the format of the journal' : `patch "${record.name}"`;
+      return isFormatMark(record) ? 'the format of the journal' : `patch "${record.name}"`;
     default:
       return record.key.startsWith('input') ? 'the parsed input' : `the value of run.${record.key.split(' ', 1)[0]}()`;
   }

@@ -4,7 +4,6 @@ import { findDefinitionFault } from '../../definitions/validate/validate-definit
 import { isRememberedKey } from '../../retention/remembered-key.js';
 import { familyIdOf, firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
-import { finishingMs } from '../../model/executors/work.js';
 import { hasKeptEffects, newRun } from '../../model/run/run.js';
 import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
@@ -74,7 +73,7 @@ export function retrySettled(context: ApiContext, state: ApiState, settled: Comp
     return respond(context, request, { type: 'journal-needed', run, retryId: nextId });
   const { nominalMs, generation, trace, failure, defaults, past } = run;
   const createdMs = clusterMs(context, state);
-  const notBeforeMs = retryDueMs(run, createdMs, finishingMs(state.options.abortGraceMs ?? 0));
+  const notBeforeMs = retryDueMs(run, createdMs);
   const next = newRun({ executionId: nextId, task, generation, nominalMs, createdMs, notBeforeMs });
   const retry = isFresh ? next : continuing(next, run, query);
   if (typeof retry === 'string') return refuse(retry);

@@ -20,7 +20,7 @@ const endFields = {
   reason: t.string,
   /** The step did not succeed but may have had its side effect. */
   isUncertain: t.optional(t.bool),
-  /** A request of the step or its compensation may still be on its way, as after a timeout. Only sagas have this. */
+  /** The request of an attempt may still be on its way, for example after a timeout. Only a saga's steps have this. */
   isCutOff: t.optional(t.bool),
   /** An attempt did not stop within the grace period, and may outlast the compensation. */
   isStillRunning: t.optional(t.bool),
@@ -33,7 +33,13 @@ export const stepEndType = t.object(endFields);
 export type StepEnd = Infer<typeof stepEndType>;
 
 /** The state of a step's compensation. */
-const undoRunType = t.object({ executionId: t.string, state: stepStateType, reason: t.string });
+const undoRunType = t.object({
+  executionId: t.string,
+  state: stepStateType,
+  reason: t.string,
+  /** When it ended, if one of its attempts was cut off. */
+  cutOffMs: t.optional(t.int),
+});
 
 /** The outcomes that a step can read, by step id. */
 export type StepOutcomes = ReadonlyMap<string, StepEnd>;

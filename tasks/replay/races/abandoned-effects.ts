@@ -5,6 +5,7 @@ import type { Operation } from '../operation.js';
 import {
   abandonedEffectReason,
   confirmedEffectReason,
+  finishedLoserReason,
   halfDoneReason,
   notStartedReason,
   sequelReason,
@@ -52,7 +53,7 @@ export class AbandonedEffects {
 
   ended(operation: Operation): void {
     const { keepsEffects, error } = operation.outcome;
-    if (operation.readers.isAbandoned) this.#overdue.push(operation);
+    if (operation.readers.isAbandoned && !operation.isStillWanted) this.#overdue.push(operation);
     if (operation.kind === 'call' && (keepsEffects ?? hasLooseEnds(error?.message ?? '')))
       this.unsettled.push(operation);
     if (!isWork(operation) || !operation.mayHaveEffect) return;
@@ -239,7 +240,10 @@ export class AbandonedEffects {
     // A race chooses to do without its loser. Code that catches the error of a `Promise.all` may not know that it does.
     const other = this.#lastIrreversible ?? (effect.readers.isInRejectedAll ? last : undefined);
     if (other !== undefined) return abandonedEffectReason(effect, other);
-    return hasSequel || this.hasPast ? sequelReason(effect) : undefined;
+    if (hasSequel || this.hasPast) return sequelReason(effect);
+    // Code that awaits an async function is invisible, so it may have got this result.
+    const guessed = this.succeeded.find((one) => abandoned.has(one) && one.isDelivered && one.readers.isAdopted);
+    return guessed && finishedLoserReason(guessed);
   }
 
   /**
@@ -253,14 +257,18 @@ export class AbandonedEffects {
   }
 
   /**
-   * The last call of a loser whose calls are not known, if that call has no `undo`. A race that another step or child has
-   * won does not count, because a pool awaits its losers later.
+   * The last work without an `undo` of a loser whose calls are not known. A pool does not count: other work wins its
+   * races, and it then awaits all its results.
    */
   get #unclaimedLastCall(): Operation | undefined {
-    const isGivenUp = (loser: Readers, { kind }: Operation): boolean =>
-      loser.isLost &&
-      loser.lostTo.some(({ isWonByWait, method }) => (method === 'all' ? kind === 'call' : isWonByWait));
-    return [...this.#lastCalls].find(([loser, call]) => call.isIrreversible && isGivenUp(loser, call))?.[1];
+    const isGivenUp = ({ isWonByWait, method, decidedTurn }: Readers, { kind }: Operation): boolean =>
+      method === 'all' ? kind === 'call' : isWonByWait || this.races.joinedTurn < decidedTurn;
+    for (const [loser, call] of this.#lastCalls) {
+      const work = call.isIrreversible ? call : call.previousIrreversible;
+      if (work === undefined || this.#beforeRace.has(work) || !loser.isLost) continue;
+      if (loser.lostTo.some((race) => isGivenUp(race, call))) return work;
+    }
+    return undefined;
   }
 
   *#effectsUpTo(call: Operation): Generator<Operation> {

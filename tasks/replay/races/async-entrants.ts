@@ -32,24 +32,21 @@ export class AsyncEntrants implements AwaitListener {
     const first = awaited.length - entrants.length;
     // Any other `await` of a call could be an entrant's too. That of a race is in the caller or in a sibling.
     if (entrants.length === 0 || this.#unowned.size > 0) return;
-    if (entrants.length === 1 && this.#firstCallIndex === Infinity) this.#adoptReturned(entrants[0]!);
+    if (this.#firstCallIndex === Infinity) this.#adoptReturned(entrants);
     if (first < 0 || this.#firstCallIndex < first) return;
     this.#firstCallIndex = Infinity;
     awaited.splice(first).forEach((readers, index) => entrants[index]?.adopt(readers));
   }
 
-  /**
-   * A function that returns a promise before its first `await` reads that promise only in the next microtask. With
-   * several such entrants, nothing would show which has returned what.
-   */
-  #adoptReturned(entrant: Readers): void {
+  /** A function that returns a promise before its first `await` reads that promise only in the next microtask. */
+  #adoptReturned(entrants: readonly Readers[]): void {
     const start = this.#returned.length;
     queueMicrotask(() => {
-      const returned = this.#returned[start];
-      if (returned === undefined || this.#returned.length > start + 1 || entrant.hasAdopted) return;
-      this.#returned.pop();
-      this.#awaitedInTurn.splice(this.#awaitedInTurn.lastIndexOf(returned), 1);
-      entrant.adopt(returned);
+      if (this.#returned.length - start !== entrants.length || entrants.some(({ hasAdopted }) => hasAdopted)) return;
+      this.#returned.splice(start).forEach((readers, index) => {
+        this.#awaitedInTurn.splice(this.#awaitedInTurn.lastIndexOf(readers), 1);
+        entrants[index]?.adopt(readers);
+      });
       const index = this.#awaitedInTurn.findIndex(isOpenCall);
       this.#firstCallIndex = index === -1 ? Infinity : index;
     });

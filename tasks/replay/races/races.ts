@@ -33,6 +33,8 @@ export class Races {
   isTurnOfWait = false;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
+  /** The latest turn that has passed an unknown promise to `Promise.all` or `allSettled`, as the end of a pool does. */
+  joinedTurn = 0;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
   /** A loser that has settled in the current turn. */
@@ -107,6 +109,7 @@ export class Races {
     );
     for (const source of unknown) source.listener = this.asyncEntrants;
     this.asyncEntrants.entered(unknown);
+    if (unknown.length > 0 && !DECIDED_BY[method].value) this.joinedTurn = this.turnNumber;
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,

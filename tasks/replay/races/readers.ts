@@ -138,6 +138,12 @@ export class Readers {
     return this.#adopted.length > 0;
   }
 
+  /** Whether the promise leads to a race only by an adoption, which is a guess. */
+  get isAdopted(): boolean {
+    const passesOn = (one: Readers): boolean => !one.#isDecided || one.#winner === this;
+    return this.#derived.some((one) => one.#adopted.includes(this) || (passesOn(one) && one.isAdopted));
+  }
+
   /** @param isReturned An async function has returned the promise instead of awaiting it. */
   addAwait(isReturned = false): void {
     this.#awaitCount++;

@@ -100,3 +100,56 @@ test.each<[string, (shop: Shop) => Promise<unknown>]>([
   const paying = (shop: Shop) => shop.step('charge', 500);
   expect(await ledgerOf((shop) => order(shop, paying))).toMatch(/^FAILED/);
 });
+
+const sorry = (shop: Shop) => shop.step('sorry', 5_000, { undo: 'harmless' });
+/** Starts its work only after the race has begun, so that its calls are unknown. */
+const unknown = (start: () => Promise<unknown>) => Promise.resolve().then(start);
+
+test.each<[string, string, Order]>([
+  [
+    'awaits a charge whose callback has lost',
+    'FAILED charge sorry refund',
+    async (shop) => {
+      const paid = (async () => await shop.charge(2_000))();
+      await Promise.race([paid.then(() => true), shop.sleep(1_000)]);
+      await sorry(shop);
+      await paid;
+    },
+  ],
+  [
+    'races two functions that return their shipments',
+    'FAILED ship ship sorry',
+    (shop) => Promise.race([500, 2_000].map(async (ms) => shop.step('ship', ms))).then(() => sorry(shop)),
+  ],
+  [
+    'races two functions that return their waits',
+    'SUCCEEDED sorry',
+    async (shop) => {
+      const ship = async () => shop.run.sleep('pack', { ms: 1_500 }).then(() => shop.step('ship'));
+      await Promise.race([ship(), (async () => shop.sleep(1_000))()]);
+      await sorry(shop);
+    },
+  ],
+  [
+    'beats an unknown shipment with another',
+    'FAILED ship ship sorry',
+    (shop) => Promise.race([unknown(() => shop.step('ship', 2_000)), shop.step('ship', 500)]).then(() => sorry(shop)),
+  ],
+  [
+    'gives up on an unknown loser that has charged, and then mails',
+    'FAILED charge mail sorry',
+    async (shop) => {
+      const collect = () => shop.step('charge', 100).then(() => shop.step('mail', 2_000, { undo: 'harmless' }));
+      await Promise.race([unknown(collect), shop.sleep(1_000)]);
+      await sorry(shop);
+    },
+  ],
+  [
+    'lets a branch of a rejected Promise.all finish',
+    'SUCCEEDED one two sorry',
+    async (shop) => {
+      const prepare = async () => void [await shop.step('one', 100), await shop.step('two', 1_000)];
+      await Promise.all([prepare(), shop.soldOut(500)]).catch(() => sorry(shop));
+    },
+  ],
+])('a function that %s ends as %s', async (_what, end, order) => expect(await ledgerOf(order)).toBe(end));
