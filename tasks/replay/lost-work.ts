@@ -5,9 +5,11 @@ import type { Operation } from './operation.js';
 import type { IsIgnored } from './races/dead-ends.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
+import { mustWaitForLosers } from './races/unclaimed-work.js';
 import {
   cancelledLoserReason,
   droppedWorkReason,
+  finalInDoubtReason,
   keptChildReason,
   neverAwaitedReason,
   notAwaitedReason,
@@ -28,6 +30,8 @@ export class LostWork {
   readonly #failed: Operation[] = [];
   /** Those of them that are children, and may have failed through no decision of any function. */
   readonly #failedChildren: Operation[] = [];
+  /** The first of them that is a point of no return, and may have had its effect. */
+  #finalInDoubt: Operation | undefined;
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that have taken a signal in this run, without the function making a call in response. */
@@ -53,6 +57,7 @@ export class LostWork {
     const { settledLoser, settledTurn, turnNumber } = this.races;
     if (outcome.error !== undefined) this.#failed.push(operation);
     if (outcome.keepsEffects || (outcome.error && operation.isCancelledLoser)) this.#failedChildren.push(operation);
+    if (operation.isFinalInDoubt) this.#finalInDoubt ??= operation;
     if (signalName === undefined) return;
     this.#latestWaits.set(signalName, operation);
     if (outcome.value === undefined) return;
@@ -116,8 +121,14 @@ export class LostWork {
       .some(({ signalName, calledInTurn }) => signalName === body.name && calledInTurn > wait.position);
   }
 
-  /** Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed. */
+  /**
+   * Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed, or its
+   * next work may replace or refund a shipment whose response was lost.
+   */
   whileRunning(open: ReadonlyMap<string, Operation>): string | undefined {
+    const doubted = this.#finalInDoubt;
+    if (doubted && open.values().some((call) => mustWaitForLosers(call) && call.calledInTurn > doubted.position))
+      return finalInDoubtReason(doubted);
     for (const [loser, wait] of this.#swallowed) {
       if (!loser.isAbandoned) this.#swallowed.delete(loser);
       else if ([...open.values()].some(({ signalName }) => signalName === wait.signalName))
@@ -133,6 +144,7 @@ export class LostWork {
   atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
     const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
     if (errors.length > 0) return neverAwaitedReason(errors[0]);
+    if (this.#finalInDoubt !== undefined) return finalInDoubtReason(this.#finalInDoubt);
     const dropped = this.#failedChildren.filter(
       ({ readers }) => readers.isInRejectedAll && readers.lostRaces.length === 0,
     );

@@ -210,6 +210,11 @@ export class Operation {
     return this.isFinal && (this.mayHaveEffect || isInDoubt) && !this.hasLeftNothing;
   }
 
+  /** Whether it is a point of no return that has failed, but may have had its effect. No function can handle that. */
+  get isFinalInDoubt(): boolean {
+    return this.isFinal && this.ended?.error !== undefined && this.forbidsRollback;
+  }
+
   /** Whether it is a step or child that waits for its first start, and is no loser. */
   get isAboutToStart(): boolean {
     return isWork(this) && this.started === undefined && this.attempts === 0 && !this.isHeld;

@@ -258,7 +258,7 @@ export class ReplayedFunction implements ContextHost {
     const isPassed = (one: Operation, index: number): boolean =>
       one.isCancelledLoser ? one.readers.lostRaces.length > 0 : index < this.#failuresBeforeLastCall;
     const passed = this.#failures.filter(
-      (one, index) => isPassed(one, index) && !this.#unread.has(one) && one !== unsafe,
+      (one, index) => isPassed(one, index) && !this.#unread.has(one) && one !== unsafe && !one.isFinalInDoubt,
     );
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ position }) => position);
   }

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { PermanentFailure, type DurableContext, type RunFailure } from '../../tasks/index.js';
 import { submitTask } from '../../tasks/requests.js';
 import { definitionOf } from '../../tasks/task-options.js';
@@ -410,4 +410,38 @@ test('a webhook is not told to refund a shipment from before continueAsNew', asy
     .then(() => order.resume());
   expect(await endOf(run)).toBe('CANCELLED ship');
   await expect(run.signal('paid', 1)).rejects.toMatchObject({ code: 'uncompensated' });
+});
+
+describe.each(['step', 'child'])('a function that catches the lost response of a shipping %s', (kind) => {
+  async function orderWith(fallback: string | undefined, error = new Error('no response')) {
+    const { scheduler, act, endOf } = await startedShop();
+    const response = vi.fn().mockRejectedValueOnce(error);
+    const ship = (...given: unknown[]) => act('ship')(...given).then(response);
+    const [child, final] = [scheduler.handle('ship', ship, ONCE), { undo: 'impossible' } as const];
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      try {
+        await (kind === 'step' ? run.step('ship', ship, { ...final, ...ONCE }) : run.call('ship', child, null, final));
+      } catch {
+        await run.step('alert', act('alert'), { undo: 'harmless' });
+        if (fallback !== undefined) await run.step(fallback, act(fallback));
+      }
+    });
+    return { run: await order.submit(null), endOf };
+  }
+
+  test.each(['backup', undefined])(
+    'fails with the fallback %s, and its retry ships with the same key',
+    async (name) => {
+      const { run, endOf } = await orderWith(name);
+      expect(await endOf(run)).toBe('FAILED charge ship alert');
+      expect(await reasonOf(run)).toContain('"ship" has failed, but cannot be undone');
+      expect(await endOf(await run.retry())).toBe('SUCCEEDED charge ship alert');
+    },
+  );
+
+  test('goes on if the shipment was declined', async () => {
+    const { run, endOf } = await orderWith('backup', new PermanentFailure('declined'));
+    expect(await endOf(run)).toMatch(/^SUCCEEDED .* backup$/);
+  });
 });
