@@ -103,6 +103,7 @@ function leftEffectsOf({ leftEffects, continued, past, retryOf, snooze, history 
     return {
       ...leftEffects,
       ...(past?.hasReversed === true && { hasReversed: true }),
+      ...(past?.hasUndo === true && { hasUndo: true }),
       labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])],
     };
   const isUntouched = retryOf === undefined && (snooze === undefined || snooze.isUnstarted === true);

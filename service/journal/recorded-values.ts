@@ -82,6 +82,7 @@ function failureOfChild({ executionId, state, error, value, mayHaveHappened }: C
     ...(value === 'UNDO_FAILED' && { isUndoFailed: true }),
     ...(value === 'CUT_OFF' && { isCutOff: true }),
     ...(left !== null && { innerEffects: left.labels }),
+    ...(left?.hasUndo === true && { hasInnerUndo: true }),
     ...(left?.areKept === true && { keepsEffects: true }),
     ...(left?.hasReversed === true && { hasReversed: true }),
     ...(left?.wasQueued === true && { wasQueued: true }),

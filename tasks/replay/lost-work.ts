@@ -5,11 +5,11 @@ import type { Operation } from './operation.js';
 import type { IsIgnored } from './races/dead-ends.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
-import { mustWaitForLosers } from './races/unclaimed-work.js';
+import { isUnclaimed, mustWaitForLosers } from './races/unclaimed-work.js';
 import {
   cancelledLoserReason,
   droppedWorkReason,
-  finalInDoubtReason,
+  failedWithEffectReason,
   keptChildReason,
   neverAwaitedReason,
   notAwaitedReason,
@@ -30,8 +30,8 @@ export class LostWork {
   readonly #failed: Operation[] = [];
   /** Those of them that are children, and may have failed through no decision of any function. */
   readonly #failedChildren: Operation[] = [];
-  /** The first of them that is a point of no return, and may have had its effect. */
-  #finalInDoubt: Operation | undefined;
+  /** The first call that `hasFailedWithEffect`. `UnclaimedWork` has those that had lost a race. */
+  #failedWithEffect: Operation | undefined;
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();
   /** The waits that have taken a signal in this run, without the function making a call in response. */
@@ -47,6 +47,10 @@ export class LostWork {
 
   constructor(private readonly races: Races) {}
 
+  ended(operation: Operation): void {
+    if (operation.hasFailedWithEffect && !isUnclaimed(operation)) this.#failedWithEffect ??= operation;
+  }
+
   /**
    * Called after the turn that has delivered an outcome.
    * @param hasReacted Whether the function made a call in that turn, or continued as new.
@@ -57,7 +61,6 @@ export class LostWork {
     const { settledLoser, settledTurn, turnNumber } = this.races;
     if (outcome.error !== undefined) this.#failed.push(operation);
     if (outcome.keepsEffects || (outcome.error && operation.isCancelledLoser)) this.#failedChildren.push(operation);
-    if (operation.isFinalInDoubt) this.#finalInDoubt ??= operation;
     if (signalName === undefined) return;
     this.#latestWaits.set(signalName, operation);
     if (outcome.value === undefined) return;
@@ -123,12 +126,12 @@ export class LostWork {
 
   /**
    * Returns why a running function must fail, if it must: it is waiting for a signal that a loser has swallowed, or its
-   * next work may replace or refund a shipment whose response was lost.
+   * next work may repeat or refund the effect of a failed call.
    */
   whileRunning(open: ReadonlyMap<string, Operation>): string | undefined {
-    const doubted = this.#finalInDoubt;
-    if (doubted && open.values().some((call) => mustWaitForLosers(call) && call.calledInTurn > doubted.position))
-      return finalInDoubtReason(doubted);
+    const failed = this.#failedWithEffect;
+    if (failed && open.values().some((call) => mustWaitForLosers(call) && call.calledInTurn > failed.position))
+      return failedWithEffectReason(failed);
     for (const [loser, wait] of this.#swallowed) {
       if (!loser.isAbandoned) this.#swallowed.delete(loser);
       else if ([...open.values()].some(({ signalName }) => signalName === wait.signalName))
@@ -144,7 +147,7 @@ export class LostWork {
   atEnd(open: ReadonlyMap<string, Operation>, unhandled: readonly unknown[]): string | undefined {
     const errors = [...this.#failed.flatMap(({ readers, error }) => (readers.isRead ? [] : [error])), ...unhandled];
     if (errors.length > 0) return neverAwaitedReason(errors[0]);
-    if (this.#finalInDoubt !== undefined) return finalInDoubtReason(this.#finalInDoubt);
+    if (this.#failedWithEffect !== undefined) return failedWithEffectReason(this.#failedWithEffect);
     const dropped = this.#failedChildren.filter(
       ({ readers }) => readers.isInRejectedAll && readers.lostRaces.length === 0,
     );

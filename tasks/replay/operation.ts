@@ -210,9 +210,13 @@ export class Operation {
     return this.isFinal && (this.mayHaveEffect || isInDoubt) && !this.hasLeftNothing;
   }
 
-  /** Whether it is a point of no return that has failed, but may have had its effect. No function can handle that. */
-  get isFinalInDoubt(): boolean {
-    return this.isFinal && this.ended?.error !== undefined && this.forbidsRollback;
+  /**
+   * Whether it has failed, but may have left a declared effect that nothing will compensate: it is a point of no return,
+   * or a child that could not reach an `undo`. A function that went on might do that work again.
+   */
+  get hasFailedWithEffect(): boolean {
+    if (this.ended?.error === undefined) return false;
+    return this.isFinal ? this.forbidsRollback : this.ended.hasInnerUndo === true && !this.hasUndo;
   }
 
   /** Whether it is a step or child that waits for its first start, and is no loser. */

@@ -98,8 +98,8 @@ export function finishedLoserReason(effect: Operation): string {
   return `${labelOf(effect)} has finished in an async function that had lost a race, and other code may have awaited it; race the step itself, or await the promise that was in the race`;
 }
 
-export function finalInDoubtReason(call: Operation): string {
-  return `${labelOf(call)} has failed, but cannot be undone and may have had its effect, so the function must not go on without it: ${call.outcome.error?.message}`;
+export function failedWithEffectReason(call: Operation): string {
+  return `${labelOf(call)} has failed, but ${lackOf(call)} and may have had its effect, so the function must not go on without it: ${call.outcome.error?.message}`;
 }
 
 function lackOf({ isFinal }: Operation): string {

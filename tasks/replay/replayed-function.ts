@@ -219,6 +219,7 @@ export class ReplayedFunction implements ContextHost {
 
   ended(operation: Operation): void {
     this.effects.ended(operation);
+    this.#lostWork.ended(operation);
     // The function's end has stopped this child, so its outcome is never delivered.
     if (this.end !== undefined && operation.outcome.hasReversed) this.#staleSignals.delivered(operation);
   }
@@ -258,7 +259,7 @@ export class ReplayedFunction implements ContextHost {
     const isPassed = (one: Operation, index: number): boolean =>
       one.isCancelledLoser ? one.readers.lostRaces.length > 0 : index < this.#failuresBeforeLastCall;
     const passed = this.#failures.filter(
-      (one, index) => isPassed(one, index) && !this.#unread.has(one) && one !== unsafe && !one.isFinalInDoubt,
+      (one, index) => isPassed(one, index) && !this.#unread.has(one) && one !== unsafe && !one.hasFailedWithEffect,
     );
     return passed.filter(({ error }) => error === undefined || !thrown.has(error)).map(({ position }) => position);
   }
@@ -412,6 +413,7 @@ export class ReplayedFunction implements ContextHost {
     this.#callsInTurn = [];
     this.#races.turnNumber = number;
     this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
+    this.#races.delivered = delivered?.readers;
     this.#races.settledLoser = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {

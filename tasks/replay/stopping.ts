@@ -187,7 +187,7 @@ export function lastReadOf(
   const labels = named.slice(0, LABELS_MAX).map((label) => label.slice(0, LABEL_LENGTH).toWellFormed());
   const hasReversed = status.compensations.hasReversed || status.compensations.hasChildReversed;
   const leftEffects = { labels, ...(areKept && { areKept }), ...(hasReversed && { hasReversed }) };
-  if (hasFailed) return { leftEffects };
+  if (hasFailed) return { leftEffects: { ...leftEffects, ...(durable.effects.hasChildSaga && { hasUndo: true }) } };
   if (keepsReversible) return { hasUndo: true, leftEffects };
   // A parent assumes that a success has had one effect. Further ones matter only to an `undo` of the call.
   const isUsual = labels.length === 1 || (labels.length > 1 && isInSaga !== true);

@@ -445,3 +445,34 @@ describe.each(['step', 'child'])('a function that catches the lost response of a
     expect(await endOf(run)).toMatch(/^SUCCEEDED .* backup$/);
   });
 });
+
+test('a shipment that loses its response after its Promise.all has rejected fails the run', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = (...given: unknown[]) => act('ship', 1_000)(...given).then(() => fail('no response'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const reserve = run.step('reserve', () => delay(100).then(() => Promise.reject(new PermanentFailure('sold out'))));
+    await Promise.all([run.step('ship', ship, { undo: 'impossible', ...ONCE }), reserve]).catch(() => undefined);
+  });
+  expect(await endOf(await order.submit(null))).toBe('FAILED ship');
+});
+
+test.each([
+  ['a child', 'FAILED charge'],
+  ['continueAsNew', 'FAILED charge'],
+  ['a step', 'SUCCEEDED charge refund charge'],
+])('a parent that replaces a failed child, which has charged with %s, ends as %s', async (how, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  const charge = (run: DurableContext) => run.step('charge', act('charge'), { undo: act('refund') });
+  const pay = scheduler.durable('pay', (_input: null, run) => charge(run));
+  const fulfil = scheduler.durable('fulfil', async (warehouse: string, run): Promise<void> => {
+    if (!warehouse.endsWith('paid')) {
+      await (how === 'a child' ? run.call('pay', pay, null) : charge(run));
+      if (how === 'continueAsNew') return run.continueAsNew(`${warehouse} paid`);
+    }
+    if (warehouse.startsWith('A')) fail('sold out');
+  });
+  const order = scheduler.durable('order', (_input: null, run) =>
+    run.call('A', fulfil, 'A').catch(() => run.call('B', fulfil, 'B')),
+  );
+  expect(await endOf(await order.submit(null))).toBe(end);
+});

@@ -13,6 +13,8 @@ export const leftEffectsType = t.object({
   labels: t.array(t.string),
   /** Its effects must stay: it has failed on a suspicion, or passed a point of no return. No parent may compensate. */
   areKept: t.optional(t.bool),
+  /** It has failed, and left steps with an `undo` that it cannot reach: in a child, or before `continueAsNew`. */
+  hasUndo: t.optional(t.bool),
   /** It has compensated a step that is not harmless, or one of its children has. */
   hasReversed: t.optional(t.bool),
   /** It has never started. */

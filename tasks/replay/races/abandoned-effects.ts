@@ -122,7 +122,12 @@ export class AbandonedEffects {
   /** Whether a success leaves an effect that a failure would have compensated. */
   get keepsReversible(): boolean {
     const isReversible = (one: Operation): boolean => one.compensation === undefined && !one.isHarmless;
-    return this.#reversible.some(isReversible) || this.#irreversible.some(({ outcome }) => outcome.hasInnerUndo);
+    return this.#reversible.some(isReversible) || this.hasChildSaga;
+  }
+
+  /** Whether a child without an `undo` has left steps that have one. */
+  get hasChildSaga(): boolean {
+    return this.#irreversible.some(({ outcome }) => outcome.hasInnerUndo);
   }
 
   /** Whether work without an `undo` has started. A refund could then leave a shipment unpaid. */
@@ -257,12 +262,12 @@ export class AbandonedEffects {
   }
 
   /**
-   * The last work without an `undo` of a loser whose calls are not known. A pool does not count: other work wins its
-   * races, and it then awaits all its results.
+   * The last work without an `undo` of a loser whose calls are not known. A race that another step or child has won does not
+   * count, because a pool awaits its losers later.
    */
   get #unclaimedLastCall(): Operation | undefined {
-    const isGivenUp = ({ isWonByWait, method, decidedTurn }: Readers, { kind }: Operation): boolean =>
-      method === 'all' ? kind === 'call' : isWonByWait || this.races.joinedTurn < decidedTurn;
+    const isGivenUp = ({ isWonByWait, method }: Readers, { kind }: Operation): boolean =>
+      method === 'all' ? kind === 'call' : isWonByWait;
     for (const [loser, call] of this.#lastCalls) {
       const work = call.isIrreversible ? call : call.previousIrreversible;
       if (work === undefined || this.#beforeRace.has(work) || !loser.isLost) continue;

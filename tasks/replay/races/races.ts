@@ -33,10 +33,10 @@ export class Races {
   isTurnOfWait = false;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
-  /** The latest turn that has passed an unknown promise to `Promise.all` or `allSettled`, as the end of a pool does. */
-  joinedTurn = 0;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
+  /** The call whose outcome has started that turn. */
+  delivered: Readers | undefined;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
@@ -109,7 +109,6 @@ export class Races {
     );
     for (const source of unknown) source.listener = this.asyncEntrants;
     this.asyncEntrants.entered(unknown);
-    if (unknown.length > 0 && !DECIDED_BY[method].value) this.joinedTurn = this.turnNumber;
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,
@@ -128,6 +127,7 @@ export class Races {
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
+        if (value && source.hasAdopted) this.#correctPairing(source, sources);
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);
         if (!rejects) this.#workingLosers.delete(source);
@@ -147,6 +147,13 @@ export class Races {
     if (!value || items.every(isThenable)) return;
     this.mayHaveOutrunWork = true;
     race.decide();
+  }
+
+  /** Entrants adopt calls in the order of the array. If the outcome of a rival's call settles one, that order was wrong. */
+  #correctPairing(settled: Readers, sources: readonly (Readers | undefined)[]): void {
+    const { delivered } = this;
+    if (delivered === undefined || delivered.leadsTo(settled)) return;
+    sources.find((rival) => rival?.hasAdopted && delivered.leadsTo(rival))?.swapAdopted(settled);
   }
 
   /** Adds the pending `sources` to `#workingLosers`, except those that only await a sleep or a signal. */

@@ -153,7 +153,7 @@ export class Readers {
 
   /** This is the promise of an async function that awaits `source`. That `await` is then abandoned together with it. */
   adopt(source: Readers): void {
-    if (this.#leadsTo(source)) return;
+    if (this.leadsTo(source)) return;
     source.#awaitCount--;
     source.#derived.push(this);
     this.#adopted.push(source);
@@ -173,6 +173,13 @@ export class Readers {
     }
   }
 
+  swapAdopted(other: Readers): void {
+    const [own, others] = [this.#adopted.slice(), other.#adopted.slice()];
+    for (const one of [this, other]) one.disown(() => true);
+    for (const source of own) other.adopt(source);
+    for (const source of others) this.adopt(source);
+  }
+
   /** Reverses every adoption on the way from this promise to its races. */
   reclaim(): void {
     for (const one of this.#derived.slice())
@@ -180,8 +187,8 @@ export class Readers {
       else one.reclaim();
   }
 
-  #leadsTo(other: Readers): boolean {
-    return this === other || this.#derived.some((one) => one.#leadsTo(other));
+  leadsTo(other: Readers): boolean {
+    return this === other || this.#derived.some((one) => one.leadsTo(other));
   }
 
   /** Adds a reader, or removes one with -1. */

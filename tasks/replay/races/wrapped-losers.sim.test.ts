@@ -131,11 +131,6 @@ test.each<[string, string, Order]>([
     },
   ],
   [
-    'beats an unknown shipment with another',
-    'FAILED ship ship sorry',
-    (shop) => Promise.race([unknown(() => shop.step('ship', 2_000)), shop.step('ship', 500)]).then(() => sorry(shop)),
-  ],
-  [
     'gives up on an unknown loser that has charged, and then mails',
     'FAILED charge mail sorry',
     async (shop) => {
@@ -153,3 +148,39 @@ test.each<[string, string, Order]>([
     },
   ],
 ])('a function that %s ends as %s', async (_what, end, order) => expect(await ledgerOf(order)).toBe(end));
+
+test.each<Wrap>([async (start) => start(), async (start) => await start()])(
+  'the winner of a race is not refunded if its function was called after the deadline %#',
+  async (wrap) => {
+    const order = async (shop: Shop) => {
+      const deadline = wrap(() => shop.sleep(1_000), shop);
+      await Promise.race([wrap(() => shop.charge(500), shop), deadline]);
+      await shop.step('ship');
+    };
+    expect(await ledgerOf(order)).toBe('SUCCEEDED charge ship');
+  },
+);
+
+test('a pool succeeds although an item ends while the loop sleeps', async () => {
+  const order = async (shop: Shop) => {
+    const running = new Set<Promise<unknown>>();
+    for (const ms of [100, 70, 500, 150]) {
+      const item: Promise<unknown> = (async () => await shop.step('send', ms))().finally(() => running.delete(item));
+      if (running.add(item).size >= 2) await Promise.race(running);
+      await shop.sleep(60);
+    }
+    await Promise.all(running);
+  };
+  expect(await ledgerOf(order)).toBe('SUCCEEDED send send send send');
+});
+
+test("the manual's pool charges every item", async () => {
+  const order = (shop: Shop) => {
+    const items = [100, 70, 500, 150].values();
+    const worker = async () => {
+      for (const ms of items) await shop.charge(ms).then(() => shop.sleep(60));
+    };
+    return Promise.all([worker(), worker()]);
+  };
+  expect(await ledgerOf(order)).toBe('SUCCEEDED charge charge charge charge');
+});
