@@ -7,6 +7,7 @@ import { builtInScenario } from '../../../sim/define-scenario.js';
 import { nodeProcess } from '../../../sim/process/node-process.js';
 import type { Monitor } from '../../../sim/properties/property.js';
 import type { NodePlan, Scenario, Setup } from '../../../sim/scenario.js';
+import { withExemptions } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
 import { Dice } from '../application/dice.js';
 import { CAPACITY_BYTES, VALUE_BYTES, WRITERS, type Plan } from './plan.js';
@@ -19,6 +20,10 @@ const EXPECTED_ERRORS: Readonly<Record<string, RegExp>> = {
   compensations: /cancelled/i,
   sagas: /undo were compensated/,
 };
+
+/** The writers whose top-level runs return a large value. */
+const LARGE_RESULTS: readonly string[] = ['results', 'workflows'];
+const RESULT_DROPPED = /^ResultNotKept: .* the store needed the space$/;
 
 function programOf(name: string): Program {
   const file = (): URL => packageFile(`dist/props/product/capacity/${name}.js`, 'this scenario');
@@ -77,6 +82,33 @@ function resultsAreStored(): Monitor {
   };
 }
 
+/**
+ * Checks how each run ends. The member has no archive, so it drops the large result of a finished run when it needs the
+ * space. That may affect only a caller that was not yet waiting, or had to reconnect (docs/operating/history.md).
+ */
+export function onlyOversizedRunsFail(): Monitor {
+  let memberStartedMs = 0;
+  const [requestedMs, returnedMs] = [new Map<unknown, number>(), new Map<unknown, number>()];
+  return withExemptions((excuses) => ({
+    watches: ['run-ended', 'host-started', 'result-requested', 'result-returned'],
+    observe({ node, observation, atUs }) {
+      const { type, key } = observation;
+      if (type === 'host-started' && node === 'n1') memberStartedMs = atUs / 1000;
+      if (type === 'result-requested' && !requestedMs.has(key)) requestedMs.set(key, atUs / 1000);
+      if (type === 'result-returned') returnedMs.set(key, atUs / 1000);
+      if (type !== 'run-ended') return undefined;
+      const { writer, outcome } = observation as unknown as { writer: string; outcome: string };
+      const isDropped = LARGE_RESULTS.includes(writer) && RESULT_DROPPED.test(outcome);
+      const askedMs = requestedMs.get(key)!;
+      const isLate = askedMs >= (returnedMs.get(key) ?? Infinity);
+      if (excuses('result dropped before the request', isDropped && isLate)) return undefined;
+      if (excuses('result dropped before a reconnect', isDropped && askedMs < memberStartedMs)) return undefined;
+      const expected = EXPECTED_ERRORS[writer] ?? /^succeeded$/;
+      return expected.test(outcome) ? undefined : `a run of ${writer} ended with: ${outcome}`;
+    },
+  }));
+}
+
 /** One to three kinds of writer try to overfill a tiny store. */
 export const productCapacityScenario: Scenario = builtInScenario({
   name: 'product-capacity',
@@ -97,12 +129,7 @@ export const productCapacityScenario: Scenario = builtInScenario({
       'results-are-stored': resultsAreStored,
       'all-work-ends': () =>
         each('user-finished', ({ unfinished }) => (unfinished as string[]).map((one) => `${one} is open`).join(', ')),
-      'only-oversized-runs-fail': () =>
-        each('run-ended', (seen) => {
-          const { writer, outcome } = seen as unknown as { writer: string; outcome: string };
-          const expected = EXPECTED_ERRORS[writer] ?? /^succeeded$/;
-          return !expected.test(outcome) && `a run of ${writer} ended with: ${outcome}`;
-        }),
+      'only-oversized-runs-fail': onlyOversizedRunsFail,
       'nothing-crashes': () => ({
         isTripwire: true,
         watches: ['error-logged', 'process-exited'],

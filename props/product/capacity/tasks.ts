@@ -27,7 +27,14 @@ function times<T>(count: number, make: (index: number) => T): Promise<Awaited<T>
 /** Registers a task for each writer. The user pauses `sink` until the store has had time to overflow. */
 export function registerTasks(scheduler: Scheduler): void {
   const sink = scheduler.handle('sink', (_input: string) => null, MANY_ATTEMPTS);
-  const results = scheduler.handle('results', largeValue, MANY_ATTEMPTS);
+  const results = scheduler.handle(
+    'results',
+    (key: string | null) => {
+      observe({ type: 'result-returned', key });
+      return largeValue();
+    },
+    MANY_ATTEMPTS,
+  );
   scheduler.handle('checkpoints', (_input, { checkpoint, progress }) => {
     if (checkpoint !== undefined) return;
     progress('x'.repeat(4_000));

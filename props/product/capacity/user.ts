@@ -91,6 +91,7 @@ async function submit(writer: Writer, key: string, index: number): Promise<void>
     if (writer === 'workflows') return workflow.submit(null, { key });
     if (writer === 'sagas') return saga.submit(null, { key });
     const task = scheduler.task(writer, { retry: { maxAttempts: 50, initialMs: 20_000 } });
+    if (writer === 'results') return task.submit(key, { key });
     return writer === 'order-keys' ? task.submit(index, { key, orderKey: `k${index}` }) : task.submit(null, { key });
   });
   const ended = insist(() => run.result()).then(() => 'succeeded', String);
@@ -99,7 +100,7 @@ async function submit(writer: Writer, key: string, index: number): Promise<void>
   for (const name of writer === 'second-signals' ? ['first', 'second'] : [])
     await sleep(PILE_UP_MS + 500 * index).then(() => signal(run, name, null));
   if (writer === 'compensations') await sinkResumed.then(() => insist(() => run.cancel()));
-  observe({ type: 'run-ended', writer, outcome: await ended });
+  observe({ type: 'run-ended', writer, key, outcome: await ended });
 }
 
 async function write(writer: Writer, index: number): Promise<void> {
