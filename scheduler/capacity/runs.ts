@@ -26,12 +26,18 @@ export function withAncestry(child: RunRecord, parent: RunRecord, heldBytes: num
 
 export function accountOf(run: RunRecord): Account {
   if (run.room?.awaits !== undefined) return run.room.awaits;
+  if (run.room?.isSignalled === true) return signalledAccountOf(run);
   if (run.parent !== undefined && run.task.orderKey !== undefined) return 'ordered';
   if (waitOf(run) !== undefined) return 'timer';
   if (ownerOf(run) !== undefined) return 'started';
   if (run.task.durable !== true) return hasStarted(run) ? 'retry' : 'task';
   const isNew = !hasStarted(run) || (run.snooze?.isUnstarted === true && run.continued === undefined);
   return isNew ? 'new' : 'started';
+}
+
+function signalledAccountOf(run: RunRecord): Account {
+  const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
+  return heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';
 }
 
 /** The level from which a run needs the reserve. Undefined for compensations and cancellations, which always pass. */
@@ -54,8 +60,7 @@ export function withRoom(run: RunRecord, changes?: Room): RunRecord {
 export function afterMessages(run: RunRecord, isCancelled: boolean, isSignalled: boolean): RunRecord {
   if (run.task.durable !== true) return run;
   if (isCancelled) return withRoom(run, { isStopping: true });
-  const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
-  const awaits = heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';
+  const awaits = signalledAccountOf(run);
   const stays = !isSignalled || !hasStarted(run) || accountOf(run) === 'new' || accountOf(run) === awaits;
   return stays ? run : withRoom(run, { awaits });
 }

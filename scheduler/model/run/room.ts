@@ -7,7 +7,8 @@ import { t, type Infer } from '../../../runtime/schema/schema.js';
  * - `started`: a child, a workflow step, or a durable run that continues.
  * - `ordered`: a child with an order key. The child of another account's borrower may be waiting behind it.
  * - `timer`: a durable run whose sleep, backoff or timeout has ended.
- * - `signalled`, `signalled-large`: a durable run with an unread signal. A large run frees more when it finishes.
+ * - `signalled`, `signalled-large`: a durable run with an unread signal, or one that has not waited since it read a
+ *   signal. A large run frees more when it finishes.
  * - `task`, `retry`: the first and the later attempts of any other run.
  */
 export const ACCOUNTS = [
@@ -32,6 +33,8 @@ export const roomType = t.object({
   hasBorrowed: t.optional(t.bool),
   /** The run only has to cancel its children and compensate, so it never waits for room. */
   isStopping: t.optional(t.bool),
+  /** The run has read a signal in a store without room, and has not waited since. Written from cluster version 15. */
+  isSignalled: t.optional(t.bool),
   /** The size of the journal when the run last stopped, or of the results that a workflow keeps for compensations. */
   bytes: t.optional(t.int),
   /** For a child of a child: the top-level run, the number of ancestors, and their size when they called it. */

@@ -34,7 +34,7 @@ import { MERGE_ENDS } from '../../store/ended-runs.js';
 import { withEffect } from '../../model/run/attempt-effect.js';
 import { requeued } from '../../model/durable/durable-run.js';
 import { holdSignalKeys, operationsOnReport } from '../../durable/attempt-end.js';
-import { isTooLarge, settleLoans, withGrowth } from './room.js';
+import { isTooLarge, settleLoans, withGrowth, withSignalNoted } from './room.js';
 import { listingEnd } from '../../store/end-run.js';
 
 /** The conductor repeats a hinted event in its own transaction, so a large one would cost more than it saves. */
@@ -61,7 +61,7 @@ export const machine = new AttemptMachine<RunnerMessage, RunnerState, AssignedAt
     // A stripped input can still be large. The index of finished runs must list it as detached.
     const detached = attempt.strippedInput && isTerminal(ended.state) ? detachInput(ended) : undefined;
     const grown = withGrowth(state.store, attempt, detached?.run ?? ended);
-    const after = withLastRead(grown, attempt);
+    const after = withLastRead(withSignalNoted(state, attempt, grown), attempt);
     const move = listingEnd(after, moveOn(attempt.assignment, after));
     const { compare, then, else: reads } = withProgressKeyDeleted(move, attempt);
     const otherwise = isTerminal(after.state) ? reads : [...reads, { kind: 'get', key: placeOf(after) } as const];

@@ -149,6 +149,36 @@ it('a borrower that waits for a second signal blocks other signalled runs only a
   expect(member.read(KEYS.reserveHolders)[0]?.value).toContain('order=c');
 });
 
+it('a run that has read its signal and yields does not wait behind a borrower that waits for a signal', () => {
+  const member = new DurableMember(3, {}, SMALL_STORE);
+  const [a, b] = ['a', 'b'].map((id) => member.start(id, { ...ORDER, timeoutMs: 60_000 }));
+  const yieldSlot = (work: WorkInput): void => member.end(work, { kind: 'suspended', seen: 0, untilMs: 0 });
+  const setBallast = (bytes: number): void => {
+    member.write([put('ballast', 'x'.repeat(bytes))]);
+    member.passMs(1_000, 20);
+  };
+  setBallast(100_000);
+  member.call(a!, STEP);
+  yieldSlot(a!);
+  member.passMs(1_000, 20);
+  member.call(member.attemptOf('order=a')!, { ...STEP, at: 1, records: [LARGE.slice(-3_000)] });
+  member.end(member.attemptOf('order=a')!, { kind: 'suspended', seen: 0 });
+  setBallast(65_000);
+  member.signal('order=b', 'approved');
+  const messageId = member.inbox('order=b')[0]!.id;
+  const records = [{ type: 'ended', kind: 'signal', messageId }];
+  member.call(b!, { kind: 'append', at: 0, records, consume: [messageId] });
+  yieldSlot(b!);
+  member.passMs(1_000, 20);
+  expect(member.running).toEqual(['order=b']);
+  // The signal counts until the run waits again.
+  yieldSlot(member.attemptOf('order=b')!);
+  member.passMs(1_000, 20);
+  expect(member.show('order=b').room).toMatchObject({ isSignalled: true });
+  member.end(member.attemptOf('order=b')!, { kind: 'suspended', seen: 0 });
+  expect(member.show('order=b').room?.isSignalled).toBeUndefined();
+});
+
 it('a full store accepts a few large signals for the run that holds the reserve, and none for other runs', () => {
   const { member, a, b } = fullMember();
   member.end(a, { kind: 'suspended', seen: 0, untilMs: 0 });

@@ -5,15 +5,18 @@ import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
 import { capacityOf, hasRoom } from '../../capacity/gate.js';
 import { ADVANCE_BYTES, passLoanOn, putLoan } from '../../capacity/loans.js';
 import { levelOf, withRoom } from '../../capacity/runs.js';
+import { OLDEST_VERSION } from '../../model/cluster-versions.js';
+import { waitOf } from '../../model/durable/durable-run.js';
 import type { JournalCallOf, Shortage } from '../../model/durable/protocol.js';
 import { isTerminal } from '../../model/run/run.js';
 import type { RunRecord } from '../../model/run/records.js';
 import { ACCOUNTS } from '../../model/run/room.js';
+import { isSnoozing } from '../../model/run/snooze.js';
 import type { AttemptResult } from '../../model/executors/work.js';
 import { requestCancellation } from '../../store/inbox.js';
 import { LARGE_BYTES } from '../../store/inputs.js';
 import { loanKey, resultLoansPrefix } from '../../store/keys.js';
-import type { AssignedAttempt, Growth } from './state.js';
+import type { AssignedAttempt, Growth, RunnerState } from './state.js';
 
 /*
  * The worker's part of the capacity gate. A step's result is always stored. The reply then says whether the run may
@@ -46,6 +49,8 @@ export function countRecords(attempt: AssignedAttempt, at: number, records: read
   growth.recordCount = at + records.length;
   growth[append === undefined ? 'readBytes' : 'recordBytes'] += estimatedBytes(records);
   if (append?.children !== undefined) growth.childBytes += estimatedBytes(append.children);
+  if (append?.consume !== undefined && records.some((record) => (record as PlainObject | null)?.['messageId']))
+    growth.hasReadSignal = true;
   growth.isStopping ||= records.some((record) => (record as PlainObject | null)?.['type'] === 'stopped');
 }
 
@@ -141,6 +146,21 @@ export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: 
   if (attempt.growth === undefined) return withRoom(after);
   if (after.continued !== attempt.execution.continued) return withRoom(after, { bytes: 0, isStopping: false });
   return withRoom(after, { bytes: journalBytesOf(attempt), ...(attempt.growth.isStopping && { isStopping: true }) });
+}
+
+/**
+ * A signal leaves the inbox when the function reads it. If the run then gives up its slot, its record must show that it
+ * may use an account for signals. Otherwise it could wait behind a borrower whose own signal never comes.
+ */
+export function withSignalNoted(state: RunnerState, attempt: AssignedAttempt, after: RunRecord): RunRecord {
+  if (after.room?.isSignalled === true) {
+    if (waitOf(after) === undefined && after.continued === attempt.execution.continued) return after;
+    const { isSignalled: _isSignalled, ...room } = after.room;
+    return { ...after, room };
+  }
+  if (attempt.growth?.hasReadSignal !== true || hasRoom(state.store, 'start')) return after;
+  const goesOn = isSnoozing(after) && waitOf(after) === undefined && after.continued === attempt.execution.continued;
+  return goesOn && state.clusterVersion !== OLDEST_VERSION ? withRoom(after, { isSignalled: true }) : after;
 }
 
 /** The operations that replace an attempt's advance with what it has really added. */
