@@ -19,7 +19,7 @@ import { mayHaveLeftProgress, progressIn, readProgress, withProgress } from '../
 import { abandon, attemptTimeMs, preempted } from '../attempt/machine.js';
 import { findAttempt, newAttempt, setPhase } from '../attempt/state.js';
 import { machine, release } from './reports.js';
-import { isAdmittedInFullStore } from './room.js';
+import { mustRequeue } from './room.js';
 import { type AssignedAttempt, type CheckpointContinuation, type RunnerContext, type RunnerState } from './state.js';
 import { readStepResult, stepResultIn, stepWithoutResult, withStepResult } from './undo-results.js';
 import { attachInput, detachedBytesOf, INPUT_MISSING, inputIn, readInput } from '../../store/inputs.js';
@@ -157,7 +157,7 @@ export function checkpointRead(
 function admit(context: RunnerContext, state: RunnerState, attempt: AssignedAttempt): void {
   const { depthMax, queue } = state.prefetch;
   if (state.isDraining) return giveBack(context, state, attempt);
-  if (isAdmittedInFullStore(state.store, attempt.execution)) {
+  if (mustRequeue(state, attempt.execution)) {
     const after = requeuedWithWait(attempt.execution, attemptTimeMs(context, state, attempt));
     return machine.finish(context, state, attempt, after);
   }

@@ -32,6 +32,7 @@ const LAST_RECORDS_SHARE = 1.25;
 /** One journal above both of these would exhaust the heap, which is eight times the default capacity. */
 const FATAL_SHARE = 3;
 const FATAL_BYTES = 64_000_000;
+const REQUEUES_PER_SLOT = 2;
 
 function growthOf(attempt: AssignedAttempt): Growth {
   const isStopping = attempt.growth === undefined && levelOf(attempt.execution) === undefined;
@@ -75,12 +76,14 @@ function threatensHeap(store: StoreClient, attempt: AssignedAttempt): boolean {
 
 /**
  * Whether the dispatcher has admitted a durable run at an outdated size. Its last response can be older than all the
- * steps of the slot's previous attempt, and this worker has written those steps. The dispatcher stops durable runs at a
- * lower level than this one, so the two cannot keep passing a run back and forth.
+ * steps of the slot's previous attempt, and this worker has written those steps. The dispatcher soon learns the size. If
+ * it still sends such runs, its member has a larger capacity, and the two must not pass them back and forth.
  */
-export function isAdmittedInFullStore(store: StoreClient, run: RunRecord): boolean {
-  if (run.task.durable !== true || hasRoom(store, 'intake')) return false;
-  return run.room?.loan === undefined && levelOf(run) !== undefined;
+export function mustRequeue(state: Pick<RunnerState, 'store' | 'slots' | 'outdatedRuns'>, run: RunRecord): boolean {
+  if (run.task.durable !== true) return false;
+  const isOutdated = !hasRoom(state.store, 'intake') && run.room?.loan === undefined && levelOf(run) !== undefined;
+  state.outdatedRuns = isOutdated ? state.outdatedRuns + 1 : 0;
+  return isOutdated && state.outdatedRuns <= REQUEUES_PER_SLOT * state.slots;
 }
 
 /** Undefined while the store has room for everything. */

@@ -150,6 +150,8 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   /** The revision at which the draining worker announced zero slots. 0 until then. */
   closedRevision: number;
   readonly prefetch: Prefetch;
+  /** How many durable runs in a row the dispatcher has admitted although this worker sees a full store. */
+  outdatedRuns: number;
   /** Attempts that have just ended, for the next `work-ended` message to the dispatcher. */
   readonly ended: EndedAttempt[];
   /** The duration of the longest attempt in `ended`. */
@@ -182,6 +184,7 @@ export function newRunnerState(options: SchedulerOptions): RunnerState {
     announcedUnder: '',
     registrationLeases: [],
     closedRevision: 0,
+    outdatedRuns: 0,
     prefetch: { depthMax: options.prefetch ?? 0, depth: 0, queue: [], isTimerSet: false, shortAttempts: 0 },
     ended: [],
     endedWorkMs: 0,
