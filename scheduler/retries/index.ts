@@ -180,7 +180,7 @@ export const SAME_VALUES = 'same:values';
 /** In `repeat`, this keeps the signals that preceded undone work. */
 export const SAME_SIGNALS = 'same:signals';
 
-const LATE = 'came after the failure or after a compensated step';
+const LATE = 'came after the failure, a compensated step or unfinished concurrent work';
 const NEW_KEY =
   'Check the effects. If they should happen again with new keys, name those steps in `repeat` (--repeat), and any earlier step that they have reversed';
 const SEND_AGAIN =

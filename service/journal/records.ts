@@ -261,6 +261,8 @@ const KIND_NAMES: Readonly<Record<StepKind, string>> = {
 
 /** Names a step in a message, as in `sleep "cool-off"`. */
 export function labelOf({ kind, step }: { readonly kind: StepKind; readonly step: string }): string {
+  const prefix = signalsStepOf('');
+  if (kind === 'step' && step.startsWith(prefix)) return `undoSignal ${JSON.stringify(step.slice(prefix.length))}`;
   return `${KIND_NAMES[kind]} ${JSON.stringify(step)}`;
 }
 

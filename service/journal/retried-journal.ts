@@ -84,6 +84,8 @@ export function cutOf(
   const obstacleOf = (call: Call): Obstacle | undefined => {
     if (followsDraw(call) && (precedesOutcome(call) || (keepOthers && isWork(call)))) return 'draw';
     if (call.kind === 'signal') {
+      // Only concurrent work has moved the cut before this signal, so `keepOthers` is enough.
+      if (!isKept(call) && !keepOthers && undoneUntil < 0 && (call.turn ?? Infinity) < changedTurn) return 'effect';
       if (!isKept(call) || (call.turn ?? 0) > undoneFrom || mayConfirmChild(call)) return 'signal';
       return undoneUntil >= 0 && !hasOwnUndo(call) && !repeat.includes(SAME_SIGNALS) ? 'earlySignal' : undefined;
     }

@@ -39,7 +39,7 @@ export class Races {
   delivered: Readers | undefined;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
-  /** The number of steps and children whose outcome the function has not got yet. */
+  /** The number of steps and children whose outcome the function has not got yet. Harmless ones do not count. */
   openWorkCount = 0;
   /** Whether a race has rejected, or has had a loser other than a sleep or a signal. */
   mayHaveOutrunWork = false;
