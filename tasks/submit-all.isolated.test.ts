@@ -45,3 +45,13 @@ test('if the iterable throws, the error reports the submissions that were in fli
     cause: { message: 'the cursor broke' },
   });
 });
+
+test('if no input was accepted, the error still reports the inputs that may have a run', async () => {
+  const submit = (id: string) => Promise.reject(new SchedulerUnavailable('no response', id === 'lost'));
+  await expect(submitRuns(['unsent', 'lost'], submit, WEB_CLOCK)).rejects.toMatchObject({
+    name: 'PartlySubmitted',
+    runs: [undefined, undefined],
+    uncertain: [1],
+  });
+  await expect(submitRuns(['unsent'], submit, WEB_CLOCK)).rejects.toThrow(SchedulerUnavailable);
+});

@@ -174,6 +174,17 @@ it('a restart reports no gap if retention has deleted only archived runs', () =>
     expect(await member.contents()).toMatchObject({ ids: ['a=3', 'a=2', 'a=1'], gaps: [] });
   }));
 
+it('a run lies in a gap if retention deletes it after the watch has delivered it, before its journal is read', () =>
+  withMembers(async (store, member) => {
+    await member.recover();
+    store.finish({ durable: true });
+    store.finish({ durable: true });
+    store.prune();
+    await member.recover();
+    const { ids, isInGap } = await member.contents();
+    expect([ids, store.runs.map(isInGap)]).toEqual([['a=2'], [true, false]]);
+  }));
+
 it('while the archive is behind, pages merge it with the store, and list each run once', () =>
   withMembers(async (store, member) => {
     for (let count = 0; count < 5; count++) store.finish();

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { MEMBER_HEADER, UNREADY_HEADER } from '../../service/control/member-headers.js';
 import { MemberRequest, type Failure } from './member-request.js';
 import { ScriptedTransport, type Exchange } from './scripted-transport.fixture.js';
 import { clusterOf } from './settings.js';
@@ -30,6 +31,20 @@ test.each([
   const headers = { 'orrery-member': 'n1', 'retry-after': text };
   const failure = await failureAfter((exchange) => exchange.start(503, headers).end());
   expect(failure).toMatchObject({ retryAfterMs, mayHaveHappened: retryAfterMs === undefined });
+});
+
+test('resends stop at an address with no ready member, and resume after a success there', async () => {
+  const cluster = clusterOf({ url: 'https://a.invalid' });
+  const countSends = async (respond: (exchange: Exchange) => void): Promise<number> => {
+    const transport = new ScriptedTransport(respond);
+    const target = { transport, cluster, address: 0, path: '/', contentType: 'text' };
+    await new Promise((end) => void new MemberRequest(target, '{}', { message: () => true, end }));
+    return transport.sent.length;
+  };
+  const unready = (exchange: Exchange) => exchange.start(503, { [MEMBER_HEADER]: 'n1', [UNREADY_HEADER]: '1' }).end();
+  expect([await countSends(unready), await countSends(unready)]).toEqual([6, 1]);
+  await countSends((exchange) => exchange.start().end());
+  expect(await countSends(unready)).toBe(6);
 });
 
 test('a success that is no message may have had an effect, and is foreign unless a member sent it', async () => {
