@@ -74,7 +74,7 @@ it.each([
   [408, true],
   [409, true],
   [499, true],
-  [501, false],
+  [501, true],
   [502, true],
 ])('after status %i, the request may still be in progress: %s', (status, mayBe) => {
   expect([{ status }, { statusCode: status }, { response: { status } }].map(mayLeaveRequest)).toEqual([
