@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { at, ledgerOf, type Shop } from '../../../testing/durable/ledger.fixture.js';
+import { at, ledgerOf, type Order, type Shop } from '../../../testing/durable/ledger.fixture.js';
 
 type Start = () => Promise<unknown>;
 type Wrap = (start: Start, shop: Shop) => Promise<unknown>;
