@@ -55,3 +55,15 @@ test.each([
   const seen = { ...LOST_IN_CHILD, ...refusal([name]) };
   expect(violations(rejectionsAreJustified, seen, [child, step])).toHaveLength(count);
 });
+
+const attempt = (path, outcome) => ({ 'work-started': [{ path, id: path }], 'work-ended': [{ id: path, outcome }] });
+
+test.each([
+  ['a step after both', 0, 'j0/5', { ...WON, ...attempt('j0/4', 'threw') }],
+  ['a step between them', 1, 'j0/3', { ...WON, ...attempt('j0/4', 'threw') }],
+  ['a step after a try that caught nothing', 1, 'j0/5', { ...WON, ...attempt('j0/4', 'returned') }],
+  ['a step of a run that never decided the race', 1, 'j0/5', attempt('j0/4', 'threw')],
+])('with a losing sleep and a caught failure, refusing a retry for %s has %i violations', (_, count, name, seen) => {
+  const body = [step, step, race, step, { kind: 'try', body: step }, step];
+  expect(violations(rejectionsAreJustified, { ...seen, ...refusal([name]) }, body)).toHaveLength(count);
+});

@@ -46,6 +46,24 @@ function mayFollowCut(history: History, path: string): boolean {
   });
 }
 
+/**
+ * A sleep that has lost a race stays unfinished, so all later steps are concurrent with it. A caught failure then moves
+ * the cut before the steps that follow both.
+ */
+function followsSleepAndCatch(history: History, path: string): boolean {
+  const earlier = statementsOf(history, path).filter((one) => isAtOrAfter(path, one.path));
+  const hasSleepLost = earlier.some(({ path: race, statement }) => {
+    if (statement.kind !== 'race') return false;
+    const sleep = describe(statement.branches.findIndex(({ kind }) => kind === 'sleep'));
+    return history.all('value-seen').some((seen) => seen.path === race && seen.value !== sleep);
+  });
+  const hasFailedIn = (body: string): boolean =>
+    history.attempts.some((one) => one.outcome !== 'returned' && `${one.path}/`.replace(/\./g, '/').startsWith(body));
+  const hasCaught = ({ path: own, statement }: Placed): boolean =>
+    statement.kind === 'try' && hasFailedIn(`${own}/`.replace(/\./g, '/'));
+  return hasSleepLost && earlier.some(hasCaught);
+}
+
 /** Whether the work is the harmless entrant of a race, and a retry may repeat it with a new key. */
 export function mayRaceAgain(history: History, path: string): boolean {
   const isEntrant = statementsOf(history, path).some(
@@ -56,7 +74,7 @@ export function mayRaceAgain(history: History, path: string): boolean {
 
 /** Whether a race can have put a call after the cut. `name` is the call's name in the refusal of a retry of `run`. */
 export function followsRace(history: History, run: string, name: string): boolean {
-  return pathsOf(history, run, name).some((path) => mayFollowCut(history, path));
+  return pathsOf(history, run, name).some((path) => mayFollowCut(history, path) || followsSleepAndCatch(history, path));
 }
 
 /** The paths that a name in a refusal can mean. Most calls have their path as their name. */
