@@ -5,7 +5,7 @@ import type { Operation } from './operation.js';
 import type { IsIgnored } from './races/dead-ends.js';
 import type { Races } from './races/races.js';
 import type { Readers } from './races/readers.js';
-import { isUnclaimed, mustWaitForLosers } from './races/unclaimed-work.js';
+import { mustWaitForLosers } from './races/unclaimed-work.js';
 import {
   cancelledLoserReason,
   droppedWorkReason,
@@ -30,7 +30,7 @@ export class LostWork {
   readonly #failed: Operation[] = [];
   /** Those of them that are children, and may have failed through no decision of any function. */
   readonly #failedChildren: Operation[] = [];
-  /** The first call that `hasFailedWithEffect`. `UnclaimedWork` has those that had lost a race. */
+  /** The first call that `hasFailedWithEffect`. */
   #failedWithEffect: Operation | undefined;
   /** The waits whose signal has only settled an opaque loser, by that loser. */
   readonly #swallowed = new Map<Readers, Operation>();
@@ -48,7 +48,7 @@ export class LostWork {
   constructor(private readonly races: Races) {}
 
   ended(operation: Operation): void {
-    if (operation.hasFailedWithEffect && !isUnclaimed(operation)) this.#failedWithEffect ??= operation;
+    if (operation.hasFailedWithEffect) this.#failedWithEffect ??= operation;
   }
 
   /**

@@ -309,7 +309,7 @@ export class ReplayedFunction implements ContextHost {
     this.#origin = operation;
     this.mayHaveReadSignal ||= ended.kind === 'call' || (ended.kind === 'signal' && ended.value !== undefined);
     this.hasValues ||= hasHarmlessResult(ended);
-    if (isWork(operation) && !operation.isHarmless) this.#races.openWorkCount--;
+    if (isWork(operation)) this.#races.openWorkCount--;
     if (isFailure(ended)) this.#failures.push(operation);
     this.#loser = operation.readers.isAbandoned ? operation.readers : undefined;
     this.#races.asyncEntrants.turnStarted(operation);
@@ -344,7 +344,7 @@ export class ReplayedFunction implements ContextHost {
     operation.readers.listener = this.#races.asyncEntrants;
     this.#callsInTurn.push(operation);
     this.#openCount++;
-    if (isWork(operation) && !operation.isHarmless) this.#races.openWorkCount++;
+    if (isWork(operation)) this.#races.openWorkCount++;
     this.#failuresBeforeLastCall = this.#failures.length;
     const isLate = !this.isInTurn;
     if (isLate) this.#openTurn(() => this.listener.changed());

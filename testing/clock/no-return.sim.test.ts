@@ -476,3 +476,15 @@ test.each([
   );
   expect(await endOf(await order.submit(null))).toBe(end);
 });
+
+test('a shipment that has lost a race and its response gets no backup when it is awaited again', async () => {
+  const { scheduler, act, endOf } = await startedShop();
+  const ship = (...given: unknown[]) => act('ship', 2_000)(...given).then(() => fail('no response'));
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    const shipment = run.step('ship', ship, { undo: 'impossible', ...ONCE });
+    await Promise.race([shipment, run.sleep('slow', { ms: 1_000 })]);
+    await run.step('mail', act('mail', 3_000), { undo: 'harmless' });
+    await shipment.catch(() => run.step('backup', act('backup')));
+  });
+  expect(await endOf(await order.submit(null))).toMatch(/^FAILED ship( mail)?$/);
+});

@@ -262,12 +262,12 @@ export class AbandonedEffects {
   }
 
   /**
-   * The last work without an `undo` of a loser whose calls are not known. A race that another step or child has won does not
-   * count, because a pool awaits its losers later.
+   * The last work without an `undo` of a loser whose calls are not known. A pool does not count: other work wins its
+   * races, and it then awaits all its items.
    */
   get #unclaimedLastCall(): Operation | undefined {
-    const isGivenUp = ({ isWonByWait, method }: Readers, { kind }: Operation): boolean =>
-      method === 'all' ? kind === 'call' : isWonByWait;
+    const isGivenUp = ({ isWonByWait, method, decidedTurn }: Readers, { kind }: Operation): boolean =>
+      method === 'all' ? kind === 'call' : isWonByWait || this.races.joinedTurn < decidedTurn;
     for (const [loser, call] of this.#lastCalls) {
       const work = call.isIrreversible ? call : call.previousIrreversible;
       if (work === undefined || this.#beforeRace.has(work) || !loser.isLost) continue;

@@ -33,13 +33,15 @@ export class Races {
   isTurnOfWait = false;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
+  /** The latest turn that has passed an opaque promise to `Promise.all` or `allSettled`, as the end of a pool does. */
+  joinedTurn = 0;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
   /** The call whose outcome has started that turn. */
   delivered: Readers | undefined;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
-  /** The number of steps and children whose outcome the function has not got yet. Harmless ones do not count. */
+  /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
   /** Whether a race has rejected, or has had a loser other than a sleep or a signal. */
   mayHaveOutrunWork = false;
@@ -109,6 +111,8 @@ export class Races {
     );
     for (const source of unknown) source.listener = this.asyncEntrants;
     this.asyncEntrants.entered(unknown);
+    if (!DECIDED_BY[method].value && sources.some((one) => one && one.origin === undefined))
+      this.joinedTurn = this.turnNumber;
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,
@@ -127,7 +131,7 @@ export class Races {
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
-        if (value && source.hasAdopted) this.#correctPairing(source, sources);
+        if (value && source.awaitsOpenCall) this.#correctPairing(source, sources);
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);
         if (!rejects) this.#workingLosers.delete(source);
@@ -149,7 +153,7 @@ export class Races {
     race.decide();
   }
 
-  /** Entrants adopt calls in the order of the array. If the outcome of a rival's call settles one, that order was wrong. */
+  /** Entrants adopt calls in the order of the array. That was wrong if a rival's call settles one whose own is open. */
   #correctPairing(settled: Readers, sources: readonly (Readers | undefined)[]): void {
     const { delivered } = this;
     if (delivered === undefined || delivered.leadsTo(settled)) return;

@@ -173,6 +173,10 @@ export class Readers {
     }
   }
 
+  get awaitsOpenCall(): boolean {
+    return this.#adopted.some(({ origin }) => origin?.isDelivered === false);
+  }
+
   swapAdopted(other: Readers): void {
     const [own, others] = [this.#adopted.slice(), other.#adopted.slice()];
     for (const one of [this, other]) one.disown(() => true);

@@ -131,6 +131,25 @@ test.each<[string, string, Order]>([
     },
   ],
   [
+    'beats an unknown shipment with another',
+    'FAILED ship ship sorry',
+    (shop) => Promise.race([unknown(() => shop.step('ship', 2_000)), shop.step('ship', 500)]).then(() => sorry(shop)),
+  ],
+  [
+    'wins with a charge once its rival has let it',
+    'SUCCEEDED charge poll',
+    (shop) => {
+      const gate = Promise.withResolvers<void>();
+      const pay = async () => void [await shop.charge(100), await gate.promise];
+      const watch = async () => {
+        await shop.step('poll', 500, { undo: 'harmless' });
+        gate.resolve();
+        await new Promise(() => undefined);
+      };
+      return Promise.race([pay(), watch()]);
+    },
+  ],
+  [
     'gives up on an unknown loser that has charged, and then mails',
     'FAILED charge mail sorry',
     async (shop) => {
