@@ -4,6 +4,7 @@ import { raftCoordinator } from '../../../protocols/raft/coordinator/coordinator
 import { MAIL } from '../../api-actor/member.fixture.js';
 import { DurableMember, ORDER } from '../../durable/durable-member.fixture.js';
 import type { WorkInput } from '../../model/executors/work.js';
+import { durableType, functionType } from '../../model/routing/offer.js';
 import type { SchedulerRequest } from '../../requests/messages.js';
 import { deleteJournal } from '../../store/journal.js';
 import { childrenPrefix, KEYS } from '../../store/keys.js';
@@ -67,6 +68,21 @@ it.each([
   member.write([deleteJournal('order=a')]);
   member.passMs(1_000, 20);
   expect(member.running).toHaveLength(1);
+});
+
+it('a full store starts no backlog of durable runs that were submitted by name, except for one borrower', () => {
+  const member = new DurableMember(1, {}, SMALL_STORE);
+  member.ask('n1/runner', { type: 'offer-work', offer: { types: [functionType('noop'), durableType('noop')] } });
+  member.passMs(1_000, 20);
+  const task = { ...ORDER, durable: false, timeoutMs: 60_000 };
+  const a = member.start('a', task);
+  for (const id of ['b', 'c', 'd', 'e', 'f']) member.start(id, task);
+  // The dispatcher takes these runs for plain tasks, which start until the store is 106% full.
+  member.write([put('ballast', 'x'.repeat(79_000))]);
+  expect(member.call(a, { ...STEP, canYield: true })()).toMatchObject({ shortage: { childLength: 0 } });
+  member.end(a, { kind: 'suspended', seen: 0 });
+  member.passMs(1_000, 20);
+  expect(member.running.map((id) => member.show(id).room?.loan?.account)).toEqual(['new']);
 });
 
 it("a borrower's child gets its order key, although the children of other runs are ahead of it", () => {

@@ -78,11 +78,13 @@ function threatensHeap(store: StoreClient, attempt: AssignedAttempt): boolean {
  * Whether the dispatcher has admitted a durable run at an outdated size. Its last response can be older than all the
  * steps of the slot's previous attempt, and this worker has written those steps. The dispatcher soon learns the size. If
  * it still sends such runs, its member has a larger capacity, and the two must not pass them back and forth.
+ * A run's first assignment is no sign of that: the dispatcher takes a run that was submitted by name for a plain task.
  */
 export function mustRequeue(state: Pick<RunnerState, 'store' | 'slots' | 'outdatedRuns'>, run: RunRecord): boolean {
   if (run.task.durable !== true) return false;
   const isOutdated = !hasRoom(state.store, 'intake') && run.room?.loan === undefined && levelOf(run) !== undefined;
-  state.outdatedRuns = isOutdated ? state.outdatedRuns + 1 : 0;
+  if (!isOutdated) state.outdatedRuns = 0;
+  else if (run.snooze !== undefined) state.outdatedRuns++;
   return isOutdated && state.outdatedRuns <= REQUEUES_PER_SLOT * state.slots;
 }
 

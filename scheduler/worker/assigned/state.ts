@@ -150,7 +150,7 @@ export interface RunnerState extends BaseWorkerState<AssignedAttempt> {
   /** The revision at which the draining worker announced zero slots. 0 until then. */
   closedRevision: number;
   readonly prefetch: Prefetch;
-  /** How many durable runs in a row the dispatcher has admitted although this worker sees a full store. */
+  /** How many durable runs in a row the dispatcher has admitted again, although this worker sees a full store. */
   outdatedRuns: number;
   /** Attempts that have just ended, for the next `work-ended` message to the dispatcher. */
   readonly ended: EndedAttempt[];
