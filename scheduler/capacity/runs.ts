@@ -26,7 +26,7 @@ export function withAncestry(child: RunRecord, parent: RunRecord, heldBytes: num
 
 export function accountOf(run: RunRecord): Account {
   if (run.room?.awaits !== undefined) return run.room.awaits;
-  if (run.room?.isSignalled === true) return signalledAccountOf(run);
+  if (run.room?.signalAccount !== undefined) return run.room.signalAccount;
   if (run.parent !== undefined && run.task.orderKey !== undefined) return 'ordered';
   if (waitOf(run) !== undefined) return 'timer';
   if (ownerOf(run) !== undefined) return 'started';
@@ -35,8 +35,8 @@ export function accountOf(run: RunRecord): Account {
   return isNew ? 'new' : 'started';
 }
 
-function signalledAccountOf(run: RunRecord): Account {
-  const heldBytes = (run.room?.bytes ?? 0) + detachedBytesOf(run) + estimatedBytes(run.task.executor);
+export function signalledAccountOf(run: RunRecord, journalBytes = run.room?.bytes ?? 0): Account {
+  const heldBytes = journalBytes + detachedBytesOf(run) + estimatedBytes(run.task.executor);
   return heldBytes < LARGE_BYTES ? 'signalled' : 'signalled-large';
 }
 

@@ -33,8 +33,8 @@ export const roomType = t.object({
   hasBorrowed: t.optional(t.bool),
   /** The run only has to cancel its children and compensate, so it never waits for room. */
   isStopping: t.optional(t.bool),
-  /** The run has read a signal in a store without room, and has not waited since. Written from cluster version 15. */
-  isSignalled: t.optional(t.bool),
+  /** Set from when the run reads a signal in a store without room until it waits. Written from cluster version 15. */
+  signalAccount: t.optional(accountType),
   /** The size of the journal when the run last stopped, or of the results that a workflow keeps for compensations. */
   bytes: t.optional(t.int),
   /** For a child of a child: the top-level run, the number of ancestors, and their size when they called it. */

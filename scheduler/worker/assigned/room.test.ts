@@ -190,9 +190,25 @@ it('a run that has read its signal and yields does not wait behind a borrower th
   // The signal counts until the run waits again.
   yieldSlot(member.attemptOf('order=b')!);
   member.passMs(1_000, 20);
-  expect(member.show('order=b').room).toMatchObject({ isSignalled: true });
+  expect(member.show('order=b').room).toMatchObject({ signalAccount: 'signalled' });
   member.end(member.attemptOf('order=b')!, { kind: 'suspended', seen: 0 });
-  expect(member.show('order=b').room?.isSignalled).toBeUndefined();
+  expect(member.show('order=b').room?.signalAccount).toBeUndefined();
+});
+
+it.each([
+  ['after', 'signalled'],
+  ['before', 'signalled-large'],
+])('a run that grows %s it reads its signal borrows from the account %s', (when, account) => {
+  const { member, a } = fullMember();
+  member.signal('order=a', 'start');
+  const messageId = member.inbox('order=a')[0]!.id;
+  const read = { ...STEP, records: [{ type: 'ended', kind: 'signal', messageId }], consume: [messageId] };
+  for (const [at, append] of (when === 'after' ? [read, STEP] : [STEP, read]).entries())
+    member.call(a, { ...append, at });
+  member.end(a, { kind: 'suspended', seen: 0, untilMs: 0 });
+  member.passMs(1_000, 20);
+  // A small run that took the large runs' account could block them while it waits for its next signal.
+  expect(member.show('order=a').room?.loan?.account).toBe(account);
 });
 
 it('a full store accepts a few large signals for the run that holds the reserve, and none for other runs', () => {

@@ -4,7 +4,7 @@ import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { Plain, PlainObject } from '../../../runtime/schema/data.js';
 import { capacityOf, hasRoom } from '../../capacity/gate.js';
 import { ADVANCE_BYTES, passLoanOn, putLoan } from '../../capacity/loans.js';
-import { levelOf, withRoom } from '../../capacity/runs.js';
+import { levelOf, signalledAccountOf, withRoom } from '../../capacity/runs.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
 import { waitOf } from '../../model/durable/durable-run.js';
 import type { JournalCallOf, Shortage } from '../../model/durable/protocol.js';
@@ -48,10 +48,10 @@ export function countRecords(attempt: AssignedAttempt, at: number, records: read
     growth.readBytes = 0;
   } else if (at < growth.recordCount) return;
   growth.recordCount = at + records.length;
+  if (append?.consume !== undefined && records.some((record) => (record as PlainObject | null)?.['messageId']))
+    growth.bytesBeforeSignal = journalBytesOf(attempt);
   growth[append === undefined ? 'readBytes' : 'recordBytes'] += estimatedBytes(records);
   if (append?.children !== undefined) growth.childBytes += estimatedBytes(append.children);
-  if (append?.consume !== undefined && records.some((record) => (record as PlainObject | null)?.['messageId']))
-    growth.hasReadSignal = true;
   growth.isStopping ||= records.some((record) => (record as PlainObject | null)?.['type'] === 'stopped');
 }
 
@@ -156,16 +156,19 @@ export function withGrowth(store: StoreClient, attempt: AssignedAttempt, after: 
 /**
  * A signal leaves the inbox when the function reads it. If the run then gives up its slot, its record must show that it
  * may use an account for signals. Otherwise it could wait behind a borrower whose own signal never comes.
+ * The run's size before the signal decides the account. A run that grows afterwards must not block the large runs.
  */
 export function withSignalNoted(state: RunnerState, attempt: AssignedAttempt, after: RunRecord): RunRecord {
-  if (after.room?.isSignalled === true) {
-    if (waitOf(after) === undefined && after.continued === attempt.execution.continued) return after;
-    const { isSignalled: _isSignalled, ...room } = after.room;
+  const bytes = attempt.growth?.bytesBeforeSignal;
+  if (bytes === undefined && after.room?.signalAccount === undefined) return after;
+  if (waitOf(after) !== undefined || after.continued !== attempt.execution.continued) {
+    if (after.room?.signalAccount === undefined) return after;
+    const { signalAccount: _signalAccount, ...room } = after.room;
     return { ...after, room };
   }
-  if (attempt.growth?.hasReadSignal !== true || hasRoom(state.store, 'start')) return after;
-  const goesOn = isSnoozing(after) && waitOf(after) === undefined && after.continued === attempt.execution.continued;
-  return goesOn && state.clusterVersion !== OLDEST_VERSION ? withRoom(after, { isSignalled: true }) : after;
+  if (bytes === undefined || hasRoom(state.store, 'start') || !isSnoozing(after)) return after;
+  if (state.clusterVersion === OLDEST_VERSION) return after;
+  return withRoom(after, { signalAccount: signalledAccountOf(after, bytes) });
 }
 
 /** The operations that replace an attempt's advance with what it has really added. */

@@ -83,8 +83,8 @@ export interface Growth {
   recordCount: number;
   /** The function has stopped, and the run only winds down. */
   isStopping: boolean;
-  /** This attempt has taken a signal out of the inbox. */
-  hasReadSignal?: true;
+  /** The size of the journal when this attempt last took a signal out of the inbox. */
+  bytesBeforeSignal?: number;
 }
 
 export interface AssignedAttempt extends Attempt {
