@@ -140,3 +140,48 @@ test('closing fails a call in flight as unknown, and a later call as not sent', 
     { ok: false, mayHaveHappened: false },
   ]);
 });
+
+/** Two watches in two streamed POSTs, which the queue has just merged into a third. */
+async function merged() {
+  const { queue, sent } = scripted();
+  const outcomes: object[] = [];
+  for (const at of [0, 1]) {
+    void queue.call({ verb: 'result' }, 'watch').then((outcome) => outcomes.push(outcome));
+    await vi.advanceTimersByTimeAsync(1);
+    sent[at]!.start().write('');
+  }
+  await vi.advanceTimersByTimeAsync(2_100);
+  expect(sent).toHaveLength(3);
+  return { queue, sent, outcomes };
+}
+
+test('a result that arrives during a merge reaches its caller, although the store no longer has it', async () => {
+  const { queue, sent, outcomes } = await merged();
+  sent[0]!.write(done(1));
+  sent[2]!.start().write({ id: 1, ok: true, result: { type: 'not-kept' } });
+  await vi.advanceTimersByTimeAsync(0);
+  expect(outcomes).toEqual([done(1)]);
+  expect(queue.watchCount).toBe(1);
+  queue.close();
+  expect(sent.map(({ isAborted }) => isAborted)).toEqual([true, true, true]);
+});
+
+test('merged POSTs are closed after a second, and their failures resend nothing', async () => {
+  const { queue, sent } = await merged();
+  sent[2]!.start().write('');
+  sent[0]!.write({ id: 1, ok: false, error: 'no leader', mayHaveHappened: false }).end();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(sent.slice(1).map(({ isAborted }) => isAborted)).toEqual([true, false]);
+  queue.close();
+});
+
+test.each([
+  ['old', [0, 1], [2]],
+  ['new', [2, 2], [0, 1]],
+])('no POST stays open once the %s ones of a merge have answered every watch', async (_age, answering, others) => {
+  const { queue, sent } = await merged();
+  sent[2]!.start();
+  for (const [index, at] of answering.entries()) sent[at]!.write(done(index + 1));
+  expect(queue.watchCount).toBe(0);
+  for (const at of others) expect(sent[at]!.isAborted).toBe(true);
+});

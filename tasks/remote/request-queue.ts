@@ -75,6 +75,8 @@ const LONG_POLL = Object.freeze({ prefer: `wait=${KEEP_ALIVE_MS / 1000}, ${OPAQU
 const STREAMED = Object.freeze({ prefer: OPAQUE_VALUES });
 /** Watches that have been open for this long are merged, so that slow runs do not need a connection each. */
 const MERGE_TICKS = 2_000 / TICK_MS;
+/** A merged POST stays open this long. Otherwise a run could end, and leave a full store, while nobody waits for it. */
+const OVERLAP_TICKS = 1_000 / TICK_MS;
 /** Two batches of watches are merged only if the larger is at most this many times the size of the smaller. */
 const MERGE_RATIO = 4;
 /** The longest that a new watch waits for others to share its POST. */
@@ -98,6 +100,8 @@ export class RequestQueue {
    * busy loop.
    */
   #postponed: Call[] = [];
+  /** Merged batches, with the tick at which they are aborted. Their calls are also queued, or in a newer batch. */
+  readonly #replaced = new Map<Batch, number>();
   /** The current address, and the state of the backoff. */
   readonly #failover: Failover;
   /** How often the queue has moved to the next address. */
@@ -161,6 +165,7 @@ export class RequestQueue {
   /** Fails all pending and future calls. */
   close(): void {
     this.#isClosed = true;
+    for (const batch of this.#replaced.keys()) this.#abandon(batch);
     const failure = { error: 'the connection was closed', mayHaveHappened: false };
     for (const lane of [this.#requests, this.#watches]) {
       for (const batch of lane.batches) {
@@ -255,13 +260,26 @@ export class RequestQueue {
     if (response.ok) {
       this.#failover.failures = 0;
       this.#lastError = undefined;
+      if (this.#replaced.has(batch)) this.#withdraw(call);
       this.#settle(call, response);
-    } else this.#retry(batch, call, response);
+    } else if (!this.#replaced.has(batch)) this.#retry(batch, call, response);
     return true;
+  }
+
+  /** Removes the resent copy of a watch that its old POST has answered. */
+  #withdraw(call: Call): void {
+    this.#watches.queued = this.#watches.queued.filter((other) => other !== call);
+    this.#postponed = this.#postponed.filter((other) => other !== call);
+    this.#removeFrom(this.#watches.batches, call);
+  }
+
+  #removeFrom(batches: Iterable<Batch>, { id }: Call): void {
+    for (const batch of batches) if (batch.calls.delete(id) && batch.calls.size === 0) this.#abandon(batch);
   }
 
   /** Handles the calls that a POST has left unanswered. */
   #end(batch: Batch, failure: Failure | undefined): void {
+    if (this.#replaced.delete(batch)) return;
     const { lane, calls, address, request } = batch;
     lane.batches.delete(batch);
     if (failure?.retryAfterMs !== undefined)
@@ -285,6 +303,7 @@ export class RequestQueue {
   #abandon(batch: Batch): Iterable<Call> {
     batch.request.abort();
     batch.lane.batches.delete(batch);
+    this.#replaced.delete(batch);
     return batch.calls.values();
   }
 
@@ -349,8 +368,12 @@ export class RequestQueue {
 
   #settle(call: Call, outcome: Outcome): void {
     call.resolve(outcome);
-    if (call.kind === 'watch') this.#watchCount--;
+    if (call.kind === 'watch') {
+      this.#watchCount--;
+      this.#removeFrom(this.#replaced.keys(), call);
+    }
     if (--this.#openCount > 0) return;
+    for (const batch of this.#replaced.keys()) this.#abandon(batch);
     this.#stopTicker?.();
     this.#stopBackoff?.();
     this.#stopTicker = undefined;
@@ -364,6 +387,7 @@ export class RequestQueue {
     for (const call of this.#postponed.splice(0)) this.#enqueue(call);
     for (const call of this.#takeExpiredBy(this.#tick)) this.#expire(call);
     if (this.#tick % SMALL_BATCH_TICKS === 0) this.#batchBytes = BATCH_BYTES;
+    for (const [batch, untilTick] of this.#replaced) if (this.#tick >= untilTick) this.#abandon(batch);
     if (this.#isStreamed) this.#mergeWatches();
     this.#flushSoon(this.#requests);
     this.#flushSoon(this.#watches);
@@ -408,8 +432,8 @@ export class RequestQueue {
   }
 
   /**
-   * Merges long-open POSTs of watches, to save connections: it aborts them and queues their calls again. Only batches
-   * of similar size are merged, so that a large batch is not resent for each small one.
+   * Merges long-open POSTs of watches, to save connections: it queues their calls again, and aborts them a little later.
+   * Only batches of similar size are merged, so that a large batch is not resent for each small one.
    *
    * It finds the smallest batch whose next larger one is within `MERGE_RATIO`, and merges all batches up to that ratio
    * times its size. For batches of 1, 10, 30 and 500 calls, it finds 10, and merges 1, 10 and 30.
@@ -425,7 +449,9 @@ export class RequestQueue {
     if (smallest === undefined) return;
     const limit = MERGE_RATIO * smallest.calls.size;
     for (const batch of old.filter(({ calls }) => calls.size <= limit)) {
-      for (const call of this.#abandon(batch)) this.#enqueue(call);
+      this.#watches.batches.delete(batch);
+      this.#replaced.set(batch, this.#tick + OVERLAP_TICKS);
+      for (const call of batch.calls.values()) this.#enqueue(call);
     }
   }
 }

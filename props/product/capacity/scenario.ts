@@ -84,7 +84,7 @@ function resultsAreStored(): Monitor {
 
 /**
  * Checks how each run ends. The member has no archive, so it drops the large result of a finished run when it needs the
- * space. That may affect only a caller that was not yet waiting, or had to reconnect (docs/operating/history.md).
+ * space. That may affect only a caller that was not yet waiting, or had to reconnect (docs/reference/retention.md).
  */
 export function onlyOversizedRunsFail(): Monitor {
   let memberStartedMs = 0;
