@@ -95,7 +95,7 @@ export const runRecordResponse = z.looseObject({
   state: z.enum(EXECUTION_STATES),
   attempt: count,
   createdMs: ms,
-  finishedMs: ms,
+  finishedMs: ms.describe('This and `createdMs` are 0 if only the key and the state of the run are left.'),
   result: z.unknown().describe('The value that the task returned, or null.'),
   retriedBy: z.string().exactOptional().describe('The id of the run that retries this one.'),
   resultNotKept: z.string().exactOptional().describe('Why the result is null although the task returned a value.'),

@@ -61,7 +61,7 @@ function Details({ run }: Props): VNode {
       {run.task.durable ? (
         <DurableSteps run={run} />
       ) : (
-        <Timeline run={run} spans={isWorkflow ? stepSpans(nodes) : attemptSpans(run)} />
+        run.createdMs > 0 && <Timeline run={run} spans={isWorkflow ? stepSpans(nodes) : attemptSpans(run)} />
       )}
       <Logs run={run} />
       <div class="columns">
@@ -91,8 +91,8 @@ function factsOf(run: RunRecord, isWorkflow: boolean): Record<string, ComponentC
   ));
   return {
     'Scheduled for': nominalMs > 0 && <Absolute atMs={nominalMs} />,
-    Created: <Absolute atMs={createdMs} />,
-    Ended: !isOpen(state) && <Absolute atMs={finishedMs} />,
+    Created: createdMs > 0 && <Absolute atMs={createdMs} />,
+    Ended: !isOpen(state) && finishedMs > 0 && <Absolute atMs={finishedMs} />,
     'Time from first start':
       startedMs !== undefined &&
       (isOpen(state) ? <Elapsed atMs={startedMs} /> : formatDuration(finishedMs - startedMs)),
