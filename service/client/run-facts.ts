@@ -9,7 +9,6 @@ import {
   type RunRecord,
   type StepRun,
 } from '../../scheduler/model/index.js';
-import { isRememberedKey } from '../../scheduler/retention/index.js';
 
 /** Only this many characters at the start of an error can be searched. */
 const ERROR_LENGTH = 2_000;
@@ -37,8 +36,8 @@ export function withoutPlaceholders(run: RunRecord): RunRecord & NotKept {
   const before = stepsBefore && Object.entries(stepsBefore).map(([id, end]) => [id, resultOrReason(end)] as const);
   return {
     ...resultOrReason(run, whyNotKept),
-    // A dedupe marker stores its expiry in this field.
-    ...(isRememberedKey(run) && { finishedMs: 0 }),
+    // A dedupe marker has no creation time, and stores its expiry in `finishedMs`.
+    ...(run.createdMs === 0 && { finishedMs: 0 }),
     ...(inputNotKept !== undefined && { task: withInput(task, { value: null }), inputNotKept }),
     ...(steps && { steps: mapBranches(executionId, steps, (branch) => resultOrReason(branch)) }),
     ...(before && { stepsBefore: Object.fromEntries(before) }),
