@@ -1,5 +1,5 @@
 import { queueMicrotask } from '../../../runtime/node/real-time.js';
-import type { AwaitListener, Origin, Readers } from './readers.js';
+import { isOpenCall, type AwaitListener, type Origin, type Readers } from './readers.js';
 
 /**
  * Finds out which calls the async functions in a race are awaiting, so that these calls stop when their function loses.
@@ -65,8 +65,4 @@ export class AsyncEntrants implements AwaitListener {
     this.#awaitedInTurn.length = this.#returned.length = 0;
     this.#firstCallIndex = Infinity;
   }
-}
-
-export function isOpenCall(readers: Readers): readers is Readers & { readonly origin: Origin } {
-  return readers.origin?.isDelivered === false;
 }

@@ -1,6 +1,6 @@
 import { ownerOfRunningCode } from '../../../service/process/user-code.js';
-import { AsyncEntrants, isOpenCall } from './async-entrants.js';
-import { Readers, readersOf, uncounted, watch } from './readers.js';
+import { AsyncEntrants } from './async-entrants.js';
+import { isOpenCall, Readers, readersOf, uncounted, watch } from './readers.js';
 
 /**
  * For each method: whether one promise's value, or its error, settles the whole result. The other promises have then
@@ -153,7 +153,10 @@ export class Races {
     race.decide();
   }
 
-  /** Entrants adopt calls in the order of the array. That was wrong if a rival's call settles one whose own is open. */
+  /**
+   * Async functions are paired with their calls in the order of the race's array. If one ends while its call is still open,
+   * it was really awaiting the call that has just ended. So it swaps calls with the function that had that one.
+   */
   #correctPairing(settled: Readers, sources: readonly (Readers | undefined)[]): void {
     const { delivered } = this;
     if (delivered === undefined || delivered.leadsTo(settled)) return;

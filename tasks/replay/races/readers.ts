@@ -174,7 +174,7 @@ export class Readers {
   }
 
   get awaitsOpenCall(): boolean {
-    return this.#adopted.some(({ origin }) => origin?.isDelivered === false);
+    return this.#adopted.some(isOpenCall);
   }
 
   swapAdopted(other: Readers): void {
@@ -217,6 +217,10 @@ export class Readers {
     for (const source of this.#adopted) source.add(wasAbandoned ? 1 : -1);
     this.changed?.();
   }
+}
+
+export function isOpenCall(readers: Readers): readers is Readers & { readonly origin: Origin } {
+  return readers.origin?.isDelivered === false;
 }
 
 const NATIVE = Promise.prototype as Promise<unknown>;
