@@ -75,6 +75,8 @@ export class Operation {
   previousEffect: Operation | undefined;
   /** The latest step or child without an `undo` in that chain that may have had its effect. */
   previousIrreversible: Operation | undefined;
+  /** The latest wait in that chain that has taken a signal. */
+  previousSignal: Operation | undefined;
   /** Its compensation, once that is due. */
   compensation: Operation | undefined;
   /** Whether it is the compensation of a harmless call, and so sends no request. */
@@ -267,8 +269,9 @@ export class Operation {
     if (origin === undefined) return;
     this.previousEffect = origin.hasUndo ? origin : origin.previousEffect;
     // If that outcome has rejected a `Promise.all`, this call comes from the code after it.
-    if (origin.hadLost || !origin.readers.isLost)
-      this.previousIrreversible = origin.isIrreversible ? origin : origin.previousIrreversible;
+    if (!origin.hadLost && origin.readers.isLost) return;
+    this.previousIrreversible = origin.isIrreversible ? origin : origin.previousIrreversible;
+    this.previousSignal = origin.outcome.messageId === undefined ? origin.previousSignal : origin;
   }
 
   /** Whether this call, or one in the chain of outcomes that has led to it, was made in that turn. */

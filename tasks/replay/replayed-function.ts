@@ -414,7 +414,7 @@ export class ReplayedFunction implements ContextHost {
     this.#races.turnNumber = number;
     this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
     this.#races.delivered = delivered?.readers;
-    this.#races.settledLoser = undefined;
+    this.#races.settledLoser = this.#races.joinedTurn = undefined;
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {
       this.#openTurn(() => resolve(ended?.()), delivered);

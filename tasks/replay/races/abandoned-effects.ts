@@ -16,6 +16,7 @@ import {
 import type { Races } from './races.js';
 import type { Readers } from './readers.js';
 import { isOpenChild, isUnclaimed, UnclaimedWork } from './unclaimed-work.js';
+import { UnknownLosers } from './unknown-losers.js';
 
 /**
  * Decides whether a function that has ended may succeed although its losers have had effects.
@@ -42,13 +43,11 @@ export class AbandonedEffects {
   readonly #signals: Operation[] = [];
   /** The calls whose outcomes have come after they had lost. */
   readonly #overdue: Operation[] = [];
-  /** The steps and children that have led to a race. They belong to the code around that race. */
-  readonly #beforeRace = new Set<Operation>();
-  /** The calls whose outcomes have settled a loser that was not known to await them. */
-  readonly #lastCalls = new Map<Readers, Operation>();
+  readonly #unknown: UnknownLosers;
 
   constructor(private readonly races: Races) {
     this.unclaimed = new UnclaimedWork(races);
+    this.#unknown = new UnknownLosers(races);
   }
 
   ended(operation: Operation): void {
@@ -68,16 +67,7 @@ export class AbandonedEffects {
     this.unclaimed.delivered(operation);
     if (!isWork(operation) && this.#reversible.length > 0) this.#waits.push(operation);
     if (operation.outcome.messageId !== undefined && operation.readers.wasAwaited) this.#signals.push(operation);
-    const { settledLoser, enteredTurn, turnNumber } = this.races;
-    if (settledLoser !== undefined && operation.readers.isAwaited) this.#lastCalls.set(settledLoser, operation);
-    else if (enteredTurn === turnNumber) this.#noteBeforeRace(operation);
-  }
-
-  #noteBeforeRace(call: Operation): void {
-    for (const effect of this.#effectsUpTo(call)) this.#beforeRace.add(effect);
-    let step = call.isIrreversible ? call : call.previousIrreversible;
-    for (; step !== undefined && !this.#beforeRace.has(step); step = step.previousIrreversible)
-      this.#beforeRace.add(step);
+    this.#unknown.delivered(operation);
   }
 
   /** The losers' steps and children that have succeeded, and can be compensated. */
@@ -140,11 +130,11 @@ export class AbandonedEffects {
    * same for an order that must be refunded, and for a billing loop whose rounds must stay paid.
    */
   whyUndecided(open: ReadonlyMap<string, Operation>): string | undefined {
-    const effect = this.#usedEffect(open) ?? this.#suspects(open).find(isSuspect);
+    const effect = this.#usedEffect(open) ?? this.#suspectedEffect(open);
     if (effect !== undefined) return halfDoneReason(effect);
-    const wait = this.unansweredSignal(open);
+    const wait = this.unansweredSignal(open) ?? this.#suspectedSignal(open);
     if (wait !== undefined) return unansweredSignalReason(wait);
-    const unclaimed = this.unclaimed.find(open) ?? this.#unclaimedLastCall;
+    const unclaimed = this.unclaimed.find(open) ?? this.#unknown.findInEnded('previousIrreversible', givenUpWork);
     if (unclaimed !== undefined) return unclaimedReason(unclaimed);
     const step = this.#stoppedHalfway(open);
     return step && stoppedHalfwayReason(step);
@@ -162,14 +152,15 @@ export class AbandonedEffects {
     // A loop that waits for its next signal has finished its round.
     const names = new Set(this.#signals.map(({ signalName }) => signalName));
     const finished = new Set(undelivered.map((one) => names.has(one.signalName) && one.previousIrreversible));
-    for (const call of undelivered) {
-      if (call.isStillWanted && call.ended === undefined) continue;
+    const stopped = undelivered.filter((call) => !call.isStillWanted || call.ended !== undefined);
+    const halfDone = ({ previousIrreversible: step }: Operation): Operation | undefined =>
+      finished.has(step) ? undefined : step;
+    for (const call of stopped) {
       if (call.isIrreversible && !call.readers.isBare && !(isOpenChild(call) && isUnclaimed(call))) return call;
-      const step = call.previousIrreversible;
-      if (step === undefined || finished.has(step)) continue;
-      // The second condition is the guess of `#suspects`, for a loser whose calls are not known.
-      if (step.readers.isLost || (call.readers.isAwaited && !this.#beforeRace.has(step))) return step;
+      if (halfDone(call)?.readers.isLost) return halfDone(call);
     }
+    const suspect = this.#unknown.findInPending(stopped, 'previousIrreversible', halfDone);
+    if (suspect !== undefined) return suspect;
     // The loser's earlier work is abandoned too if its last call has already ended.
     const earlier = this.#overdue.flatMap((call) => (call.readers.isLost && call.previousIrreversible) || []);
     return earlier.find((step) => step.readers.isLost && !finished.has(step));
@@ -251,34 +242,22 @@ export class AbandonedEffects {
     return guessed && finishedLoserReason(guessed);
   }
 
-  /**
-   * The calls with an `undo` that seem to belong to an async function that has lost, if its calls are not known. They have
-   * led to its last call, but to no race. That is only a guess, so it may fail a run but must not compensate.
-   */
-  #suspects(open: ReadonlyMap<string, Operation>): Operation[] {
-    const waiting = [...open.values()].filter(({ readers }) => readers.isAwaited);
-    const settled = [...this.#lastCalls].flatMap(([loser, call]) => (loser.isLost ? call : []));
-    return [...waiting, ...settled].flatMap((call) => [...this.#effectsUpTo(call)]);
+  /** A step or child with an `undo` that seems to belong to a loser whose calls are not known. */
+  #suspectedEffect(open: ReadonlyMap<string, Operation>): Operation | undefined {
+    return (
+      this.#unknown.findInPending(open.values(), 'previousEffect', lastSuspect) ??
+      this.#unknown.findInEnded('previousEffect', lastSuspect)
+    );
   }
 
-  /**
-   * The last work without an `undo` of a loser whose calls are not known. A pool does not count: other work wins its
-   * races, and it then awaits all its items.
-   */
-  get #unclaimedLastCall(): Operation | undefined {
-    const isGivenUp = ({ isWonByWait, method, decidedTurn }: Readers, { kind }: Operation): boolean =>
-      method === 'all' ? kind === 'call' : isWonByWait || this.races.joinedTurn < decidedTurn;
-    for (const [loser, call] of this.#lastCalls) {
-      const work = call.isIrreversible ? call : call.previousIrreversible;
-      if (work === undefined || this.#beforeRace.has(work) || !loser.isLost) continue;
-      if (loser.lostTo.some((race) => isGivenUp(race, call))) return work;
-    }
-    return undefined;
-  }
-
-  *#effectsUpTo(call: Operation): Generator<Operation> {
-    let effect = call.hasUndo ? call : call.previousEffect;
-    for (; effect !== undefined && !this.#beforeRace.has(effect); effect = effect.previousEffect) yield effect;
+  /** Like `unansweredSignal`, for such a loser. */
+  #suspectedSignal(open: ReadonlyMap<string, Operation>): Operation | undefined {
+    const unanswered = ({ previousSignal, signalName }: Operation): Operation | undefined =>
+      previousSignal?.signalName === signalName ? undefined : previousSignal;
+    return (
+      this.#unknown.findInPending(open.values(), 'previousSignal', unanswered) ??
+      this.#unknown.findInEnded('previousSignal', ({ previousSignal }) => previousSignal)
+    );
   }
 }
 
@@ -295,8 +274,17 @@ function innerLabelsOf(child: Operation): string[] {
   return uncoveredEffectsOf(child.outcome).map((label) => `${label} in ${labelOf(child)}`);
 }
 
-function isSuspect(effect: Operation): boolean {
-  return mayBeAbandoned(effect) && !effect.isHarmless && !effect.readers.isLost;
+function lastSuspect(call: Operation): Operation | undefined {
+  let effect: Operation | undefined = call;
+  while (effect && (!mayBeAbandoned(effect) || effect.isHarmless || effect.readers.isLost))
+    effect = effect.previousEffect;
+  return effect;
+}
+
+/** A loser's last work without an `undo`. The steps of a rejected `Promise.all` were wanted, and may finish. */
+function givenUpWork(call: Operation, lostTo: readonly Readers[]): Operation | undefined {
+  if (call.kind !== 'call' && lostTo.every(({ method }) => method === 'all')) return undefined;
+  return call.isIrreversible ? call : call.previousIrreversible;
 }
 
 function calledBefore(effects: readonly Operation[], call: Operation | undefined): Operation | undefined {

@@ -33,8 +33,8 @@ export class Races {
   isTurnOfWait = false;
   /** The latest turn that has started a race. */
   enteredTurn = 0;
-  /** The latest turn that has passed an opaque promise to `Promise.all` or `allSettled`, as the end of a pool does. */
-  joinedTurn = 0;
+  /** If an opaque promise of a `Promise.all` or `allSettled` has settled in the current turn: the turn of that call. */
+  joinedTurn: number | undefined;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
   /** The call whose outcome has started that turn. */
@@ -55,6 +55,10 @@ export class Races {
   readonly #workingLosers = new Map<Readers, number>();
   /** The pending promises that have entered a race, and the turn in which they last did. */
   readonly #entrants = new Map<Readers, number>();
+  /** The argument of each race. */
+  readonly #lists = new WeakMap<Readers, object>();
+  /** The latest turn in which each list was passed to `Promise.all` or `allSettled`. */
+  readonly #joinedLists = new WeakMap<object, number>();
 
   /** The latest turn in which a pending, opaque loser has entered its race. */
   get opaqueLoserTurn(): number | undefined {
@@ -67,6 +71,17 @@ export class Races {
   /** Whether it is known for every loser which calls it awaits. */
   get areLosersKnown(): boolean {
     return this.#opaqueLosers().every(([loser]) => loser.hasAdopted);
+  }
+
+  /** The races that the pending, opaque losers have lost. */
+  get ofOpaqueLosers(): Readers[] {
+    return this.#opaqueLosers().flatMap(([loser]) => loser.lostTo);
+  }
+
+  /** Whether the function has passed the list of this race to `Promise.all` since, as the end of a pool does. */
+  isListJoined(race: Readers): boolean {
+    const list = this.#lists.get(race);
+    return list !== undefined && (this.#joinedLists.get(list) ?? 0) >= race.decidedTurn;
   }
 
   #opaqueLosers(): [loser: Readers, turn: number][] {
@@ -103,7 +118,7 @@ export class Races {
    * Watches one race. Its promises are *entrants* until they settle. Once one of them decides the race, `result` stops
    * counting as a reader of the others, so they are abandoned unless other code awaits them.
    */
-  follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
+  follow(method: Method, list: object, items: readonly unknown[], result: Promise<unknown>): void {
     this.enteredTurn = this.turnNumber;
     const sources = items.map(readersOf);
     const unknown = sources.filter(
@@ -111,8 +126,6 @@ export class Races {
     );
     for (const source of unknown) source.listener = this.asyncEntrants;
     this.asyncEntrants.entered(unknown);
-    if (!DECIDED_BY[method].value && sources.some((one) => one && one.origin === undefined))
-      this.joinedTurn = this.turnNumber;
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,
@@ -122,7 +135,10 @@ export class Races {
       ),
     );
     race.method = method;
+    race.enteredTurn = this.turnNumber;
     const { value, error } = DECIDED_BY[method];
+    if (value) this.#lists.set(race, list);
+    else this.#joinedLists.set(list, this.turnNumber);
     let isDecided = false;
     sources.forEach((source, index) => {
       if (source === undefined) return;
@@ -131,6 +147,7 @@ export class Races {
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
+        if (!value && !isDecided && source.origin === undefined) this.joinedTurn ??= race.enteredTurn;
         if (value && source.awaitsOpenCall) this.#correctPairing(source, sources);
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);
@@ -197,7 +214,7 @@ const METHODS = (Object.keys(DECIDED_BY) as Method[]).map((name) => {
       if (!(races instanceof Races) || this !== Promise || !isIterable(given)) return method.original.call(this, given);
       const items = [...given];
       const result = uncounted(() => method.original.call(this, items));
-      races.follow(name, items, result);
+      races.follow(name, given, items, result);
       return result;
     },
   };
