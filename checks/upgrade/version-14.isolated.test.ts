@@ -79,6 +79,21 @@ describe.skipIf(!hasCommit(RELEASE))('at version 14, release 0.5.0 can decode th
     expect(await endOf(await order.submit(false))).toBe('SUCCEEDED');
   });
 
+  test('a child that fails after continueAsNew, and is not replaced because it may have charged', async () => {
+    const { scheduler, act, ledger } = await startedShop();
+    const fulfil = scheduler.durable('fulfil', async (isPaid, run) => {
+      if (isPaid) fail('sold out');
+      await run.step('charge', act('charge'), { undo: act('refund') });
+      return run.continueAsNew(true);
+    });
+    const order = scheduler.durable('order', (_input, run) =>
+      run.call('A', fulfil, false).catch(() => run.call('B', fulfil, false)),
+    );
+    await order.submit(null);
+    await scheduler.advance('10m');
+    expect(ledger).toEqual(['charge']);
+  });
+
   test('a workflow', async () => {
     const { scheduler, act, endOf } = await startedShop();
     const flow = scheduler.workflow('flow').step('charge', [], act('charge'));

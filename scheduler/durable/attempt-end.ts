@@ -97,10 +97,10 @@ export function afterDurableEnd(
   }
 }
 
-/** A journal that no worker has described may have had signals. */
+/** A journal that no worker has described may have had signals, and steps with an `undo`. */
 function mergedPast({ past, continued }: RunRecord, last: Past | undefined): Past | undefined {
-  if (last === undefined) return past && { ...past, hasSignals: true };
-  const { hasSignals = continued !== undefined, hasUndo = false } = past ?? {};
+  if (last === undefined) return past && { ...past, hasSignals: true, hasUndo: true };
+  const { hasSignals = continued !== undefined, hasUndo = continued !== undefined } = past ?? {};
   return { ...past, ...last, hasSignals: hasSignals || last.hasSignals, hasUndo: hasUndo || last.hasUndo };
 }
 

@@ -103,7 +103,8 @@ function leftEffectsOf({ leftEffects, continued, past, retryOf, snooze, history 
     return {
       ...leftEffects,
       ...(past?.hasReversed === true && { hasReversed: true }),
-      ...(past?.hasUndo === true && { hasUndo: true }),
+      // Cluster version 14 does not record the past.
+      ...(past?.hasUndo !== false && { hasUndo: true }),
       labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])],
     };
   const isUntouched = retryOf === undefined && (snooze === undefined || snooze.isUnstarted === true);
