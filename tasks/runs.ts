@@ -7,6 +7,7 @@ import {
   hasLooseEnds,
   fannedStepOf,
   findNotKept,
+  isRememberedKey,
   reasonOf,
   stepRunId,
   unreadSignalsNote,
@@ -224,11 +225,9 @@ function runOrStepIdOf(runId: string, step: string | undefined): string {
 }
 
 /** Says why a run failed. That is usually the reason of its last attempt. */
-export function whyFailed({ history, createdMs, reason }: RunRecord): string {
-  // A run without a creation time has left the history. Only a summary remains: a receipt, or the marker of a dedupe
-  // key.
-  if (createdMs === 0) return reason ?? 'the reason is no longer stored';
-  const last = history.at(-1);
+export function whyFailed(run: RunRecord): string {
+  if (isRememberedKey(run)) return run.reason ?? 'the reason is no longer stored';
+  const last = run.history.at(-1);
   return last === undefined ? 'no attempt was made' : reasonOf(last);
 }
 

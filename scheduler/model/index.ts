@@ -11,6 +11,7 @@ export {
   remainingEffectsNote,
   unreachedEffectsNote,
   unreadSignalsNote,
+  isRememberedKey,
   isTerminal,
   reasonOf,
 } from './run/run.js';

@@ -1,3 +1,3 @@
-export { forgottenMs, isRememberedKey } from './remembered-key.js';
+export { forgottenMs } from './remembered-key.js';
 export { RETENTION_ACTOR } from './requests.js';
 export { KEYS_REMEDY } from './key-space.js';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { isRememberedKey } from '../model/run/run.js';
 import type { Operation } from '../../protocols/coordinator/index.js';
 import { raftCoordinator } from '../../protocols/raft/coordinator/coordinator.js';
 import type { Message } from '../../runtime/schema/data.js';
@@ -9,7 +10,6 @@ import { RETRY_WINDOW_MS } from '../store/expiring-key.js';
 import { doneKey, endedKey, KEYS, lastPartOf, openKey } from '../store/keys.js';
 import { isAbsent, put } from '../store/operations.js';
 import { runIn } from '../store/stored-run.js';
-import { isRememberedKey } from './remembered-key.js';
 import { RETENTION_ACTOR } from './requests.js';
 import { retention } from './retention.js';
 

@@ -1,3 +1,4 @@
+import { isRememberedKey } from '../model/run/run.js';
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { rootRunIdOf } from '../model/run/ids.js';
 import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
@@ -8,14 +9,7 @@ import { isAbsent, isUnchanged, put } from '../store/operations.js';
 import { packRun } from '../store/packed-run.js';
 import { opaqueRunIn } from '../store/stored-run.js';
 import { SHRINKABLE_BYTES } from './finished-runs.js';
-import {
-  forgottenMs,
-  isRememberedKey,
-  markerMsOf,
-  mayLeaveMarker,
-  receiptOf,
-  rememberedKey,
-} from './remembered-key.js';
+import { forgottenMs, markerMsOf, mayLeaveMarker, receiptOf, rememberedKey } from './remembered-key.js';
 import type { Removal } from './selection.js';
 import type { RetentionState } from './state.js';
 import type { RunRecord } from '../model/run/records.js';

@@ -1,7 +1,7 @@
 import { OLDEST_VERSION } from '../model/cluster-versions.js';
 import { DEFAULT_RETRY, DEFAULT_SIMULATE, hasReusableKey } from '../model/task.js';
 import { DEFAULT_LEASE_MS, DEFAULT_TIMEOUT_MS } from '../model/fields.js';
-import { mayHaveKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
+import { isRememberedKey, mayHaveKeptEffects, KEPT_EFFECTS, reasonOf } from '../model/run/run.js';
 import { dedupedRunId, rootRunIdOf, submittedRunId, taskIdOf } from '../model/run/ids.js';
 import type { RunRecord } from '../model/run/records.js';
 import type { SchedulerOptions } from '../options.js';
@@ -158,10 +158,6 @@ export function isRecentReceipt(
 export function latestCreatedMs(record: RunRecord, options: SchedulerOptions): number {
   if (!isRememberedKey(record)) return record.createdMs;
   return forgottenMs(record) - rememberedForMs(record, options);
-}
-
-export function isRememberedKey({ createdMs }: RunRecord): boolean {
-  return createdMs === 0;
 }
 
 export function forgottenMs({ finishedMs }: RunRecord): number {

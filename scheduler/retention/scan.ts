@@ -1,3 +1,4 @@
+import { isRememberedKey } from '../model/run/run.js';
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import { plainEqual } from '../../protocols/store/index.js';
@@ -13,7 +14,6 @@ import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } fr
 import {
   forgottenMs,
   isRecentReceipt,
-  isRememberedKey,
   isToBeRemembered,
   markerMsOf,
   keyMsOf,

@@ -1,7 +1,6 @@
 import type { InboxMessage } from '../../scheduler/durable/index.js';
-import { stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
+import { isRememberedKey, stepRetryId, taskIdOf } from '../../scheduler/model/index.js';
 import type { SchedulerRequest } from '../../scheduler/requests/index.js';
-import { isRememberedKey } from '../../scheduler/retention/index.js';
 import { freshRetryId, resumedCompensationId } from '../../scheduler/retries/index.js';
 import type { Unread } from '../journal/records.js';
 import type { NodeArchive } from './node-archive.js';

@@ -1,7 +1,13 @@
 import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
-import { PLACEHOLDER, stepRetryId, stepRunId, withExpandedInput, type RunRecord } from '../../scheduler/model/index.js';
-import { isRememberedKey } from '../../scheduler/retention/index.js';
+import {
+  isRememberedKey,
+  PLACEHOLDER,
+  stepRetryId,
+  stepRunId,
+  withExpandedInput,
+  type RunRecord,
+} from '../../scheduler/model/index.js';
 import {
   correctedTask,
   freshRetryId,

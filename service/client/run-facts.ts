@@ -1,5 +1,6 @@
 import {
   findNotKept,
+  isRememberedKey,
   isTerminal,
   mapBranches,
   notStarted,
@@ -37,7 +38,7 @@ export function withoutPlaceholders(run: RunRecord): RunRecord & NotKept {
   return {
     ...resultOrReason(run, whyNotKept),
     // A dedupe marker has no creation time, and stores its expiry in `finishedMs`.
-    ...(run.createdMs === 0 && { finishedMs: 0 }),
+    ...(isRememberedKey(run) && { finishedMs: 0 }),
     ...(inputNotKept !== undefined && { task: withInput(task, { value: null }), inputNotKept }),
     ...(steps && { steps: mapBranches(executionId, steps, (branch) => resultOrReason(branch)) }),
     ...(before && { stepsBefore: Object.fromEntries(before) }),

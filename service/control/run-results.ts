@@ -2,8 +2,13 @@ import { COORDINATOR_ACTOR, type KeyValue, type WatchEvent } from '../../protoco
 import { ShortLivedMap } from '../../runtime/collections/short-lived-map.js';
 import type { RunningNode } from '../../runtime/node/index.js';
 import { clearTimeout, setTimeout, virtualTime } from '../../runtime/node/real-time.js';
-import { isTerminal, runIdOfSubmission, type RunRecord, type TaskDefinition } from '../../scheduler/model/index.js';
-import { isRememberedKey } from '../../scheduler/retention/index.js';
+import {
+  isRememberedKey,
+  isTerminal,
+  runIdOfSubmission,
+  type RunRecord,
+  type TaskDefinition,
+} from '../../scheduler/model/index.js';
 import { KEYS, lastPartOf, opaqueRunIn } from '../../scheduler/store/index.js';
 import { StoreReader } from '../backup/store-reader.js';
 import { resultOf } from '../client/replies.js';

@@ -1,6 +1,5 @@
-import { isFullTaskId, reasonOf, waitOf, type RunRecord } from '../../../scheduler/model/index.js';
+import { isFullTaskId, isRememberedKey, reasonOf, waitOf, type RunRecord } from '../../../scheduler/model/index.js';
 import type { Attempt } from '../../../scheduler/index.js';
-import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { inItsVersion } from '../../../scheduler/rollouts/index.js';
 import { withoutPlaceholders } from '../../../service/client/run-facts.js';
 import { EXIT, type ExitCode } from '../../../terminal/exit-code.js';

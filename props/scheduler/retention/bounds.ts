@@ -1,8 +1,7 @@
 import { plainSizeBytes } from '../../../protocols/store/index.js';
 import type { SchedulerOptions } from '../../../scheduler/index.js';
-import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { runIn, KEYS } from '../../../scheduler/store/index.js';
-import { isTerminal, type RunRecord } from '../../../scheduler/model/index.js';
+import { isRememberedKey, isTerminal, type RunRecord } from '../../../scheduler/model/index.js';
 import type { Lookout, Monitor, Setup } from '../../../sim/index.js';
 import { collecting, watching } from '../../watching.js';
 import { optionsOf } from '../drawn-options.js';

@@ -6,13 +6,13 @@ import { observationReader } from '../../../runtime/actor/observation.js';
 import { estimatedBytes } from '../../../runtime/codec/message-pack-size.js';
 import type { SchedulerRequest, TaskDefinition } from '../../../scheduler/index.js';
 import {
+  isRememberedKey,
   runIdOfSubmission,
   expandedValue,
   storedValue,
   whyNotKept,
   type RunRecord,
 } from '../../../scheduler/model/index.js';
-import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { decodePlaced, detachedBytesOf, runIn, isPlace, KEYS, lastPartOf } from '../../../scheduler/store/index.js';
 import type { EndOfRun, Monitor, Properties, Setup } from '../../../sim/index.js';
 import type { Plain } from '../../../runtime/schema/data.js';

@@ -1,8 +1,8 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import type { SchedulerOptions } from '../../../scheduler/index.js';
-import { forgottenMs, isRememberedKey } from '../../../scheduler/retention/index.js';
+import { forgottenMs } from '../../../scheduler/retention/index.js';
 import { runIn, expiringKeyIn, KEYS, scheduleKey } from '../../../scheduler/store/index.js';
-import { decode, decodeCursor, tickType } from '../../../scheduler/model/index.js';
+import { decode, decodeCursor, isRememberedKey, tickType } from '../../../scheduler/model/index.js';
 import type { Monitor, Properties, Setup, Shared } from '../../../sim/index.js';
 import { optionsOf } from '../drawn-options.js';
 import { ofEachResponse, type Operation } from '../clients/operation-log.js';

@@ -1,7 +1,6 @@
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { isIn } from '../../model/namespaces/names.js';
-import { isRememberedKey } from '../../retention/remembered-key.js';
-import { isTerminal } from '../../model/run/run.js';
+import { isRememberedKey, isTerminal } from '../../model/run/run.js';
 import { isPlace, KEYS, lastPartOf } from '../../store/keys.js';
 import { decodePlaced } from '../../store/places.js';
 import { cursorType, decode, type Cursor, type RunRecord } from '../../model/run/records.js';

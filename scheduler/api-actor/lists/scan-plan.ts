@@ -1,7 +1,7 @@
+import { isRememberedKey } from '../../model/run/run.js';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
 import { isIn, qualified } from '../../model/namespaces/names.js';
-import { isRememberedKey } from '../../retention/remembered-key.js';
 import { dedupedRunId, submittedRunId, tickRunId } from '../../model/run/ids.js';
 import {
   doneKey,

@@ -1,10 +1,9 @@
 import { readStore, type Completed } from '../../../protocols/recipes/client/client.js';
 import { clusterMs } from '../../clock/cluster-time-user.js';
 import { findDefinitionFault } from '../../definitions/validate/validate-definition.js';
-import { isRememberedKey } from '../../retention/remembered-key.js';
 import { familyIdOf, firstRunIdOf, scopeOf, stepRetryId } from '../../model/durable/durable-run.js';
 import { OLDEST_VERSION } from '../../model/cluster-versions.js';
-import { hasKeptEffects, newRun } from '../../model/run/run.js';
+import { hasKeptEffects, isRememberedKey, newRun } from '../../model/run/run.js';
 import { submittedRunId } from '../../model/run/ids.js';
 import { foundIn, readRun } from '../../store/operations.js';
 import type { RunRecord } from '../../model/run/records.js';

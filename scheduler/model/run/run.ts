@@ -214,6 +214,11 @@ export function notUndone({ undo, ...run }: RunRecord, atMs: number, note: strin
   return ended(run, undo.outcome === 'cancelled' ? 'CANCELLED' : 'FAILED', undo.outcome, atMs, undo.detail + note);
 }
 
+/** Whether the record is only what a run has left behind: a receipt, or the marker of its dedupe key. */
+export function isRememberedKey({ createdMs }: RunRecord): boolean {
+  return createdMs === 0;
+}
+
 /** The `leftEffects` of a run that `hasKeptEffects`, and has no parent that needs their labels. */
 export const KEPT_EFFECTS: LeftEffects = Object.freeze({ labels: Object.freeze([]), areKept: true });
 

@@ -1,4 +1,4 @@
-import { isRememberedKey } from '../../retention/remembered-key.js';
+import { isRememberedKey } from '../../model/run/run.js';
 import { endedRunOf, endedRunsIn, isNeededForUndo, lineOf } from '../../store/ended-runs.js';
 import { endedKey, KEYS, lastPartOf } from '../../store/keys.js';
 import { isAbsent, isUnchanged, put } from '../../store/operations.js';

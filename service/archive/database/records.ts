@@ -1,7 +1,13 @@
 import { orUndefined } from '../../../runtime/assert.js';
 import type { Plain } from '../../../runtime/schema/data.js';
-import { expandedRun, isTerminal, namespaceOf, storedKey, type RunRecord } from '../../../scheduler/model/index.js';
-import { isRememberedKey } from '../../../scheduler/retention/index.js';
+import {
+  expandedRun,
+  isRememberedKey,
+  isTerminal,
+  namespaceOf,
+  storedKey,
+  type RunRecord,
+} from '../../../scheduler/model/index.js';
 import { attachInput, doneKey, inputIn, opaqueRunIn, packRun } from '../../../scheduler/store/index.js';
 import type { ArchivedRun, SearchQuery } from '../../client/node-archive.js';
 import { decodeLine, encodeLine } from '../../control/wire.js';

@@ -1,8 +1,7 @@
 import { z } from 'zod';
 import type { WatchEvent } from '../../../protocols/coordinator/index.js';
-import { isRememberedKey } from '../../../scheduler/retention/index.js';
 import { decodePlaced, runIn, isPlace, KEYS, lastPartOf } from '../../../scheduler/store/index.js';
-import type { RunRecord } from '../../../scheduler/model/index.js';
+import { isRememberedKey, type RunRecord } from '../../../scheduler/model/index.js';
 import { taskRowResponse } from '../api/response-schemas.js';
 import { taskRow } from '../api/rows.js';
 
