@@ -86,7 +86,7 @@ export function childEndOf(after: RunRecord): StoredMessage | undefined {
   const note = areKept ? { labels: [], ...left, areKept } : (doubt ?? left ?? null);
   const value = state === 'SUCCEEDED' ? expandedValue(storedValue(result, resultTypes)) : { value: note };
   const isInDoubt = state === 'FAILED' && (after.snooze !== undefined || history.some(mayHaveHappened));
-  const hasUndo = state === 'SUCCEEDED' && (last?.mayHaveHappened === true || after.past?.hasUndo === true);
+  const hasUndo = state === 'SUCCEEDED' && (last?.mayHaveHappened === true || left?.hasUndo === true);
   const outcome = { state, error, ...value, ...((isInDoubt || hasUndo) && { mayHaveHappened: true }) };
   return { atMs: finishedMs, body: { kind: 'child-ended', executionId, step: parent.step, ...outcome } };
 }

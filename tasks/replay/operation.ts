@@ -75,8 +75,6 @@ export class Operation {
   previousEffect: Operation | undefined;
   /** The latest step or child without an `undo` in that chain that may have had its effect. */
   previousIrreversible: Operation | undefined;
-  /** The latest wait in that chain that has taken a signal. */
-  previousSignal: Operation | undefined;
   /** Its compensation, once that is due. */
   compensation: Operation | undefined;
   /** Whether it is the compensation of a harmless call, and so sends no request. */
@@ -156,6 +154,11 @@ export class Operation {
 
   set position(position: number) {
     this.#position = position;
+  }
+
+  /** Turn 1 starts the function, so turn 2 delivers the first outcome. */
+  get deliveredInTurn(): number {
+    return this.position + 1;
   }
 
   get signalName(): string | undefined {
@@ -269,9 +272,8 @@ export class Operation {
     if (origin === undefined) return;
     this.previousEffect = origin.hasUndo ? origin : origin.previousEffect;
     // If that outcome has rejected a `Promise.all`, this call comes from the code after it.
-    if (!origin.hadLost && origin.readers.isLost) return;
-    this.previousIrreversible = origin.isIrreversible ? origin : origin.previousIrreversible;
-    this.previousSignal = origin.outcome.messageId === undefined ? origin.previousSignal : origin;
+    if (origin.hadLost || !origin.readers.isLost)
+      this.previousIrreversible = origin.isIrreversible ? origin : origin.previousIrreversible;
   }
 
   /** Whether this call, or one in the chain of outcomes that has led to it, was made in that turn. */

@@ -188,7 +188,11 @@ export class ReplayedFunction implements ContextHost {
     const lost = this.#lostWork;
     const { reason } = this.#staleSignals;
     if (this.end === undefined) return reason ?? lost.whileRunning(open) ?? this.effects.unclaimed.whyNotToGoOn(open);
-    return reason ?? lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ?? this.effects.whyUndecided(open);
+    return (
+      reason ??
+      lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ??
+      this.effects.whyUndecided(open, lost.optionalSignals)
+    );
   }
 
   /** Whether the function has thrown because the result of work without an `undo` could not be stored. */
@@ -298,7 +302,7 @@ export class ReplayedFunction implements ContextHost {
 
   /** Runs the turn that gives the function this operation's outcome. */
   deliver(operation: Operation): Promise<void> {
-    const { earlier, position, outcome: ended } = operation;
+    const { earlier, outcome: ended } = operation;
     // In a retry, a turn of the earlier run is repeated. The function must see the same `shouldContinueAsNew` as then.
     const isRepeated = earlier?.turn !== undefined;
     this.#nowMs = Math.max(this.#nowMs ?? 0, ended.atMs);
@@ -326,7 +330,7 @@ export class ReplayedFunction implements ContextHost {
       this.effects.delivered(operation);
       if (ended.error !== undefined && !operation.readers.isRead) this.#unread.add(operation);
     };
-    return this.#runTurn(turnThatDelivers(position), () => operation.deliver(ended), delivered, operation);
+    return this.#runTurn(operation.deliveredInTurn, () => operation.deliver(ended), delivered, operation);
   }
 
   /**
@@ -411,10 +415,11 @@ export class ReplayedFunction implements ContextHost {
   #runTurn(number: number, resume: () => void, ended?: () => void, delivered?: Operation): Promise<void> {
     this.#turnNumber = number;
     this.#callsInTurn = [];
-    this.#races.turnNumber = number;
-    this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
+    this.#races.causes.turnStarted(number, this.#owner!, this.#openCount + Number(delivered !== undefined));
+    if (delivered !== undefined) this.#races.causes.settled(delivered.promise);
     this.#races.delivered = delivered?.readers;
-    this.#races.settledLoser = this.#races.joinedTurn = undefined;
+    this.#races.settledLoser = this.#races.settledBranch = undefined;
+    this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
     if (this.#valuesInTurn.size > 0) this.#valuesInTurn.clear();
     return new Promise((resolve) => {
       this.#openTurn(() => resolve(ended?.()), delivered);
@@ -438,6 +443,7 @@ export class ReplayedFunction implements ContextHost {
       // A loser cannot end the function, or go on after its own end. So other code has awaited this outcome.
       const hasResumedOther = this.end !== undefined || (this.#races.settledLoser && this.#callsInTurn.length > 0);
       if (hasResumedOther && delivered?.hadLost) delivered.readers.reclaim();
+      this.#races.causes.turnEnded();
       this.#races.asyncEntrants.turnEnded(delivered && this.#races.entrantResumedBy(delivered.readers));
       if (this.#unread.size > 0) this.#noteReads();
       ended();
@@ -447,12 +453,7 @@ export class ReplayedFunction implements ContextHost {
   }
 }
 
-/** Turn 1 starts the function, so turn 2 delivers the first outcome. */
-function turnThatDelivers(position: number): number {
-  return position + 1;
-}
-
-/** The inverse of `turnThatDelivers`. It is 0 for the start of the function. */
+/** The inverse of `Operation.deliveredInTurn`. It is 0 for the start of the function. */
 function positionDeliveredIn(turn: number): number {
   return turn - 1;
 }

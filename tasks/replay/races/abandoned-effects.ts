@@ -129,15 +129,24 @@ export class AbandonedEffects {
    * Returns why the run may neither keep nor compensate an effect, if a loser had gone on after one. Its journal is the
    * same for an order that must be refunded, and for a billing loop whose rounds must stay paid.
    */
-  whyUndecided(open: ReadonlyMap<string, Operation>): string | undefined {
-    const effect = this.#usedEffect(open) ?? this.#suspectedEffect(open);
+  whyUndecided(open: ReadonlyMap<string, Operation>, optionalSignals: ReadonlySet<string>): string | undefined {
+    const effect = this.#usedEffect(open) ?? this.#unknown.findAmong(this.#reversible.filter(isSuspect));
     if (effect !== undefined) return halfDoneReason(effect);
-    const wait = this.unansweredSignal(open) ?? this.#suspectedSignal(open);
+    const signals = this.#signals.filter(({ signalName = '' }) => !optionalSignals.has(signalName));
+    const wait = this.unansweredSignal(open) ?? this.#unknown.findAmong(signals, () => this.#finishedRounds(open));
     if (wait !== undefined) return unansweredSignalReason(wait);
-    const unclaimed = this.unclaimed.find(open) ?? this.#unknown.findInEnded('previousIrreversible', givenUpWork);
+    const excused = (): number[] => [...this.#finishedRounds(open), ...this.#unknown.finishedBranchTurns];
+    const started = this.#irreversible.filter(({ isIrreversible }) => isIrreversible);
+    const unclaimed = this.unclaimed.find(open) ?? this.#unknown.findAmong(started, excused);
     if (unclaimed !== undefined) return unclaimedReason(unclaimed);
     const step = this.#stoppedHalfway(open);
     return step && stoppedHalfwayReason(step);
+  }
+
+  /** The turns in which a loop has finished its round, and has begun to wait for its next signal. */
+  #finishedRounds(open: ReadonlyMap<string, Operation>): number[] {
+    const names = new Set(this.#signals.map(({ signalName }) => signalName));
+    return [...open.values()].flatMap(({ signalName, calledInTurn }) => (names.has(signalName) ? calledInTurn : []));
   }
 
   /** A step or child with an `undo` after which a loser had gone on. */
@@ -152,15 +161,12 @@ export class AbandonedEffects {
     // A loop that waits for its next signal has finished its round.
     const names = new Set(this.#signals.map(({ signalName }) => signalName));
     const finished = new Set(undelivered.map((one) => names.has(one.signalName) && one.previousIrreversible));
-    const stopped = undelivered.filter((call) => !call.isStillWanted || call.ended !== undefined);
-    const halfDone = ({ previousIrreversible: step }: Operation): Operation | undefined =>
-      finished.has(step) ? undefined : step;
-    for (const call of stopped) {
+    for (const call of undelivered) {
+      if (call.isStillWanted && call.ended === undefined) continue;
       if (call.isIrreversible && !call.readers.isBare && !(isOpenChild(call) && isUnclaimed(call))) return call;
-      if (halfDone(call)?.readers.isLost) return halfDone(call);
+      const step = call.previousIrreversible;
+      if (step?.readers.isLost && !finished.has(step)) return step;
     }
-    const suspect = this.#unknown.findInPending(stopped, 'previousIrreversible', halfDone);
-    if (suspect !== undefined) return suspect;
     // The loser's earlier work is abandoned too if its last call has already ended.
     const earlier = this.#overdue.flatMap((call) => (call.readers.isLost && call.previousIrreversible) || []);
     return earlier.find((step) => step.readers.isLost && !finished.has(step));
@@ -241,24 +247,6 @@ export class AbandonedEffects {
     const guessed = this.succeeded.find((one) => abandoned.has(one) && one.isDelivered && one.readers.isAdopted);
     return guessed && finishedLoserReason(guessed);
   }
-
-  /** A step or child with an `undo` that seems to belong to a loser whose calls are not known. */
-  #suspectedEffect(open: ReadonlyMap<string, Operation>): Operation | undefined {
-    return (
-      this.#unknown.findInPending(open.values(), 'previousEffect', lastSuspect) ??
-      this.#unknown.findInEnded('previousEffect', lastSuspect)
-    );
-  }
-
-  /** Like `unansweredSignal`, for such a loser. */
-  #suspectedSignal(open: ReadonlyMap<string, Operation>): Operation | undefined {
-    const unanswered = ({ previousSignal, signalName }: Operation): Operation | undefined =>
-      previousSignal?.signalName === signalName ? undefined : previousSignal;
-    return (
-      this.#unknown.findInPending(open.values(), 'previousSignal', unanswered) ??
-      this.#unknown.findInEnded('previousSignal', ({ previousSignal }) => previousSignal)
-    );
-  }
 }
 
 /** Whether it has succeeded. A success that 0.5.0 has recorded lacks `owesUndo`, and is kept as that release promised. */
@@ -274,17 +262,8 @@ function innerLabelsOf(child: Operation): string[] {
   return uncoveredEffectsOf(child.outcome).map((label) => `${label} in ${labelOf(child)}`);
 }
 
-function lastSuspect(call: Operation): Operation | undefined {
-  let effect: Operation | undefined = call;
-  while (effect && (!mayBeAbandoned(effect) || effect.isHarmless || effect.readers.isLost))
-    effect = effect.previousEffect;
-  return effect;
-}
-
-/** A loser's last work without an `undo`. The steps of a rejected `Promise.all` were wanted, and may finish. */
-function givenUpWork(call: Operation, lostTo: readonly Readers[]): Operation | undefined {
-  if (call.kind !== 'call' && lostTo.every(({ method }) => method === 'all')) return undefined;
-  return call.isIrreversible ? call : call.previousIrreversible;
+function isSuspect(effect: Operation): boolean {
+  return mayBeAbandoned(effect) && !effect.isHarmless;
 }
 
 function calledBefore(effects: readonly Operation[], call: Operation | undefined): Operation | undefined {

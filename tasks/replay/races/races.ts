@@ -1,5 +1,6 @@
 import { ownerOfRunningCode } from '../../../service/process/user-code.js';
 import { AsyncEntrants } from './async-entrants.js';
+import { Causes } from './causes.js';
 import { isOpenCall, Readers, readersOf, uncounted, watch } from './readers.js';
 
 /**
@@ -27,20 +28,17 @@ type Combine = (this: unknown, items: unknown) => Promise<unknown>;
  * then takes no signal, so a later `waitFor` can have it. `Readers` counts the code that still waits for a promise.
  */
 export class Races {
-  /** The number of the function's current turn. */
-  turnNumber = 0;
-  /** Whether a sleep or a signal has started that turn. */
+  readonly causes: Causes = new Causes();
+  /** Whether a sleep or a signal has started the current turn. */
   isTurnOfWait = false;
-  /** The latest turn that has started a race. */
-  enteredTurn = 0;
-  /** If an opaque promise of a `Promise.all` or `allSettled` has settled in the current turn: the turn of that call. */
-  joinedTurn: number | undefined;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
   /** The call whose outcome has started that turn. */
   delivered: Readers | undefined;
   /** A loser that has settled in the current turn. */
   settledLoser: Readers | undefined;
+  /** An opaque promise that has settled in the current turn, and whose `Promise.all` may yet reject. */
+  settledBranch: Readers | undefined;
   /** The number of steps and children whose outcome the function has not got yet. */
   openWorkCount = 0;
   /** Whether a race has rejected, or has had a loser other than a sleep or a signal. */
@@ -55,10 +53,11 @@ export class Races {
   readonly #workingLosers = new Map<Readers, number>();
   /** The pending promises that have entered a race, and the turn in which they last did. */
   readonly #entrants = new Map<Readers, number>();
-  /** The argument of each race. */
-  readonly #lists = new WeakMap<Readers, object>();
-  /** The latest turn in which each list was passed to `Promise.all` or `allSettled`. */
-  readonly #joinedLists = new WeakMap<object, number>();
+
+  /** The number of the function's current turn. */
+  get turnNumber(): number {
+    return this.causes.turn;
+  }
 
   /** The latest turn in which a pending, opaque loser has entered its race. */
   get opaqueLoserTurn(): number | undefined {
@@ -71,17 +70,6 @@ export class Races {
   /** Whether it is known for every loser which calls it awaits. */
   get areLosersKnown(): boolean {
     return this.#opaqueLosers().every(([loser]) => loser.hasAdopted);
-  }
-
-  /** The races that the pending, opaque losers have lost. */
-  get ofOpaqueLosers(): Readers[] {
-    return this.#opaqueLosers().flatMap(([loser]) => loser.lostTo);
-  }
-
-  /** Whether the function has passed the list of this race to `Promise.all` since, as the end of a pool does. */
-  isListJoined(race: Readers): boolean {
-    const list = this.#lists.get(race);
-    return list !== undefined && (this.#joinedLists.get(list) ?? 0) >= race.decidedTurn;
   }
 
   #opaqueLosers(): [loser: Readers, turn: number][] {
@@ -118,8 +106,7 @@ export class Races {
    * Watches one race. Its promises are *entrants* until they settle. Once one of them decides the race, `result` stops
    * counting as a reader of the others, so they are abandoned unless other code awaits them.
    */
-  follow(method: Method, list: object, items: readonly unknown[], result: Promise<unknown>): void {
-    this.enteredTurn = this.turnNumber;
+  follow(method: Method, items: readonly unknown[], result: Promise<unknown>): void {
     const sources = items.map(readersOf);
     const unknown = sources.filter(
       (source): source is Readers => source !== undefined && source.listener === undefined,
@@ -135,10 +122,8 @@ export class Races {
       ),
     );
     race.method = method;
-    race.enteredTurn = this.turnNumber;
     const { value, error } = DECIDED_BY[method];
-    if (value) this.#lists.set(race, list);
-    else this.#joinedLists.set(list, this.turnNumber);
+    const settledTurns: number[] = [];
     let isDecided = false;
     sources.forEach((source, index) => {
       if (source === undefined) return;
@@ -147,12 +132,15 @@ export class Races {
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
-        if (!value && !isDecided && source.origin === undefined) this.joinedTurn ??= race.enteredTurn;
+        else if (method === 'all' && source.origin === undefined) this.settledBranch ??= source;
         if (value && source.awaitsOpenCall) this.#correctPairing(source, sources);
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);
         if (!rejects) this.#workingLosers.delete(source);
         if (!rejects || !decides) race.missingCount--;
+        settledTurns.push(this.turnNumber);
+        // A result that no single source decides depends on them all.
+        if (!decides && !isDecided && race.missingCount === 0) for (const turn of settledTurns) this.causes.add(turn);
         if (!decides || isDecided) return;
         isDecided = true;
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
@@ -214,7 +202,7 @@ const METHODS = (Object.keys(DECIDED_BY) as Method[]).map((name) => {
       if (!(races instanceof Races) || this !== Promise || !isIterable(given)) return method.original.call(this, given);
       const items = [...given];
       const result = uncounted(() => method.original.call(this, items));
-      races.follow(name, given, items, result);
+      races.follow(name, items, result);
       return result;
     },
   };

@@ -28,8 +28,6 @@ export class Readers {
   missingCount = 0;
   /** If the promise is the result of a race: whether a sleep or a signal has decided it. */
   isWonByWait = false;
-  /** If the promise is the result of a race: the turn that has started it. */
-  enteredTurn = 0;
   /** If the promise is the result of a race: the turn that has decided it. */
   decidedTurn = 0;
   listener: AwaitListener | undefined;

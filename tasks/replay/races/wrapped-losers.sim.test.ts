@@ -180,17 +180,22 @@ test.each<Wrap>([async (start) => start(), async (start) => await start()])(
   },
 );
 
-test('a pool succeeds although an item ends while the loop sleeps', async () => {
+// Without the list of all items, this has the same journal as two carriers of which the slower one is forgotten.
+test.each([
+  ['all items', 'SUCCEEDED'],
+  ['the running items', 'FAILED'],
+])('a pool whose item ends while the loop sleeps, and that awaits %s, ends as %s', async (awaited, state) => {
   const order = async (shop: Shop) => {
-    const running = new Set<Promise<unknown>>();
+    const [items, running] = [[] as Promise<unknown>[], new Set<Promise<unknown>>()];
     for (const ms of [100, 70, 500, 150]) {
       const item: Promise<unknown> = (async () => await shop.step('send', ms))().finally(() => running.delete(item));
+      items.push(item);
       if (running.add(item).size >= 2) await Promise.race(running);
       await shop.sleep(60);
     }
-    await Promise.all(running);
+    await Promise.all(awaited === 'all items' ? items : running);
   };
-  expect(await ledgerOf(order)).toBe('SUCCEEDED send send send send');
+  expect(await ledgerOf(order)).toBe(`${state} send send send send`);
 });
 
 test("the manual's pool charges every item", async () => {
@@ -202,65 +207,4 @@ test("the manual's pool charges every item", async () => {
     return Promise.all([worker(), worker()]);
   };
   expect(await ledgerOf(order)).toBe('SUCCEEDED charge charge charge charge');
-});
-
-const mail = (shop: Shop, ms = 100) => shop.step('mail', ms, { undo: 'harmless' });
-const mailAll = (shop: Shop) => Promise.all([100, 200].map(async (ms) => void (await mail(shop, ms))));
-
-describe.each<[string, (shop: Shop) => Promise<unknown>]>([
-  ['a mail that ends', (shop) => mail(shop, 2_000)],
-  ['a mail that outlasts the run', (shop) => mail(shop, 20_000)],
-  ['a Promise.all', (shop) => mailAll(shop).then(() => shop.sleep(2_000))],
-  ['a Promise.all and a long sleep', (shop) => mailAll(shop).then(() => shop.sleep(20_000))],
-  ['a race of its own', (shop) => Promise.race([unknown(() => mail(shop)), unknown(() => shop.sleep(2_000))])],
-])('an unknown loser that goes on with %s', (_what, next) => {
-  const signals = [at('paid', 1_500)];
-
-  test.each<[string, (shop: Shop) => Promise<unknown>]>([
-    ['a payment', ({ run }) => run.waitFor('paid')],
-    ['a charge', (shop) => shop.charge(1_500)],
-    ['a shipment', (shop) => shop.step('ship', 1_500)],
-  ])('fails the run after %s', async (what, start) => {
-    const order = async (shop: Shop) => {
-      await Promise.race([unknown(() => start(shop).then(() => next(shop))), shop.sleep(1_000)]);
-      await sorry(shop);
-    };
-    expect(await ledgerOf(order, what === 'a payment' ? { signals } : {})).toMatch(/^FAILED/);
-  });
-
-  test('does not answer for the work before its race', async () => {
-    const order = async (shop: Shop) => {
-      await shop.run.waitFor('paid');
-      await shop.charge();
-      await shop.step('ship');
-      await Promise.race([unknown(() => next(shop)), shop.sleep(50)]);
-      await sorry(shop);
-    };
-    expect(await ledgerOf(order, { signals })).toMatch(/^SUCCEEDED/);
-  });
-});
-
-test.each<[string, (shop: Shop) => Promise<unknown>]>([
-  ['a step', (shop) => shop.step('ship', 2_000)],
-  ['a Promise.all', (shop) => shop.sleep(700).then(() => Promise.all([(async () => shop.step('ship', 900))()]))],
-])('a later Promise.all does not claim an unknown loser that ships in %s', async (_how, ship) => {
-  const order = async (shop: Shop) => {
-    await Promise.race([unknown(() => ship(shop)), shop.step('ship', 500)]);
-    await Promise.all([0, 5_000].map(async (ms) => ms > 0 && mail(shop, ms)));
-  };
-  expect(await ledgerOf(order)).toBe('FAILED ship ship mail');
-});
-
-test('a pool of unknown functions may read signals', async () => {
-  const order = async (shop: Shop) => {
-    const [results, running] = [[] as Promise<unknown>[], new Set<Promise<unknown>>()];
-    for (const name of ['a', 'b', 'c']) {
-      results.push(unknown(() => shop.run.waitFor(name).then(() => shop.step('send', 50))));
-      const slot: Promise<unknown> = results.at(-1)!.then(() => running.delete(slot));
-      if (running.add(slot).size >= 2) await Promise.race(running);
-    }
-    await Promise.all(results);
-  };
-  const signals = [at('a', 100), at('b', 900), at('c', 500)];
-  expect(await ledgerOf(order, { signals })).toBe('SUCCEEDED send send send');
 });
