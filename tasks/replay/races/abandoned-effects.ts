@@ -14,7 +14,6 @@ import {
   unclaimedReason,
 } from '../reasons.js';
 import type { Races } from './races.js';
-import type { Readers } from './readers.js';
 import { isOpenChild, isUnclaimed, UnclaimedWork } from './unclaimed-work.js';
 import { UnknownLosers } from './unknown-losers.js';
 
