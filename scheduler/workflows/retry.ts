@@ -104,7 +104,7 @@ function keptBelow(
   definition: Step,
   was: Step,
   step: StepRun,
-): Pick<StepRun, 'steps' | 'elements' | 'isUncertain' | 'usedKey'> {
+): Pick<StepRun, 'steps' | 'elements' | 'isUncertain' | 'isCutOff' | 'usedKey'> {
   const { usedKey, undo } = step;
   if (
     usedKey &&
@@ -113,12 +113,13 @@ function keptBelow(
     was.undo !== undefined &&
     hasSameInput(was, definition)
   )
-    return { usedKey, isUncertain: true };
+    return { usedKey, ...doubtOf(step) };
   const keepsKey = !hasOwnKey(definition) && hasSameInput(was, definition);
-  const stepsOf = ({ steps, isUncertain }: Branch): Pick<Branch, 'steps' | 'isUncertain'> =>
-    steps === undefined
-      ? { ...(keepsKey && isUncertain === true && { isUncertain }) }
-      : { steps: keptSteps(definitionsBelow(definition, steps), definitionsBelow(was, steps), steps) };
+  const stepsOf = (branch: Branch): Pick<Branch, 'steps' | 'isUncertain' | 'isCutOff'> => {
+    const { steps, isUncertain } = branch;
+    if (steps === undefined) return keepsKey && isUncertain === true ? doubtOf(branch) : {};
+    return { steps: keptSteps(definitionsBelow(definition, steps), definitionsBelow(was, steps), steps) };
+  };
   if (step.elements === undefined) return stepsOf(step);
   return {
     elements: step.elements.map((element): ElementRun => {
@@ -126,6 +127,11 @@ function keptBelow(
       return isDone(element) ? element : { ...WAITING, ...stepsOf(element), ...(node !== undefined && { node }) };
     }),
   };
+}
+
+/** The earlier request may still be on its way, so a compensation must wait for it. */
+function doubtOf({ isCutOff }: Branch): Pick<Branch, 'isUncertain' | 'isCutOff'> {
+  return { isUncertain: true, ...(isCutOff === true && { isCutOff }) };
 }
 
 /*

@@ -4,6 +4,7 @@ import { reportsNoResponse, type StoredValue } from '../../scheduler/model/index
 import type { AttemptPolicy } from './arguments.js';
 import type { RunningStepContext } from './context.js';
 import type { ChildRequest } from './port.js';
+import type { Past } from './races/causes.js';
 import { Readers, uncounted, watch } from './races/readers.js';
 import { restoreError, restoreValue } from '../../service/journal/recorded-values.js';
 import {
@@ -71,6 +72,8 @@ export class Operation {
   isReleased = false;
   /** The call whose outcome has led to this one. It is kept only once a race has left work behind. */
   cause: Operation | undefined;
+  /** The calls that the code which made this call had waited for. */
+  past: Past;
   /** The latest call with an `undo` in the chain of outcomes that has led to this call. */
   previousEffect: Operation | undefined;
   /** The latest step or child without an `undo` in that chain that may have had its effect. */
@@ -290,6 +293,8 @@ export class Operation {
         this.isInFlight && (record.startedMs === undefined || record.error?.name === 'OutcomeUnknown');
       if (wasInterrupted || wasCutOff(record)) this.cutOffMs = record.atMs;
     }
+    // The request of the run that this one retries may have been cut off.
+    if (this.earlier?.isOwed === true && !this.isHarmless) this.cutOffMs ??= record.atMs;
     this.isRepeat = false;
     this.isInFlight = record.type === 'started' && this.runsCode;
     if (record.type === 'started') {

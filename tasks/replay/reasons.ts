@@ -94,6 +94,10 @@ export function halfDoneReason(effect: Operation): string {
   return `the function ended, but ${labelOf(effect)} belongs to code that has lost a race or a Promise.all halfway, and was not compensated; throw an error to compensate the run, or race only the waits to keep its steps`;
 }
 
+export function missedOutcomeReason(call: Operation): string {
+  return `the function ended without having awaited ${labelOf(call)}, which may belong to an async function that has lost a race; await every helper and every item of a pool, throw an error to compensate the run, or give a reminder undo: 'harmless'`;
+}
+
 export function finishedLoserReason(effect: Operation): string {
   return `${labelOf(effect)} has finished in an async function that had lost a race, and other code may have awaited it; race the step itself, or await the promise that was in the race`;
 }

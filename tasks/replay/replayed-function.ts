@@ -10,6 +10,7 @@ import type { DurablePort } from './port.js';
 import { AbandonedEffects } from './races/abandoned-effects.js';
 import { StaleSignals } from './races/stale-signals.js';
 import type { Readers } from './races/readers.js';
+import { pastOf } from './races/causes.js';
 import { followToDeadEnd } from './races/dead-ends.js';
 import { Races, turnEnded, turnOpened } from './races/races.js';
 import {
@@ -293,8 +294,9 @@ export class ReplayedFunction implements ContextHost {
     this.effects.hasPast = isContinued === true;
     this.#isTurnNew = isNew && this.#storedRecords === 0;
     return this.#runTurn(1, () => {
-      new Promise((resolve) => resolve(runUserCode(owner, call))).then(
-        (value) => this.#finish({ type: 'returned', value }),
+      let result: unknown;
+      new Promise((resolve) => resolve((result = runUserCode(owner, call)))).then(
+        (value) => this.#finish({ type: 'returned', value }, pastOf(result)),
         (error: unknown) => this.#finish({ type: 'threw', error }),
       );
     });
@@ -347,6 +349,7 @@ export class ReplayedFunction implements ContextHost {
     operation.loser = this.#loser;
     operation.readers.listener = this.#races.asyncEntrants;
     this.#callsInTurn.push(operation);
+    operation.past = this.#races.causes.current;
     this.#openCount++;
     if (isWork(operation)) this.#races.openWorkCount++;
     this.#failuresBeforeLastCall = this.#failures.length;
@@ -406,7 +409,8 @@ export class ReplayedFunction implements ContextHost {
     this.#finish({ type: 'continued', input });
   }
 
-  #finish(end: FunctionEnd): void {
+  #finish(end: FunctionEnd, past = this.#races.causes.current): void {
+    if (this.end === undefined) this.effects.unknown.end = past;
     this.end ??= end;
     this.listener.changed();
   }
@@ -415,8 +419,8 @@ export class ReplayedFunction implements ContextHost {
   #runTurn(number: number, resume: () => void, ended?: () => void, delivered?: Operation): Promise<void> {
     this.#turnNumber = number;
     this.#callsInTurn = [];
-    this.#races.causes.turnStarted(number, this.#owner!, this.#openCount + Number(delivered !== undefined));
-    if (delivered !== undefined) this.#races.causes.settled(delivered.promise);
+    this.#races.turnNumber = number;
+    this.#races.causes.turnStarted(this.#owner, delivered?.promise);
     this.#races.delivered = delivered?.readers;
     this.#races.settledLoser = this.#races.settledBranch = undefined;
     this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);
@@ -443,7 +447,7 @@ export class ReplayedFunction implements ContextHost {
       // A loser cannot end the function, or go on after its own end. So other code has awaited this outcome.
       const hasResumedOther = this.end !== undefined || (this.#races.settledLoser && this.#callsInTurn.length > 0);
       if (hasResumedOther && delivered?.hadLost) delivered.readers.reclaim();
-      this.#races.causes.turnEnded();
+      this.#races.causes.turnEnded(this.#owner);
       this.#races.asyncEntrants.turnEnded(delivered && this.#races.entrantResumedBy(delivered.readers));
       if (this.#unread.size > 0) this.#noteReads();
       ended();

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { PermanentFailure } from '../../tasks/index.js';
-import { delay } from '../durable/trial.fixture.js';
+import { delay, ONCE } from '../durable/trial.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
 /** Its first refund loses the connection, and reaches the provider 20 s later. */
@@ -65,4 +65,37 @@ test('a refund that the provider has rejected is retried without that wait', asy
   await order.submit(null);
   await scheduler.advance('5s');
   expect(ledger).toEqual(['charge', 'refund']);
+});
+
+test.each([
+  ['durable function', 'is forced to end'],
+  ['durable function', 'fails past its point of no return'],
+  ['workflow', 'fails past its point of no return'],
+])('the retry of a %s that %s does not refund before the earlier charge has arrived', async (kind, how) => {
+  const { scheduler, act, ledger } = await startedShop();
+  const isForced = how === 'is forced to end';
+  const charge = vi.fn().mockRejectedValue(Object.assign(new Error('busy'), { status: 429 }));
+  charge.mockImplementationOnce(() => {
+    void delay(20_000).then(() => ledger.push('late-charge'));
+    return isForced ? delay(20_000) : Promise.reject(new Error('socket hang up'));
+  });
+  const ship = vi.fn().mockRejectedValue(new PermanentFailure('sold out'));
+  if (!isForced) ship.mockRejectedValueOnce(new Error('no response'));
+  const [paid, shipped] = [
+    { ...ONCE, undo: act('refund') },
+    { ...ONCE, undo: 'impossible' as const },
+  ];
+  const order =
+    kind === 'workflow'
+      ? scheduler.workflow('order').step('charge', [], charge, paid).step('ship', [], ship, shipped)
+      : scheduler.durable('order', (_input: null, run) =>
+          Promise.all([run.step('charge', charge, paid), isForced || run.step('ship', ship, shipped)]),
+        );
+  const run = await order.submit(null);
+  await scheduler.advance('1s');
+  if (isForced) await run.cancel({ force: true });
+  await reasonOf(run);
+  await reasonOf(await run.retry({ keepOthers: true, ...(!isForced && { repeat: ['ship'] }) }));
+  await scheduler.advance('1m');
+  expect(ledger).toEqual(['late-charge', 'refund']);
 });

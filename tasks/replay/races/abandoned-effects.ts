@@ -7,6 +7,7 @@ import {
   confirmedEffectReason,
   finishedLoserReason,
   halfDoneReason,
+  missedOutcomeReason,
   notStartedReason,
   sequelReason,
   stoppedHalfwayReason,
@@ -42,11 +43,11 @@ export class AbandonedEffects {
   readonly #signals: Operation[] = [];
   /** The calls whose outcomes have come after they had lost. */
   readonly #overdue: Operation[] = [];
-  readonly #unknown: UnknownLosers;
+  readonly unknown: UnknownLosers;
 
   constructor(private readonly races: Races) {
     this.unclaimed = new UnclaimedWork(races);
-    this.#unknown = new UnknownLosers(races);
+    this.unknown = new UnknownLosers(races);
   }
 
   ended(operation: Operation): void {
@@ -66,7 +67,7 @@ export class AbandonedEffects {
     this.unclaimed.delivered(operation);
     if (!isWork(operation) && this.#reversible.length > 0) this.#waits.push(operation);
     if (operation.outcome.messageId !== undefined && operation.readers.wasAwaited) this.#signals.push(operation);
-    this.#unknown.delivered(operation);
+    this.unknown.delivered(operation);
   }
 
   /** The losers' steps and children that have succeeded, and can be compensated. */
@@ -129,23 +130,18 @@ export class AbandonedEffects {
    * same for an order that must be refunded, and for a billing loop whose rounds must stay paid.
    */
   whyUndecided(open: ReadonlyMap<string, Operation>, optionalSignals: ReadonlySet<string>): string | undefined {
-    const effect = this.#usedEffect(open) ?? this.#unknown.findAmong(this.#reversible.filter(isSuspect));
+    const effect = this.#usedEffect(open);
     if (effect !== undefined) return halfDoneReason(effect);
-    const signals = this.#signals.filter(({ signalName = '' }) => !optionalSignals.has(signalName));
-    const wait = this.unansweredSignal(open) ?? this.#unknown.findAmong(signals, () => this.#finishedRounds(open));
+    const wait = this.unansweredSignal(open);
     if (wait !== undefined) return unansweredSignalReason(wait);
-    const excused = (): number[] => [...this.#finishedRounds(open), ...this.#unknown.finishedBranchTurns];
-    const started = this.#irreversible.filter(({ isIrreversible }) => isIrreversible);
-    const unclaimed = this.unclaimed.find(open) ?? this.#unknown.findAmong(started, excused);
+    const unclaimed = this.unclaimed.find(open);
     if (unclaimed !== undefined) return unclaimedReason(unclaimed);
     const step = this.#stoppedHalfway(open);
-    return step && stoppedHalfwayReason(step);
-  }
-
-  /** The turns in which a loop has finished its round, and has begun to wait for its next signal. */
-  #finishedRounds(open: ReadonlyMap<string, Operation>): number[] {
-    const names = new Set(this.#signals.map(({ signalName }) => signalName));
-    return [...open.values()].flatMap(({ signalName, calledInTurn }) => (names.has(signalName) ? calledInTurn : []));
+    if (step !== undefined) return stoppedHalfwayReason(step);
+    const work = [...this.#reversible.filter(isSuspect), ...this.#irreversible.filter((one) => one.isIrreversible)];
+    const signals = this.#signals.filter(({ signalName = '' }) => !optionalSignals.has(signalName));
+    const missed = this.unknown.find(work, signals, [...open.values()]);
+    return missed && missedOutcomeReason(missed);
   }
 
   /** A step or child with an `undo` after which a loser had gone on. */

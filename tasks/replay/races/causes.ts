@@ -1,68 +1,96 @@
 import { promiseHooks } from 'node:v8';
-import { getOrInsert } from '../../../runtime/collections/lists.js';
 import { ownerOfRunningCode } from '../../../service/process/user-code.js';
 
-/** The functions whose promises are being followed, by the owner of their code. */
-const followed = new Map<object | undefined, Causes>();
+/** All that has led to a point in the code: the promise of one call, or two earlier pasts. */
+export type Past = Promise<unknown> | readonly [Past, Past] | undefined;
+
+interface Link {
+  readonly causes: Causes;
+  past: Past;
+  /** If the promise belongs to an `await` or a `then`: the promise that it waits for. */
+  readonly source: Promise<unknown> | undefined;
+}
+
+/** Puts a private field on a promise, which is several times as fast as a WeakMap. */
+class Linked extends (function (promise: object) {
+  return promise;
+} as unknown as new (promise: object) => object) {
+  readonly #link: Link;
+
+  constructor(promise: object, link: Link) {
+    super(promise);
+    this.#link = link;
+  }
+
+  static of(promise: unknown): Link | undefined {
+    return typeof promise === 'object' && promise !== null && #link in promise ? promise.#link : undefined;
+  }
+}
+
+/** The functions that are in a turn, by the owner of their code. */
+const inTurn = new Map<object | undefined, Causes>();
 let stopHooks: (() => void) | undefined;
 
 /**
- * Records which earlier turns each turn of a durable function depends on. A turn that settles a promise depends on the
- * turns that have awaited it. A turn that awaits a settled promise depends on the turn that settled it.
+ * Records which calls each piece of a durable function's code has waited for. Code after an `await` has the past of the
+ * code before it, and that of the promise. A promise has the past of the code that settled it.
  *
- * Only V8's hooks reveal the promises of async functions, and they slow down all promises. So recording starts only
- * once two calls are open at the same time. Until then, each turn depends on the one before it.
+ * Only V8's hooks reveal the promises of async functions. They slow down all promises, so they are off between turns.
  */
 export class Causes {
-  /** The number of the current turn. */
-  turn = 0;
-  #firstRecordedTurn = Infinity;
-  readonly #causes = new Map<number, number[]>();
-  /** For each promise: the turn that settled it, or the turns that are waiting for it. */
-  readonly #turns = new WeakMap<Promise<unknown>, number | number[]>();
-  #owner: object | undefined;
+  /** The past of the code that is running. */
+  current: Past;
+  /** The promise of the call whose outcome has started the turn. */
+  delivered: Promise<unknown> | undefined;
 
-  turnStarted(turn: number, owner: object, openCallCount: number): void {
-    this.turn = turn;
-    if (openCallCount > 1) this.#firstRecordedTurn = Math.min(this.#firstRecordedTurn, turn);
-    if (turn < this.#firstRecordedTurn) return;
-    followed.set((this.#owner = owner), this);
-    stopHooks ??= promiseHooks.createHook({
-      init: (_promise, parent?: Promise<unknown>) => parent && followed.get(ownerOfRunningCode())?.awaited(parent),
-      settled: (promise) => followed.get(ownerOfRunningCode())?.settled(promise),
-    }) as () => void;
+  turnStarted(owner: object | undefined, delivered: Promise<unknown> | undefined): void {
+    inTurn.set(owner, this);
+    stopHooks ??= promiseHooks.createHook(HOOKS) as () => void;
+    this.delivered = this.current = delivered;
   }
 
-  turnEnded(): void {
-    if (!followed.delete(this.#owner) || followed.size > 0) return;
+  turnEnded(owner: object | undefined): void {
+    if (!inTurn.delete(owner) || inTurn.size > 0) return;
     stopHooks?.();
     stopHooks = undefined;
   }
+}
 
-  awaited(promise: Promise<unknown>): void {
-    const turns = this.#turns.get(promise);
-    if (typeof turns === 'number') this.add(turns);
-    else if (turns === undefined) this.#turns.set(promise, [this.turn]);
-    else turns.push(this.turn);
-  }
-
+const HOOKS = {
+  init(promise: Promise<unknown>, source?: Promise<unknown>): void {
+    const causes = inTurn.get(ownerOfRunningCode());
+    if (causes !== undefined) void new Linked(promise, { causes, past: causes.current, source });
+  },
+  before(promise: Promise<unknown>): void {
+    const link = Linked.of(promise);
+    if (link === undefined) return;
+    const { causes, past, source } = link;
+    // `for await` over an array does not say what it waits for.
+    causes.current = joined(past, source === undefined ? causes.delivered : pastOf(source));
+  },
   settled(promise: Promise<unknown>): void {
-    const turns = this.#turns.get(promise) ?? [];
-    if (typeof turns === 'number' || this.turn < this.#firstRecordedTurn) return;
-    for (const turn of turns) this.add(turn);
-    this.#turns.set(promise, this.turn);
-  }
+    const link = Linked.of(promise);
+    if (link !== undefined) link.past = joined(link.past, link.causes.current);
+  },
+};
 
-  /** Makes the current turn depend on an earlier one. */
-  add(cause: number): void {
-    if (cause >= this.#firstRecordedTurn && cause < this.turn)
-      getOrInsert(this.#causes, this.turn, () => []).push(cause);
-  }
+export function pastOf(promise: unknown): Past {
+  return Linked.of(promise)?.past;
+}
 
-  /** Returns a test of whether a turn is one of these, or one that they depend on. */
-  pastOf(turns: Iterable<number>): (turn: number) => boolean {
-    const past = new Set(turns);
-    for (const turn of past) for (const cause of this.#causes.get(turn) ?? []) past.add(cause);
-    return (turn) => turn < this.#firstRecordedTurn || past.has(turn);
-  }
+/** Adds the past of `source` to that of `result`. */
+export function addCause(result: Promise<unknown>, source: Promise<unknown>): void {
+  const link = Linked.of(result);
+  if (link !== undefined) link.past = joined(link.past, pastOf(source));
+}
+
+function joined(first: Past, second: Past): Past {
+  return first === undefined || second === undefined || first === second ? (first ?? second) : [first, second];
+}
+
+/** Has the promise of each call in these pasts. */
+export function allIn(pasts: readonly Past[]): ReadonlySet<Past> {
+  const found = new Set(pasts);
+  for (const past of found) if (Array.isArray(past)) for (const earlier of past as Past[]) found.add(earlier);
+  return found;
 }

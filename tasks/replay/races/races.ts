@@ -1,6 +1,6 @@
 import { ownerOfRunningCode } from '../../../service/process/user-code.js';
 import { AsyncEntrants } from './async-entrants.js';
-import { Causes } from './causes.js';
+import { addCause, Causes } from './causes.js';
 import { isOpenCall, Readers, readersOf, uncounted, watch } from './readers.js';
 
 /**
@@ -28,8 +28,9 @@ type Combine = (this: unknown, items: unknown) => Promise<unknown>;
  * then takes no signal, so a later `waitFor` can have it. `Readers` counts the code that still waits for a promise.
  */
 export class Races {
-  readonly causes: Causes = new Causes();
-  /** Whether a sleep or a signal has started the current turn. */
+  /** The number of the function's current turn. */
+  turnNumber = 0;
+  /** Whether a sleep or a signal has started that turn. */
   isTurnOfWait = false;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
@@ -43,6 +44,7 @@ export class Races {
   openWorkCount = 0;
   /** Whether a race has rejected, or has had a loser other than a sleep or a signal. */
   mayHaveOutrunWork = false;
+  readonly causes: Causes = new Causes();
   readonly asyncEntrants: AsyncEntrants = new AsyncEntrants();
   /** The first turn in which a race has rejected. */
   #rejectedTurn = Infinity;
@@ -53,11 +55,6 @@ export class Races {
   readonly #workingLosers = new Map<Readers, number>();
   /** The pending promises that have entered a race, and the turn in which they last did. */
   readonly #entrants = new Map<Readers, number>();
-
-  /** The number of the function's current turn. */
-  get turnNumber(): number {
-    return this.causes.turn;
-  }
 
   /** The latest turn in which a pending, opaque loser has entered its race. */
   get opaqueLoserTurn(): number | undefined {
@@ -123,25 +120,28 @@ export class Races {
     );
     race.method = method;
     const { value, error } = DECIDED_BY[method];
-    const settledTurns: number[] = [];
+    const awaited: Promise<unknown>[] = [];
     let isDecided = false;
     sources.forEach((source, index) => {
       if (source === undefined) return;
       this.#entrants.set(source, this.turnNumber);
       race.missingCount++;
+      const item = items[index] as Promise<unknown>;
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
         else if (method === 'all' && source.origin === undefined) this.settledBranch ??= source;
+        source.past = this.causes.current;
         if (value && source.awaitsOpenCall) this.#correctPairing(source, sources);
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);
         if (!rejects) this.#workingLosers.delete(source);
         if (!rejects || !decides) race.missingCount--;
-        settledTurns.push(this.turnNumber);
-        // A result that no single source decides depends on them all.
-        if (!decides && !isDecided && race.missingCount === 0) for (const turn of settledTurns) this.causes.add(turn);
-        if (!decides || isDecided) return;
+        if (isDecided) return;
+        if (!decides) awaited.push(item);
+        // A rejected `Promise.all` drops the values that it has got.
+        if (decides ? !rejects : race.missingCount === 0) for (const one of awaited) addCause(result, one);
+        if (!decides) return;
         isDecided = true;
         if (rejects) this.#rejectedTurn = Math.min(this.#rejectedTurn, this.turnNumber);
         else this.#noteLosers(sources);
@@ -150,7 +150,7 @@ export class Races {
         race.decidedTurn = this.turnNumber;
         race.decide(method === 'all' ? undefined : source);
       };
-      void uncounted(() => (items[index] as Promise<unknown>).then(settled(value, false), settled(error, true)));
+      void uncounted(() => item.then(settled(value, false), settled(error, true)));
     });
     // A plain value among the items wins `race` and `any` immediately.
     if (!value || items.every(isThenable)) return;

@@ -4,6 +4,8 @@
  * prototype.
  */
 
+import type { Past } from './causes.js';
+
 /** The operation whose outcome a promise is waiting for. */
 export interface Origin {
   readonly kind?: string;
@@ -30,6 +32,8 @@ export class Readers {
   isWonByWait = false;
   /** If the promise is the result of a race: the turn that has decided it. */
   decidedTurn = 0;
+  /** If the promise has settled in a race: the calls that have led to that. */
+  past: Past;
   listener: AwaitListener | undefined;
   /** The promises that are derived from this one, or have adopted an `await` of it. */
   readonly #derived: Readers[] = [];

@@ -91,3 +91,41 @@ test('a branch that has charged before its Promise.all rejects fails the run', a
   };
   expect(await ledgerOf(order)).toBe('FAILED charge charge');
 });
+
+test.each<
+  [string, (shop: Shop) => [loser: () => Promise<unknown>, sequel: () => Promise<unknown>, deadline?: Promise<unknown>]]
+>([
+  [
+    'a lookup',
+    (shop) => {
+      const lookup = unknown(() => mail(shop, 2_000));
+      return [async () => [await shop.charge(100), await lookup], () => lookup];
+    },
+  ],
+  [
+    'its deadline',
+    (shop) => {
+      const deadline = shop.sleep(1_000);
+      const loser = async () => [await shop.charge(100), await Promise.race([shop.cancel(), deadline])];
+      return [loser, () => mail(shop, 1), deadline];
+    },
+  ],
+  [
+    'a lock',
+    (shop) => {
+      let last: Promise<unknown> = Promise.resolve();
+      const locked = (work: () => Promise<unknown>) => (last = last.then(work));
+      return [
+        async () => [await locked(() => shop.charge(1_500)), await shop.cancel()],
+        () => locked(() => mail(shop, 1)),
+      ];
+    },
+  ],
+])('a loser that has charged fails the run although the function shares %s with it', async (_what, partsOf) => {
+  const order: Order = async (shop) => {
+    const [loser, sequel, deadline = shop.sleep(1_000)] = partsOf(shop);
+    await Promise.race([unknown(loser), deadline]);
+    await sequel();
+  };
+  expect(await ledgerOf(order)).toBe('FAILED charge mail');
+});
