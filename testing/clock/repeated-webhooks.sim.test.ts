@@ -69,8 +69,8 @@ describe.each([
   ['accepted', 'taken'],
   ['ended', 'ended'],
 ])('a webhook that was %s is %s at the id of', (first, again) => {
-  async function refund(run: Run<unknown>): Promise<void> {
-    if (first === 'ended') await reasonOf(run);
+  async function refund(run: Run<unknown>, top = run): Promise<void> {
+    if (first === 'ended') await reasonOf(top);
     expect(await pay(run)).toBe(first);
     await reasonOf(run);
   }
@@ -113,7 +113,7 @@ describe.each([
     const order = scheduler.durable('order', (_input: null, run) => run.call('go', child, null));
     let run: Run<unknown> = await order.submit(null);
     const receiver = () => openRunOf(scheduler, 'payment');
-    await refund(await receiver());
+    await refund(await receiver(), run);
     for (const how of [{ repeat: ['go'], keepOthers: true }, { fresh: true }]) {
       await reasonOf(run);
       run = await run.retry(how);

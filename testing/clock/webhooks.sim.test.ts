@@ -236,3 +236,30 @@ describe.each([{}, { dedupeWhileOpen: true }])('with %j', (options) => {
     expect(await run.result()).toBe('e3');
   });
 });
+
+test.each([
+  ['ships', 'succeeded'],
+  ['ships and fails', 'uncompensated'],
+  ['fails', 'ended'],
+])('a late payment for a failed child waits for its parent, which %s and answers %s', async (end, code) => {
+  const { scheduler, act } = await startedShop();
+  let childId = '';
+  const collect = scheduler.durable('collect', async (_input: null, run) => {
+    childId = run.id;
+    await run.step('hold', act('hold'), { undo: act('release', 10_000) });
+    fail('no webhook');
+  });
+  const order = scheduler.durable('order', async (_input: null, run) => {
+    await run.call('collect', collect, null).catch(() => run.sleep('ask', { ms: 10_000 }));
+    if (end.startsWith('ships')) await run.step('ship', act('ship'), { undo: 'impossible' });
+    if (end.endsWith('fails')) fail('down');
+  });
+  await order.submit(null);
+  const codes = [];
+  for (const wait of ['5s', '10s', '1m']) {
+    await scheduler.advance(wait);
+    const sent = scheduler.run(childId).signal('paid', 1, { key: 'e1' });
+    codes.push(await sent.catch((error) => error.code));
+  }
+  expect(codes).toEqual(['unknown-run', 'unknown-run', code]);
+});

@@ -180,6 +180,22 @@ export function rejectAsLate(
   transact(context, state.store, { compare, then, else: [] }, { ...request, lateReason: reason });
 }
 
+/** For a child or a step that is being compensated, only the end of its top run says whether a payment is unwanted. */
+function rejectAsClosed(context: ApiContext, state: ApiState, request: SignalContinuation, revision: number): void {
+  const { executionId, topId = executionId } = request;
+  if (topId === executionId) return rejectAsLate(context, state, request, CLOSED, revision);
+  respond(context, request, {
+    type: 'not-signalled',
+    executionId,
+    code: 'unknown-run',
+    reason: undecidedReason(topId),
+  });
+}
+
+export function undecidedReason(topId: string): string {
+  return `the run has failed or was cancelled, but ${topId} may still do its work; send the signal again later`;
+}
+
 export function respondAsLate(context: ApiContext, request: SignalContinuation, reason: string): void {
   respond(context, request, { type: 'not-signalled', executionId: request.executionId, code: 'ended', reason });
 }
@@ -315,7 +331,7 @@ function refuseIfNeeded(context: ApiContext, state: ApiState, line: SignalLine, 
   const { executionId, signal, reserveHolders } = request;
   const usesReserve = mayUseReserve(state, line, request);
   const why = whyNoRoom(state, line, signal);
-  if (line.isClosed && !isRepeatable(request)) rejectAsLate(context, state, request, CLOSED, line.revision);
+  if (line.isClosed && !isRepeatable(request)) rejectAsClosed(context, state, request, line.revision);
   else if (reserveHolders !== undefined && !usesReserve) reject(context, request, NO_ROOM);
   else if (why !== undefined) {
     const reason = `the run has ${why}; retry when it has received some`;

@@ -53,6 +53,7 @@ import {
   rejectAsLate,
   rejectionsOf,
   respondAsLate,
+  undecidedReason,
 } from './signal-lines.js';
 import type { ApiContext, ApiState } from '../state.js';
 import { needsDispatcher } from '../needs-dispatcher.js';
@@ -271,7 +272,10 @@ function readTop(
   readStore(context, store, [readSuccessor(topId), { kind: 'get', key: doneKey(topId) }], { ...request, readsTop });
 }
 
-/** A retry of the top run may do the work of a failed child or step again. So the latest such retry decides the code. */
+/**
+ * The top run may do the work of a failed child or step in another way, and its retry may do it again. So the latest of
+ * these decides the code.
+ */
 function topRead(
   context: ApiContext,
   state: ApiState,
@@ -279,7 +283,7 @@ function topRead(
   isRetried: boolean,
   { results, revision }: Completed<SignalContinuation>,
 ): void {
-  const { executionId, topId } = request;
+  const { executionId, topId = '' } = request;
   const [successor, done] = results.map(foundIn);
   const nextId = expiringKeyIn(successor)?.executionId;
   if (nextId !== undefined) return readTop(context, state, { ...request, topId: nextId }, 'retried');
@@ -287,9 +291,9 @@ function topRead(
   // A descendant that has ended on release 0.5.0 names only its parent.
   if (top?.parent !== undefined && !isRetried)
     return readTop(context, state, { ...request, topId: rootRunIdOf(ancestryOf(top).root) }, 'first');
-  const code = isRetried || isChildRunId(topId ?? '') ? codeOfEnded(top) : 'ended';
-  const retry = code === 'unknown-run' ? `may still do its work; send the signal again later` : 'has retried its work';
-  const reason = `the run has already ended${isRetried ? `, and ${topId} ${retry}` : ''}`;
+  const code = codeOfEnded(top);
+  const reason =
+    top === undefined ? undecidedReason(topId) : `the run has already ended, and so has ${topId}: ${top.state}`;
   if (code === 'ended') rejectAsLate(context, state, request, reason, revision);
   else respond(context, request, { type: 'not-signalled', executionId, code, reason });
 }
