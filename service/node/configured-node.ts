@@ -99,6 +99,8 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     // The run logs must be open before the servers listen.
     ...(logs === undefined ? [] : [logs]),
     ...(apiServerParts?.(config, condition, log, tls, archive?.peers) ?? []),
+    // A command must reach the node as soon as HTTP does, although a node without peers starts more slowly.
+    ...control,
     ...(await clusterPartsOf(config, options, () => halt.hasHalted, logs, {
       hasArchive: archive !== undefined,
       nodes: {
@@ -111,7 +113,6 @@ export async function startConfiguredNode(config: NodeConfig, options: Configure
     ...healing,
     fakeTimersPart(log),
     refusedWritesPart(log),
-    ...control,
     // This records the configured store in the data directory. It comes last, so a failed start records nothing.
     recordedCoordinator,
   ];
