@@ -88,6 +88,13 @@ export function withLateSuccess(hold: StoredHold, succeeded: RunRecord): StoredH
   return whyNotKept(lateEnd.result) === undefined ? { ...hold, step: { ...hold.step, lateEnd } } : hold;
 }
 
+/** Notes that the cancelled attempt of a saga's step has had no effect. `started` is the run as that attempt got it. */
+export function withLateRefusal(hold: StoredHold, started: RunRecord): StoredHold {
+  if (hold.mayFinish !== true || hold.step === undefined || endOf(started).isUncertain === true) return hold;
+  const { isUncertain: _isUncertain, ...end } = hold.step.end;
+  return { ...hold, step: { ...hold.step, end } };
+}
+
 /** Notes that a saga's cancelled attempt has timed out before it had its time to finish. */
 export function withCutOff(hold: StoredHold): StoredHold {
   const { mayFinish, step, child } = hold;

@@ -173,3 +173,17 @@ test('a run without the point of no return that a deploy has added pauses before
   await (await deployed(scheduler, (on) => register(on, FINAL))).advance('1m');
   expect(ledger).toEqual([]);
 });
+
+test.each([
+  [1, 'CANCELLED charge refund'],
+  [2, 'CANCELLED charge'],
+])('a workflow that is cancelled before attempt %i of its shipment is declined ends as %s', async (last, end) => {
+  const { scheduler, act, endOf } = await startedShop();
+  let attempts = 0;
+  const ship = () => (++attempts < last ? fail('socket hang up') : delay(20_000).then(decline));
+  const order = scheduler.workflow('order').step('charge', [], act('charge'), { undo: act('refund') });
+  const run = await order.step('ship', ['charge'], ship, FINAL).submit(null);
+  await scheduler.advance('15s');
+  await run.cancel();
+  expect([await endOf(run), attempts]).toEqual([end, last]);
+});

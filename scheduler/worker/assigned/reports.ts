@@ -11,7 +11,13 @@ import type { RunRecord, Stored } from '../../model/run/records.js';
 import type { AttemptResult } from '../../model/executors/work.js';
 import { observe } from '../../observations.js';
 import { freeSlot } from '../../dispatcher/reservation/worker-side.js';
-import { releaseHold, withCutOff, withLateSuccess, type StoredHold } from '../../store/cancellation-hold.js';
+import {
+  releaseHold,
+  withCutOff,
+  withLateRefusal,
+  withLateSuccess,
+  type StoredHold,
+} from '../../store/cancellation-hold.js';
 import { hasCancellation, hasMessage, unlessMessageCame, unlessCancelled } from '../../store/inbox.js';
 import { detachInput } from '../../store/inputs.js';
 import { lastPartOf, workflowEventKey } from '../../store/keys.js';
@@ -119,6 +125,7 @@ function settledHold(attempt: AssignedAttempt, hold: StoredHold, result: Attempt
   const { execution, abortedMs, abortDueMs = 0, startedMs, timeoutMs } = attempt;
   if (result.ok && abortedMs === undefined)
     return withLateSuccess(hold, succeeded(execution, 0, result.value, result.types));
+  if (!result.ok && !result.mayHaveHappened && abortedMs === undefined) return withLateRefusal(hold, execution);
   const hasTimedOut = (!result.ok && result.outcome !== undefined) || nowMs - startedMs >= timeoutMs;
   const lacksResponse = !result.ok && result.mayHaveHappened && (result.isCutOff ?? reportsNoResponse(result.error));
   return (hasTimedOut || lacksResponse) && nowMs < abortDueMs ? withCutOff(hold) : hold;
