@@ -16,6 +16,7 @@ import {
   hasUsedKey,
   KEEP_OTHERS,
   listOf,
+  namedSteps,
   OR_FRESH,
   resumesCompensation,
   startsAfresh,
@@ -24,6 +25,7 @@ import {
   type PlannedStep,
 } from '../../scheduler/retries/index.js';
 import { isObject, outlastingSteps, planWorkflow } from '../../scheduler/workflows/index.js';
+import type { JournalRecord } from '../journal/records.js';
 import { findRetry, NO_RUN_TO_RETRY, whyRejected, whySuperseded } from './find-retry.js';
 import { mapInBatches } from './map-in-batches.js';
 import {
@@ -179,7 +181,8 @@ function wholeRun(run: RunRecord, action: PlannedStep['action']): PlannedStep[] 
 /** A run has at most one retry, because that retry may have undone or repeated its work. */
 async function earlierRetry(ask: AskScheduler, run: RunRecord, request: RetryRequest): Promise<RunRecord | null> {
   const earlier = await findRetry(runFinder(ask), run);
-  if (earlier === null || isAnsweredBy(earlier, request, run)) return earlier;
+  if (earlier === null) return null;
+  if (isAnsweredBy(earlier, request, run) && (await repeatsAll(ask, earlier, request, run))) return earlier;
   throw new Refusal(`it was already retried as ${earlier.executionId}; if that run fails too, retry it instead`);
 }
 
@@ -191,6 +194,26 @@ function isAnsweredBy(earlier: RunRecord, request: RetryRequest, run: RunRecord)
   if ((request.task ?? request.input) === undefined && (!asksForNewKeys || earlier.continued !== undefined))
     return true;
   return plainEqual(withExpandedInput(earlier.task).executor, withExpandedInput(correctedTask(run, request)).executor);
+}
+
+/** Whether the earlier retry runs the steps again that the request names. Their effects may have been reversed by hand. */
+async function repeatsAll(
+  ask: AskScheduler,
+  earlier: RunRecord,
+  request: RetryRequest,
+  run: RunRecord,
+): Promise<boolean> {
+  const named = namedSteps(request);
+  if (named.length === 0 || earlier.executionId === freshRetryId(run)) return true;
+  if (run.steps !== undefined) {
+    const kept = run.steps.filter(
+      (step, index) => step.state === 'SUCCEEDED' && plainEqual(step, earlier.steps?.[index] ?? null),
+    );
+    return !kept.some(({ id }) => named.some((name) => name.split('+', 1)[0] === id));
+  }
+  const journal = resultOf(await ask({ type: 'read-journal', executionId: earlier.executionId }), 'journal');
+  const retried = (journal?.records as readonly JournalRecord[] | undefined)?.find((one) => one.type === 'retried');
+  return retried === undefined || new Set(named).isSubsetOf(new Set(retried.repeat));
 }
 
 /** An input that only looks new must not get new keys. */

@@ -108,6 +108,8 @@ function callsIn(records: readonly JournalRecord[]): { calls: Call[]; turns: num
   let turns = retried?.turns ?? 0;
   let length = 0;
   const unended = new Map<string, boolean>();
+  /** The points of no return that have started, and have no outcome. */
+  const finalIds = new Set<string>();
   records.forEach((record, index) => {
     length += jsonLength(record);
     if (record.type === 'earlier')
@@ -130,16 +132,19 @@ function callsIn(records: readonly JournalRecord[]): { calls: Call[]; turns: num
     const wasUnused = unended.get(id) ?? before.hadNoEffect;
     if (record.type === 'ended') {
       const isLong = before.turn === undefined && isLongJournal(index + 1, length);
+      finalIds.delete(id);
       const ended = { turn: before.turn ?? ++turns, outcome: record, ...(isLong && { isLong }) };
       calls.set(id, { ...before, ...origin, ...ended, startedMs, hadNoEffect: wasUnused && provesNoEffect(record) });
     } else {
       const { runId, taskId } = record.type === 'started' ? record : {};
       const child = runId !== undefined && taskId !== undefined && { child: { runId, taskId } };
+      if (record.type === 'started' && record.isFinal) finalIds.add(id);
       unended.set(id, wasUnused);
       calls.set(id, { ...before, ...origin, ...child, startedMs, hadNoEffect: false });
     }
   });
-  return { calls: [...calls.values()], turns };
+  const marked = (call: Call): Call => (finalIds.has(call.id) ? { ...call, keepsEffects: true } : call);
+  return { calls: [...calls.values()].map(marked), turns };
 }
 
 function undoneBy(call: Call, compensation: Ended): Call {

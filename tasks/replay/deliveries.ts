@@ -87,7 +87,7 @@ export class Deliveries {
 
   /** The labels of the calls whose effects the retry has kept, but that the function has not made again. */
   get unreached(): string[] {
-    return [...this.#late.union(this.#final)].map(({ kind, id }) => labelOf({ kind, step: id }));
+    return [...this.#late.union(this.#final).union(this.#owed)].map(({ kind, id }) => labelOf({ kind, step: id }));
   }
 
   /** The operations that are waiting to be delivered. */

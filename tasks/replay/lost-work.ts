@@ -104,6 +104,12 @@ export class LostWork {
     });
   }
 
+  /** The names that need no other check: they are optional, or reported as lost by this run or by the one that it retries. */
+  get excusedSignals(): ReadonlySet<string> {
+    const swallowed = this.#swallowed.values().map(({ signalName = '' }) => signalName);
+    return new Set([...this.optionalSignals, ...swallowed, ...this.lostSignals().map(({ name }) => name)]);
+  }
+
   /** Finds a signal of `inbox` that the run would lose by succeeding. */
   bufferedSignal(inbox: IteratorObject<SignalMessage>, open: ReadonlyMap<string, Operation>): UnreadSignal | undefined {
     const unread = inbox.find(

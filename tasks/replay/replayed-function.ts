@@ -189,11 +189,8 @@ export class ReplayedFunction implements ContextHost {
     const lost = this.#lostWork;
     const { reason } = this.#staleSignals;
     if (this.end === undefined) return reason ?? lost.whileRunning(open) ?? this.effects.unclaimed.whyNotToGoOn(open);
-    return (
-      reason ??
-      lost.atEnd(open, [...(this.#owner?.unhandled.values() ?? [])]) ??
-      this.effects.whyUndecided(open, lost.optionalSignals)
-    );
+    const unhandled = [...(this.#owner?.unhandled.values() ?? [])];
+    return reason ?? lost.atEnd(open, unhandled) ?? this.effects.whyUndecided(open, lost.excusedSignals);
   }
 
   /** Whether the function has thrown because the result of work without an `undo` could not be stored. */

@@ -129,7 +129,7 @@ export class AbandonedEffects {
    * Returns why the run may neither keep nor compensate an effect, if a loser had gone on after one. Its journal is the
    * same for an order that must be refunded, and for a billing loop whose rounds must stay paid.
    */
-  whyUndecided(open: ReadonlyMap<string, Operation>, optionalSignals: ReadonlySet<string>): string | undefined {
+  whyUndecided(open: ReadonlyMap<string, Operation>, excusedSignals: ReadonlySet<string>): string | undefined {
     const effect = this.#usedEffect(open);
     if (effect !== undefined) return halfDoneReason(effect);
     const wait = this.unansweredSignal(open);
@@ -139,7 +139,7 @@ export class AbandonedEffects {
     const step = this.#stoppedHalfway(open);
     if (step !== undefined) return stoppedHalfwayReason(step);
     const work = [...this.#reversible.filter(isSuspect), ...this.#irreversible.filter((one) => one.isIrreversible)];
-    const signals = this.#signals.filter(({ signalName = '' }) => !optionalSignals.has(signalName));
+    const signals = this.#signals.filter(({ signalName = '' }) => !excusedSignals.has(signalName));
     const missed = this.unknown.find(work, signals, [...open.values()]);
     return missed && missedOutcomeReason(missed);
   }
