@@ -185,7 +185,7 @@ function validateUndo({ undo, isFinal, executor, forEach, shards }: Step): strin
   if (undo === undefined && isFinal !== true) return undefined;
   if (executor.kind === 'workflow') return 'cannot be combined with "steps"; set it on the individual steps';
   if (undo === undefined || (forEach ?? shards) === undefined) return undefined;
-  return `cannot be combined with "${shards === undefined ? 'forEach' : 'shards'}"; move "run" and "undo" into a nested step`;
+  return `cannot be combined with "${shards === undefined ? 'forEach' : 'shards'}"; move "run" and "undo" into a nested step, or use eachWorkflow() in the library`;
 }
 
 /** Repeatedly removes steps with no remaining dependencies. Any steps left are in a cycle or depend on one. */
