@@ -14,6 +14,7 @@ import { changeState, readState, type HostState } from './state.js';
 import { Tasks } from './tasks.js';
 import { deliverLateRows, hasLateRows, startRelay } from './relay.js';
 import { setFaultPoints } from './fault-points.js';
+import { hasCompensatedWithin } from './work.js';
 
 export type HostCalls = Calls & typeof administration;
 
@@ -44,6 +45,7 @@ const administration = {
   },
 
   setFaultPoints,
+  hasCompensatedWithin,
   hasLateRows,
   deliverLateRows,
 

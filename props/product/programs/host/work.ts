@@ -72,6 +72,12 @@ export function handle(input: Input, context: HandlerContext): Promise<unknown> 
   return perform(owner, path, itemAt(owner.program.work, 0), context as Context);
 }
 
+let lastUndoMs = -Infinity;
+
+export function hasCompensatedWithin(ms: number): boolean {
+  return performance.now() - lastUndoMs < ms;
+}
+
 /** Does and reports one piece of work: it logs, sleeps, misbehaves as drawn, has its effect and sleeps again. */
 export async function perform(
   owner: Owner,
@@ -98,7 +104,10 @@ export async function perform(
     behaviour: work.behaviour,
   });
   // This lets the simulator inject a fault during a compensation.
-  if (isUndo(path)) report({ type: 'undo-started' });
+  if (isUndo(path)) {
+    lastUndoMs = performance.now();
+    report({ type: 'undo-started' });
+  }
   // `Calls.logs` parses these lines. The `я` tests characters of more than one byte.
   for (let line = 0; line < lines; line++)
     log[line % 2 === 0 ? 'info' : 'warn']('%s', `${id} ${line} я`.padEnd(lineLength, '.'));

@@ -14,7 +14,7 @@ import { pruneArchive } from './pruning.js';
 import { isInstalled } from '../../application/packages.js';
 import { RACE_EXERCISES, type Exercise } from '../../application/themes.js';
 
-/** The user gives up if no run has ended for this long. */
+/** The user gives up if no run has ended for this long. A compensation counts too, because each may wait 30 s. */
 const STALL_MS = 60_000;
 /**
  * Long enough for the store to drop all runs: the shortened hour of `replacements/history-limits.ts`, and time to clean
@@ -23,9 +23,10 @@ const STALL_MS = 60_000;
 const HISTORY_MS = 4 * 60_000;
 /** A store that needs space can forget a run this long after its end. */
 const RECEIPT_MS = 62_000;
-/** These exercises may take `HISTORY_MS`. They wait for retention, or for seconds after each of many store failures. */
+/** These exercises may take `HISTORY_MS`. They wait for retention, for late requests, or for seconds after each of many store failures. */
 const SLOW_EXERCISES: readonly Exercise[] = [
   'retention',
+  'stoppedWorkflows',
   'archivedRuns',
   'outbox',
   'failingAppends',
@@ -75,11 +76,17 @@ async function withinDeadline(work: () => Promise<void>, stallMs = STALL_MS): Pr
   let progress = { count: endedRuns.size, atMs: performance.now() };
   const timer = setInterval(() => {
     if (endedRuns.size > progress.count) progress = { count: endedRuns.size, atMs: performance.now() };
-    if (performance.now() > progress.atMs + stallMs)
-      report({ type: 'user-finished', unfinished: [...[...unfinished].map(({ text }) => text), 'the audit'] });
+    if (performance.now() > progress.atMs + stallMs) void giveUpUnlessCompensating();
   }, 2_000);
   await work();
   clearInterval(timer);
+}
+
+async function giveUpUnlessCompensating(): Promise<void> {
+  const awaited = [...[...unfinished].map(({ text }) => text), 'the audit'];
+  const asked = application.apps.map((host) => new Caller('operator', host).insist('hasCompensatedWithin', STALL_MS));
+  const answers = await Promise.race([Promise.all(asked), sleep(1_000, [false])]);
+  if (!answers.includes(true)) report({ type: 'user-finished', unfinished: awaited });
 }
 
 /** Lets the relay of `app1` see the rows that it has held back, once the store has forgotten their runs. */
