@@ -4,7 +4,7 @@ import { PERMANENT_FAILURE } from '../scheduler/model/index.js';
 export class TaskRejected extends Error {
   override readonly name = 'TaskRejected';
   /**
-   * Why a signal was rejected. With `ended`, its run has failed or was cancelled, and no run will ever read it. With
+   * Why a signal was rejected. With `ended`, its top run has failed or was cancelled, and no run will ever read it. With
    * `succeeded`, its run has done without it. With `taken`, an earlier run for the same work has had a signal with the same
    * key. With `not-durable`, no durable function would get it. With `uncompensated`, `unknown-run` or `inbox-full`, send
    * it again later. Undefined for any other rejection.

@@ -1,5 +1,5 @@
-import { isRememberedKey } from '../model/run/run.js';
 import type { Compare, KeyValue, Operation } from '../../protocols/coordinator/index.js';
+import { isRememberedKey } from '../model/run/run.js';
 import { rootRunIdOf } from '../model/run/ids.js';
 import { endedRunsIn, lineOf, type EndedRun } from '../store/ended-runs.js';
 import { deleteInput, LARGE_BYTES } from '../store/inputs.js';

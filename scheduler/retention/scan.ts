@@ -1,4 +1,3 @@
-import { isRememberedKey } from '../model/run/run.js';
 import type { KeyValue, Operation } from '../../protocols/coordinator/index.js';
 import { batchLimit, readStore, transact, type Settled } from '../../protocols/recipes/client/client.js';
 import { plainEqual } from '../../protocols/store/index.js';
@@ -8,6 +7,7 @@ import { KEYS } from '../store/keys.js';
 import { ifUnchanged, put } from '../store/operations.js';
 import { packRun } from '../store/packed-run.js';
 import { startScan, nextPage, consumePage, withoutPages } from '../store/pages.js';
+import { isRememberedKey } from '../model/run/run.js';
 import type { RunRecord } from '../model/run/records.js';
 import { opaqueRunIn } from '../store/stored-run.js';
 import { newAgeSample, addToSample, shareBefore, startOfNewest, startWithin } from './age-sample.js';

@@ -2,6 +2,7 @@ import { plainEqual } from '../../protocols/store/index.js';
 import type { Plain } from '../../runtime/schema/data.js';
 import {
   isRememberedKey,
+  mapBranches,
   PLACEHOLDER,
   stepRetryId,
   stepRunId,
@@ -15,6 +16,7 @@ import {
   lacksInput,
   hasUsedKey,
   KEEP_OTHERS,
+  isWithin,
   listOf,
   namedSteps,
   OR_FRESH,
@@ -206,14 +208,22 @@ async function repeatsAll(
   const named = namedSteps(request);
   if (named.length === 0 || earlier.executionId === freshRetryId(run)) return true;
   if (run.steps !== undefined) {
-    const kept = run.steps.filter(
-      (step, index) => step.state === 'SUCCEEDED' && plainEqual(step, earlier.steps?.[index] ?? null),
-    );
-    return !kept.some(({ id }) => named.some((name) => name.split('+', 1)[0] === id));
+    const [before, now] = [succeededSteps(run), succeededSteps(earlier)];
+    return !before.entries().some(([path, id]) => isWithin(path, named) && now.get(path) === id);
   }
   const journal = resultOf(await ask({ type: 'read-journal', executionId: earlier.executionId }), 'journal');
   const retried = (journal?.records as readonly JournalRecord[] | undefined)?.find((one) => one.type === 'retried');
-  return retried === undefined || new Set(named).isSubsetOf(new Set(retried.repeat));
+  return new Set(named).isSubsetOf(new Set(retried?.repeat));
+}
+
+/** Maps the path of each step of a workflow that has succeeded to the id of its run. A retry keeps both. */
+function succeededSteps({ steps = [] }: RunRecord): Map<string, unknown> {
+  const ids = new Map<string, unknown>();
+  mapBranches('', steps, (branch, id) => {
+    if (branch.state === 'SUCCEEDED' && 'executionId' in branch) ids.set(id.slice(1), branch.executionId);
+    return branch;
+  });
+  return ids;
 }
 
 /** An input that only looks new must not get new keys. */

@@ -293,7 +293,7 @@ export class ReplayedFunction implements ContextHost {
     return this.#runTurn(1, () => {
       let result: unknown;
       new Promise((resolve) => resolve((result = runUserCode(owner, call)))).then(
-        (value) => this.#finish({ type: 'returned', value }, pastOf(result)),
+        (value) => this.#finish({ type: 'returned', value }, pastOf(result, this.#races.causes)),
         (error: unknown) => this.#finish({ type: 'threw', error }),
       );
     });
@@ -417,7 +417,7 @@ export class ReplayedFunction implements ContextHost {
     this.#turnNumber = number;
     this.#callsInTurn = [];
     this.#races.turnNumber = number;
-    this.#races.causes.turnStarted(this.#owner, delivered?.promise);
+    this.#races.causes.turnStarted(this.#owner, delivered);
     this.#races.delivered = delivered?.readers;
     this.#races.settledLoser = this.#races.settledBranch = undefined;
     this.#races.isTurnOfWait = delivered !== undefined && !isWork(delivered);

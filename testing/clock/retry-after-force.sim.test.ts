@@ -26,24 +26,31 @@ test.each([
   expect(await reasonOf(retry)).toContain(`did not reach step "${slow}"`);
 });
 
-test.each(['durable function', 'workflow'])('a second retry of a %s does not drop its repeat', async (kind) => {
-  const { scheduler, act } = await startedShop();
-  const submit = async (name: string) => {
-    const ship = vi.fn(act('ship', 60_000)).mockRejectedValueOnce(new PermanentFailure('sold out'));
-    const order =
-      kind === 'workflow'
-        ? scheduler.workflow(name).step('charge', [], act('charge')).step('ship', ['charge'], ship)
-        : scheduler.durable(name, (_input: null, run) =>
-            run.step('charge', act('charge')).then(() => run.step('ship', ship)),
-          );
-    const run = await order.submit(null);
-    return reasonOf(run).then(() => run);
-  };
-  const [kept, repeated] = [await submit('kept'), await submit('repeated')];
-  const options = { repeat: ['charge'], keepOthers: true };
-  await kept.retry();
-  await expect(kept.retry(options)).rejects.toThrow('already retried');
-  const { id } = await repeated.retry(options);
-  await scheduler.advance('1s');
-  expect([(await repeated.retry(options)).id, (await repeated.retry()).id]).toEqual([id, id]);
-});
+test.each(['durable function', 'workflow', 'sub-workflow'])(
+  'a second retry of a %s does not drop its repeat',
+  async (kind) => {
+    const { scheduler, act } = await startedShop();
+    const submit = async (name: string) => {
+      const ship = vi.fn(act('ship', 60_000)).mockRejectedValueOnce(new PermanentFailure('sold out'));
+      const graph = (id: string) =>
+        scheduler.workflow(id).step('charge', [], act('charge')).step('ship', ['charge'], ship);
+      const order =
+        kind === 'durable function'
+          ? scheduler.durable(name, (_input: null, run) =>
+              run.step('charge', act('charge')).then(() => run.step('ship', ship)),
+            )
+          : kind === 'workflow'
+            ? graph(name)
+            : scheduler.workflow(name).workflow('sub', [], graph(`${name}-sub`));
+      const run = await order.submit(null);
+      return reasonOf(run).then(() => run);
+    };
+    const [kept, repeated] = [await submit('kept'), await submit('repeated')];
+    const options = { repeat: [kind === 'sub-workflow' ? 'sub+charge' : 'charge'], keepOthers: true };
+    await kept.retry();
+    await expect(kept.retry(options)).rejects.toThrow('already retried');
+    const { id } = await repeated.retry(options);
+    await scheduler.advance('1s');
+    expect([(await repeated.retry(options)).id, (await repeated.retry()).id]).toEqual([id, id]);
+  },
+);

@@ -1,6 +1,6 @@
-import { isRememberedKey } from '../../model/run/run.js';
 import type { KeyValue } from '../../../protocols/coordinator/index.js';
 import { FIRST_PAGE } from '../../../protocols/recipes/client/page-size.js';
+import { isRememberedKey } from '../../model/run/run.js';
 import { isIn, qualified } from '../../model/namespaces/names.js';
 import { dedupedRunId, submittedRunId, tickRunId } from '../../model/run/ids.js';
 import {

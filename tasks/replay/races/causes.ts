@@ -8,7 +8,7 @@ interface Link {
   readonly causes: Causes;
   past: Past;
   /** If the promise belongs to an `await` or a `then`: the promise that it waits for. */
-  readonly source: Promise<unknown> | undefined;
+  source: Promise<unknown> | undefined;
 }
 
 /** Puts a private field on a promise, which is several times as fast as a WeakMap. */
@@ -40,13 +40,13 @@ let stopHooks: (() => void) | undefined;
 export class Causes {
   /** The past of the code that is running. */
   current: Past;
-  /** The promise of the call whose outcome has started the turn. */
-  delivered: Promise<unknown> | undefined;
+  /** The call whose outcome has started the turn, and its past. */
+  delivered: Past;
 
-  turnStarted(owner: object | undefined, delivered: Promise<unknown> | undefined): void {
+  turnStarted(owner: object | undefined, call?: { readonly promise: Promise<unknown>; readonly past: Past }): void {
     inTurn.set(owner, this);
     stopHooks ??= promiseHooks.createHook(HOOKS) as () => void;
-    this.delivered = this.current = delivered;
+    this.delivered = this.current = joined(call?.promise, call?.past);
   }
 
   turnEnded(owner: object | undefined): void {
@@ -65,8 +65,10 @@ const HOOKS = {
     const link = Linked.of(promise);
     if (link === undefined) return;
     const { causes, past, source } = link;
-    // `for await` over an array does not say what it waits for.
-    causes.current = joined(past, source === undefined ? causes.delivered : pastOf(source));
+    // `for await` over an array and `Array.fromAsync` do not say what they wait for.
+    causes.current = joined(past, source === undefined ? causes.delivered : pastOf(source, causes));
+    // A chain of promises, such as a logger's queue, must not keep the results of every run that has used it.
+    link.source = undefined;
   },
   settled(promise: Promise<unknown>): void {
     const link = Linked.of(promise);
@@ -74,14 +76,16 @@ const HOOKS = {
   },
 };
 
-export function pastOf(promise: unknown): Past {
-  return Linked.of(promise)?.past;
+/** Undefined for the promise of another function. */
+export function pastOf(promise: unknown, causes: Causes): Past {
+  const link = Linked.of(promise);
+  return link?.causes === causes ? link.past : undefined;
 }
 
 /** Adds the past of `source` to that of `result`. */
 export function addCause(result: Promise<unknown>, source: Promise<unknown>): void {
   const link = Linked.of(result);
-  if (link !== undefined) link.past = joined(link.past, pastOf(source));
+  if (link !== undefined) link.past = joined(link.past, pastOf(source, link.causes));
 }
 
 function joined(first: Past, second: Past): Past {

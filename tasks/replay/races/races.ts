@@ -1,6 +1,6 @@
 import { ownerOfRunningCode } from '../../../service/process/user-code.js';
 import { AsyncEntrants } from './async-entrants.js';
-import { addCause, Causes } from './causes.js';
+import { addCause, Causes, pastOf } from './causes.js';
 import { isOpenCall, Readers, readersOf, uncounted, watch } from './readers.js';
 
 /**
@@ -32,6 +32,8 @@ export class Races {
   turnNumber = 0;
   /** Whether a sleep or a signal has started that turn. */
   isTurnOfWait = false;
+  /** The latest turn that has passed an opaque promise to `Promise.all` or `allSettled`, as the end of a pool does. */
+  joinedTurn = 0;
   /** The latest turn in which an entrant has settled. */
   settledTurn = 0;
   /** The call whose outcome has started that turn. */
@@ -67,6 +69,10 @@ export class Races {
   /** Whether it is known for every loser which calls it awaits. */
   get areLosersKnown(): boolean {
     return this.#opaqueLosers().every(([loser]) => loser.hasAdopted);
+  }
+
+  get opaqueLosers(): Readers[] {
+    return this.#opaqueLosers().map(([loser]) => loser);
   }
 
   #opaqueLosers(): [loser: Readers, turn: number][] {
@@ -110,6 +116,8 @@ export class Races {
     );
     for (const source of unknown) source.listener = this.asyncEntrants;
     this.asyncEntrants.entered(unknown);
+    if (!DECIDED_BY[method].value && sources.some((one) => one && one.origin === undefined))
+      this.joinedTurn = this.turnNumber;
     // The empty origin marks the race's own promise as not opaque: each of its sources is tracked as an entrant.
     const race = watch(
       result,
@@ -125,13 +133,14 @@ export class Races {
     sources.forEach((source, index) => {
       if (source === undefined) return;
       this.#entrants.set(source, this.turnNumber);
+      source.pastOfRace ??= this.causes.current;
       race.missingCount++;
       const item = items[index] as Promise<unknown>;
       const settled = (decides: boolean, rejects: boolean) => (): void => {
         this.settledTurn = this.turnNumber;
         if (this.#entrants.delete(source) && source.isAbandoned) this.settledLoser = source;
         else if (method === 'all' && source.origin === undefined) this.settledBranch ??= source;
-        source.past = this.causes.current;
+        source.past = pastOf(item, this.causes);
         if (value && source.awaitsOpenCall) this.#correctPairing(source, sources);
         // A function that has ended awaits nothing, so any open call is another function's.
         if (source.hasAdopted) source.disown(isOpenCall);

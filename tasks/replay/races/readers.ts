@@ -34,6 +34,8 @@ export class Readers {
   decidedTurn = 0;
   /** If the promise has settled in a race: the calls that have led to that. */
   past: Past;
+  /** The calls that had led to its first race. */
+  pastOfRace: Past;
   listener: AwaitListener | undefined;
   /** The promises that are derived from this one, or have adopted an `await` of it. */
   readonly #derived: Readers[] = [];

@@ -111,6 +111,22 @@ test.each<
     },
   ],
   [
+    'a lock, which the loser has released,',
+    (shop) => {
+      let last: Promise<unknown> = Promise.resolve();
+      const locked = (work: () => Promise<unknown>) => (last = last.then(work));
+      return [() => locked(() => shop.charge(1_500)), () => locked(() => mail(shop, 1))];
+    },
+  ],
+  [
+    'a lookup that the loser has started',
+    (shop) => {
+      let lookup: Promise<unknown> | undefined;
+      const lookUp = () => (lookup ??= mail(shop, 2_000));
+      return [async () => [await shop.charge(100), await lookUp(), await shop.cancel()], lookUp];
+    },
+  ],
+  [
     'a lock',
     (shop) => {
       let last: Promise<unknown> = Promise.resolve();
@@ -128,4 +144,12 @@ test.each<
     await sequel();
   };
   expect(await ledgerOf(order)).toBe('FAILED charge mail');
+});
+
+test('Array.fromAsync counts as awaiting its steps', async () => {
+  const order: Order = async (shop) => {
+    await Promise.race([unknown(() => remind(shop)), shop.sleep(100)]);
+    await Array.fromAsync([1, 2], (ms) => shop.step('send', ms));
+  };
+  expect(await ledgerOf(order)).toBe('SUCCEEDED send send');
 });

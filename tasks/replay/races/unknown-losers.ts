@@ -6,8 +6,8 @@ import type { Readers } from './readers.js';
 /**
  * Finds the work of the losers whose calls `AsyncEntrants` could not deduce.
  *
- * If a function ends with such a loser, any outcome that it has not waited for may be that loser's. It could also
- * belong to code in the background, so this may fail a run but must not compensate it.
+ * If a function ends with such a loser, any outcome that it has not waited for may be that loser's. So may one that it
+ * has waited for only because they share a lock. Both are guesses, so they may fail a run but must not compensate it.
  */
 export class UnknownLosers {
   /** The past of the function's end. */
@@ -33,30 +33,41 @@ export class UnknownLosers {
    * @param signals The waits that have taken a signal which the function must read.
    */
   find(work: readonly Operation[], signals: readonly Operation[], open: readonly Operation[]): Operation | undefined {
-    const { areLosersKnown, opaqueLoserTurn = Infinity } = this.races;
-    if (areLosersKnown && !this.#lastCalls.keys().some(({ isLost }) => isLost)) return undefined;
+    const ended = [...this.#lastCalls].filter(([loser]) => loser.isLost);
+    if (this.races.areLosersKnown && ended.length === 0) return undefined;
     const missedBy = (pasts: readonly Past[]): ((call: Operation) => boolean) => {
       const past = allIn([this.end, ...pasts]);
-      return (call) => mayBeOfLoser(call) && !past.has(call.promise);
+      return (call) => !past.has(call.promise);
     };
-    const isMissed = missedBy([]);
+    const [effects, waits, isMissed] = [work.filter(mayBeOfLoser), signals.filter(mayBeOfLoser), missedBy([])];
     // A loop that waits for its next signal has finished its round.
-    const names = new Set(signals.filter(isMissed).map(({ signalName }) => signalName));
-    const rounds = open.filter(({ signalName }) => names.has(signalName));
+    const names = new Set(waits.filter(isMissed).map(({ signalName }) => signalName));
+    const rounds = open.filter(({ signalName }) => names.has(signalName)).map(({ past }) => past);
     // The steps of a rejected `Promise.all` were wanted, so a branch may finish them.
-    const branches = [...this.#lastCalls].filter(
-      ([one, { kind }]) => kind !== 'call' && one.isLost && one.lostRaces.length === 0,
+    const branches = ended.filter(([loser, { kind }]) => kind !== 'call' && loser.lostRaces.length === 0);
+    const isUnfinished = missedBy([...rounds, ...branches.map(([{ past }]) => past)]);
+    const halfway = open.filter(({ readers, signalName }) => readers.isAwaited && !names.has(signalName));
+    const own = this.#ownOf(
+      ended.map(([loser]) => loser),
+      halfway,
     );
-    const roundPasts = rounds.map(({ past }) => past);
-    const isUnfinished = missedBy([...roundPasts, ...branches.map(([branch]) => branch.past)]);
-    // The function may have waited for a loser's step only because they share a lock. The loser has then gone on.
-    const halfway = open.filter((call) => call.readers.isAwaited && !rounds.includes(call));
-    const followed = new Set(halfway.flatMap((call) => [call.previousEffect, call.previousIrreversible]));
-    const isFollowed = (call: Operation): boolean => followed.has(call) && call.deliveredInTurn > opaqueLoserTurn;
+    const isOwn = ({ promise, readers }: Operation): boolean => own.has(promise) && !readers.isLost;
     return (
-      work.findLast((call) => isFollowed(call) || (call.hasUndo ? isMissed : isUnfinished)(call)) ??
-      signals.findLast(missedBy(roundPasts))
+      effects.findLast((call) => isOwn(call) || (call.hasUndo ? isMissed : isUnfinished)(call)) ??
+      waits.findLast(missedBy(rounds))
     );
+  }
+
+  /**
+   * What the losers have waited for, and the code around their races had not. The items of a pool do not count: other
+   * work wins its races, and a `Promise.all` follows.
+   */
+  #ownOf(ended: readonly Readers[], open: readonly Operation[]): ReadonlySet<Past> {
+    const { joinedTurn, opaqueLosers } = this.races;
+    const isFinal = ({ isWonByWait, decidedTurn }: Readers): boolean => isWonByWait || joinedTurn < decidedTurn;
+    const givenUp = ended.filter(({ lostRaces }) => lostRaces.some(isFinal));
+    const before = allIn([...givenUp, ...opaqueLosers].map(({ pastOfRace }) => pastOfRace));
+    return allIn([...givenUp, ...open].map(({ past }) => past)).difference(before);
   }
 }
 
