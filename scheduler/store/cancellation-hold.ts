@@ -49,12 +49,15 @@ export function cancelInPlace(before: StoredPlaced, after: RunRecord, mayHold: b
     ...(stepsBefore !== undefined && { step: { end: endOf(after), endedMs: after.finishedMs } }),
     ...(parent !== undefined && { child: { parentId: parent.executionId, message: childEndOf(after)! } }),
   };
+  // A forced attempt is aborted immediately. A durable run is then not compensated at all.
+  const isCutOff = isInSaga === true && force && task.durable !== true;
   const postponed = [
     key,
     workflowEventKey(executionId),
     ...[...messagesOnEnd(after), ...unlockOrderKey(task)].map(keyOf),
   ];
-  return { ...move, then: [...move.then.filter((operation) => !postponed.includes(keyOf(operation))), put(key, hold)] };
+  const then = move.then.filter((operation) => !postponed.includes(keyOf(operation)));
+  return { ...move, then: [...then, put(key, isCutOff ? markedAsCutOff(hold) : hold)] };
 }
 
 /** The marker that holds back the next tick until `releaseHold`. Empty unless the run has such a tick, and an attempt. */
@@ -95,10 +98,13 @@ export function withLateRefusal(hold: StoredHold, started: RunRecord): StoredHol
   return { ...hold, step: { ...hold.step, end } };
 }
 
-/** Notes that a saga's cancelled attempt has timed out before it had its time to finish. */
+/** Notes that a saga's cancelled attempt has timed out, or has lost its worker, before it had its time to finish. */
 export function withCutOff(hold: StoredHold): StoredHold {
-  const { mayFinish, step, child } = hold;
-  if (mayFinish !== true) return hold;
+  return hold.mayFinish === true ? markedAsCutOff(hold) : hold;
+}
+
+function markedAsCutOff<Given extends Hold>(hold: Given): Given {
+  const { step, child } = hold;
   if (step !== undefined) return { ...hold, step: { ...step, end: { ...step.end, isCutOff: true } } };
   if (child?.message.body.kind !== 'child-ended') return hold;
   const message = { ...child.message, body: { ...child.message.body, value: 'CUT_OFF' } };

@@ -40,12 +40,15 @@ export function mayLeaveRequest(thrown: unknown): boolean {
     const status = [thrown as Statuses, (thrown as { response?: Statuses }).response]
       .flatMap((one) => [one?.status, one?.statusCode])
       .find((one) => typeof one === 'number');
-    // A body can break off after 200. A server that gives up on another sends 5xx, and 409 can mean "still in progress".
-    return status === undefined || status < 400 || status >= 499 || status === 408 || status === 409;
+    // A body can break off after 200. A server that gives up on another sends 5xx.
+    return status === undefined || status < 400 || status >= 499 || TRY_LATER.has(status);
   } catch {
     return true;
   }
 }
+
+/** A client that repeats its own requests can get these while an earlier request is still in progress. */
+const TRY_LATER: ReadonlySet<number> = new Set([408, 409, 423, 425, 429]);
 
 type Statuses = { readonly status?: unknown; readonly statusCode?: unknown };
 

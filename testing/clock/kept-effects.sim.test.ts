@@ -147,7 +147,7 @@ describe.each(['step', 'workflow step', 'child'])('the compensation of a %s', (k
     expect(await endAfter(error)).toBe('FAILED charge refund');
   });
 
-  test.each([errorWith({ statusCode: 402 }), errorWith({ response: { status: 429 } })])(
+  test.each([errorWith({ statusCode: 402 }), errorWith({ response: { status: 402 } })])(
     'does not wait after response %#',
     async (error) => expect(await endAfter(error)).toBe('FAILED refund charge'),
   );

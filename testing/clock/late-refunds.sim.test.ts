@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { PermanentFailure } from '../../tasks/index.js';
 import { delay, ONCE } from '../durable/trial.fixture.js';
+import { deployed } from './deploys.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
 
 /** Its first refund loses the connection, and reaches the provider 20 s later. */
@@ -57,7 +58,7 @@ test('a backup card is charged after a late refund', async () => {
 
 test('a refund that the provider has rejected is retried without that wait', async () => {
   const { scheduler, act, ledger } = await startedShop();
-  const refund = vi.fn(act('refund')).mockRejectedValueOnce(Object.assign(new Error('slow down'), { status: 429 }));
+  const refund = vi.fn(act('refund')).mockRejectedValueOnce(Object.assign(new Error('refused'), { status: 402 }));
   const order = scheduler.durable('order', async (_input: null, run) => {
     await run.step('charge', act('charge'), { undo: refund });
     throw new Error('sold out');
@@ -74,7 +75,7 @@ test.each([
 ])('the retry of a %s that %s does not refund before the earlier charge has arrived', async (kind, how) => {
   const { scheduler, act, ledger } = await startedShop();
   const isForced = how === 'is forced to end';
-  const charge = vi.fn().mockRejectedValue(Object.assign(new Error('busy'), { status: 429 }));
+  const charge = vi.fn().mockRejectedValue(Object.assign(new Error('refused'), { status: 402 }));
   charge.mockImplementationOnce(() => {
     void delay(20_000).then(() => ledger.push('late-charge'));
     return isForced ? delay(20_000) : Promise.reject(new Error('socket hang up'));
@@ -98,4 +99,46 @@ test.each([
   await reasonOf(await run.retry({ keepOthers: true, ...(!isForced && { repeat: ['ship'] }) }));
   await scheduler.advance('1m');
   expect(ledger).toEqual(['late-charge', 'refund']);
+});
+
+test.each([
+  ['child', 'with force'],
+  ['step', 'with force'],
+  ['child', 'before a restart'],
+  ['step', 'before a restart'],
+])('a charge in a %s that is cancelled %s arrives before its refund', async (kind, how) => {
+  const { scheduler, act, ledger } = await startedShop();
+  const force = how === 'with force';
+  const charge = (...given: unknown[]) => {
+    const { signal } = given.at(-1) as { signal: AbortSignal };
+    return new Promise((_resolve, reject) => force && signal.addEventListener('abort', () => reject(signal.reason)));
+  };
+  const define = (own: typeof scheduler) => {
+    const [pay, options] = [own.handle('pay', (input, context) => charge(input, context)), { undo: act('refund') }];
+    return kind === 'step'
+      ? own.workflow('order').step('charge', [], charge, options)
+      : own.durable('order', (_input: null, run) => run.call('charge', pay, null, options));
+  };
+  const run = await define(scheduler).submit(null);
+  await scheduler.advance('1s');
+  const [child] = await Array.fromAsync(scheduler.runs({ task: 'pay' }));
+  await scheduler.run(child?.id ?? `${run.id}+charge`).cancel({ force });
+  if (!force) await scheduler.close({ graceMs: 0 });
+  const next = force ? scheduler : await deployed(scheduler, define);
+  await next.advance('20s');
+  expect(ledger).toEqual([]);
+  await next.advance('1m');
+  expect(ledger).toEqual(['refund']);
+});
+
+test.each([423, 425, 429])("status %i may follow a request that the step's client has given up on", async (status) => {
+  const { scheduler, act, endOf, ledger } = await startedShop();
+  const charge = () => {
+    void delay(20_000).then(() => ledger.push('late-charge'));
+    return Promise.reject(Object.assign(new Error('busy'), { status }));
+  };
+  const order = scheduler.durable('order', (_input: null, run) =>
+    run.step('charge', charge, { ...ONCE, undo: act('refund') }),
+  );
+  expect(await endOf(await order.submit(null))).toBe('FAILED late-charge refund');
 });

@@ -10,7 +10,7 @@ import type { TaskDefinition } from '../../model/task.js';
 import { isRemoteWorker } from '../../model/worker-messages.js';
 import { lostAttemptOf, observe } from '../../observations.js';
 import { crashOf, reportCrash } from '../../rollouts/choice.js';
-import { holdIn, releaseHold, type StoredHold } from '../../store/cancellation-hold.js';
+import { holdIn, releaseHold, withCutOff, type StoredHold } from '../../store/cancellation-hold.js';
 import { KEYS, shortLeaseKey, workerKey } from '../../store/keys.js';
 import { isUnchanged } from '../../store/operations.js';
 import { decodePlaced, moveOn, placeOf, type StoredPlaced } from '../../store/places.js';
@@ -123,7 +123,7 @@ function reclaim(
 }
 
 function release(context: DispatcherContext, state: State, hold: StoredHold, isStillGone: readonly Compare[]): void {
-  const transaction = releaseHold(hold, false);
+  const transaction = releaseHold(withCutOff(hold), false);
   const compare = [...transaction.compare, ...isStillGone];
   send(context, state, { ...transaction, compare }, { kind: 'reclaim', key: hold.key });
 }

@@ -224,8 +224,9 @@ function cancelled(
   if (known !== undefined) unassigned(context, state, known);
   // The handler may have ended just before the cancellation, and the store has then refused its report.
   const after = attempt?.after ?? undefined;
-  const settled =
-    after?.state === 'SUCCEEDED' ? withLateSuccess(hold, after) : after && wasCutOff(after) ? withCutOff(hold) : hold;
+  // An unknown attempt may have been running before a restart.
+  const isCutOff = attempt === undefined || (after !== undefined && wasCutOff(after));
+  const settled = after?.state === 'SUCCEEDED' ? withLateSuccess(hold, after) : isCutOff ? withCutOff(hold) : hold;
   release(context, state, settled, after?.history.at(-1)?.isStillRunning === true);
 }
 

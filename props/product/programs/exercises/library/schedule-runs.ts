@@ -129,7 +129,7 @@ async function replacedHandler(scheduler: Scheduler): Promise<void> {
 }
 
 /** An error with a response, after which a compensation need not wait for a late request. */
-const BUSY = Object.assign(new Error('busy'), { status: 429 });
+const REFUSED = Object.assign(new Error('refused'), { status: 402 });
 
 /** `cancel-running` waits for the compensation of the previous run, and `replace` does not. */
 async function replacedDurable(scheduler: Scheduler, overlap: 'replace' | 'cancel-running'): Promise<void> {
@@ -141,7 +141,7 @@ async function replacedDurable(scheduler: Scheduler, overlap: 'replace' | 'cance
     async (_input: null, run) => {
       const tick = ticks.numberOf(run.dueAt);
       await run.step('a', () => calls.push(tick), {
-        undo: (_result, { attempt }) => (attempt > 1 ? calls.push('undo') : Promise.reject(BUSY)),
+        undo: (_result, { attempt }) => (attempt > 1 ? calls.push('undo') : Promise.reject(REFUSED)),
       });
       if (tick === 0) await run.waitFor('never');
     },
