@@ -8,7 +8,7 @@ import { DEFAULT_SCHEDULER_OPTIONS as params } from '../options.js';
 import { ownerOf, ringOf } from '../model/routing/ring.js';
 import { cancelled, succeeded } from '../model/run/run.js';
 import { cancelInPlace, holdIn, releaseHold } from '../store/cancellation-hold.js';
-import { KEYS, quotaKey, workerKey } from '../store/keys.js';
+import { KEYS, quotaKey, workerKey, workflowEventKey } from '../store/keys.js';
 import { put } from '../store/operations.js';
 import { decodePlaced, moveOn, putInPlace } from '../store/places.js';
 import { ROLLOUT_CONTROLLER_ACTOR } from '../requests/rollouts.js';
@@ -140,6 +140,19 @@ test('a shard stays with its old owner until a cancelled attempt has stopped', (
   expect(cluster.given()).toEqual(['old/first=0']);
   cluster.write(releaseHold(holdIn(cluster.read(KEYS.work)[0]!)!, false).then);
   expect(cluster.given()).toEqual(['new/second=0']);
+});
+
+test("a saga's cancelled step counts as cut off if its worker is lost while it finishes", () => {
+  cluster.announce('w', 5);
+  cluster.submit('charge');
+  expect(cluster.given()).toHaveLength(1);
+  const placed = decodePlaced(cluster.read(KEYS.work)[0]!)!;
+  const step = { ...placed.value.execution, isInSaga: true, stepsBefore: {} };
+  const inSaga = { ...placed, value: { ...placed.value, execution: step } };
+  cluster.write(cancelInPlace(inSaga, cancelled(step, 5_000, 'by hand'), true).then);
+  cluster.write([{ kind: 'delete', key: workerKey('w') }]);
+  cluster.passMs(5_000, 20);
+  expect(JSON.stringify(cluster.read(workflowEventKey(step.executionId)))).toContain('"isCutOff":true');
 });
 
 test('a shard that returns to the worker running its attempts continues immediately', () => {

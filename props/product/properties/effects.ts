@@ -69,7 +69,7 @@ export function* successesHaveTheirEffects(history: History, excuses: Excuses): 
  * Whether the function `run` or a child has caught an unstorable result of work without an `undo`, and throws before its
  * next call. Orrery cannot tell that from a rethrow, which keeps the effects. `done` has the paths of all effects.
  */
-function throwsAfterUnstorable({ statements }: Program, run: string, done: ReadonlySet<string>): boolean {
+export function throwsAfterUnstorable({ statements }: Program, run: string, done: ReadonlySet<string>): boolean {
   return statements.some((statement, index) => {
     const path = `${run}/${index}`;
     const body = statement.kind === 'try' ? statement.body : statement;

@@ -10,6 +10,7 @@ import type { Excuses } from '../../exemptions.js';
 import { itemAt } from '../../required.js';
 import { copyOf, isUndo, isWithin, parsePath, rootOf, undoOf } from '../application/path.js';
 import { groupBy } from '../../../runtime/collections/lists.js';
+import { throwsAfterUnstorable } from './effects.js';
 
 type Result = Call<ValueOf<'result'>>;
 
@@ -32,9 +33,16 @@ export function* resultsAreRight(history: History, excuses: Excuses): Iterable<s
       state === 'SUCCEEDED' ? expected.includes(detail) : state === 'FAILED' && expected.includes(undefined);
     if (excuses('cancelled, lost or out of attempts', isExplained(history, result))) continue;
     if (excuses('doubtful signal', hasDoubtfulSignal(history, result))) continue;
+    if (excuses('error after an unstorable result', !isRight && hasKeptChild(history, result))) continue;
     if (!isRight && !isRefusedRightly(history, result))
       yield `${result.path} (${runId}) is ${state} with ${detail}, but its program gives ${expected[0] ?? 'a failure'}`;
   }
+}
+
+/** Whether a parent has failed although it catches errors, because its child has thrown after an unstorable result. */
+function hasKeptChild(history: History, { path, value: { state, detail } }: Result): boolean {
+  if (state !== 'FAILED' || !detail.includes('failed without compensating')) return false;
+  return throwsAfterUnstorable(history.jobOf(path).program, path, new Set(history.effects.map((one) => one.path)));
 }
 
 /** Whether a durable run has failed because a plain handler has had it, or because a signal came too late. */
