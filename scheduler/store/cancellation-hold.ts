@@ -98,7 +98,7 @@ export function withLateRefusal(hold: StoredHold, started: RunRecord): StoredHol
   return { ...hold, step: { ...hold.step, end } };
 }
 
-/** Notes that a saga's cancelled attempt has timed out, or has lost its worker, before it had its time to finish. */
+/** Notes that a saga's cancelled attempt has ended without a response, so that its request may still arrive. */
 export function withCutOff(hold: StoredHold): StoredHold {
   return hold.mayFinish === true ? markedAsCutOff(hold) : hold;
 }

@@ -137,7 +137,8 @@ export class StepAttempt implements CodeOwner {
   /** Ends the attempt as a failure. After an abort, the reason for the abort is the error, and `thrown` is ignored. */
   #threw(thrown: unknown): void {
     const reason = this.#abortReason;
-    if (reason !== undefined) this.#end({ failure: { error: reason, mayHaveHappened: true }, advice: {} });
+    if (reason !== undefined)
+      this.#end({ failure: { error: reason, mayHaveHappened: true, isCutOff: true }, advice: {} });
     else if (resultOfSnooze(thrown) !== undefined) this.#end(SNOOZED);
     else {
       const failure = {

@@ -142,3 +142,26 @@ test.each([423, 425, 429])("status %i may follow a request that the step's clien
   );
   expect(await endOf(await order.submit(null))).toBe('FAILED late-charge refund');
 });
+
+test.each(['durable step', 'child', 'workflow step'])(
+  'a %s that sends its charge shortly before it is aborted is refunded afterwards',
+  async (kind) => {
+    const { scheduler, act, endOf, ledger } = await startedShop();
+    const charge = async (...given: unknown[]) => {
+      const { signal } = given.at(-1) as { signal: AbortSignal };
+      void delay(45_000).then(() => ledger.push('late-charge'));
+      await new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+    };
+    const [pay, options] = [scheduler.handle('pay', (input, own) => charge(input, own)), { undo: act('refund') }];
+    const order =
+      kind === 'workflow step'
+        ? scheduler.workflow('order').step('charge', [], charge, options)
+        : scheduler.durable('order', (_input: null, run) =>
+            kind === 'child' ? run.call('charge', pay, null, options) : run.step('charge', charge, options),
+          );
+    const run = await order.submit(null);
+    await scheduler.advance('2s');
+    await run.cancel();
+    expect(await endOf(run)).toBe('CANCELLED late-charge refund');
+  },
+);

@@ -122,13 +122,13 @@ function finalSequenceOf(attempt: AssignedAttempt, after: RunRecord): number | u
 
 /** Adds to a cancelled attempt's placeholder how its handler has ended. */
 function settledHold(attempt: AssignedAttempt, hold: StoredHold, result: AttemptResult, nowMs: number): StoredHold {
-  const { execution, abortedMs, abortDueMs = 0, startedMs, timeoutMs } = attempt;
+  const { execution, abortedMs, startedMs, timeoutMs } = attempt;
   if (result.ok && abortedMs === undefined)
     return withLateSuccess(hold, succeeded(execution, 0, result.value, result.types));
   if (!result.ok && !result.mayHaveHappened && abortedMs === undefined) return withLateRefusal(hold, execution);
-  const hasTimedOut = (!result.ok && result.outcome !== undefined) || nowMs - startedMs >= timeoutMs;
+  const wasStopped = (!result.ok && (result.outcome ?? abortedMs) !== undefined) || nowMs - startedMs >= timeoutMs;
   const lacksResponse = !result.ok && result.mayHaveHappened && (result.isCutOff ?? reportsNoResponse(result.error));
-  return (hasTimedOut || lacksResponse) && nowMs < abortDueMs ? withCutOff(hold) : hold;
+  return wasStopped || lacksResponse ? withCutOff(hold) : hold;
 }
 
 function findRun(results: readonly OperationResult[]): Stored<RunRecord> | undefined {

@@ -85,8 +85,8 @@ describe.each([
   { end: 'passes the deadline of its workflow', fields: saga(60_000, 300) },
   { end: 'is cancelled with its workflow', fields: saga(60_000, 60_000), isCancelled: true },
 ])('a step that $end', ({ fields, isCancelled }) => {
-  // After a timeout, the compensation also waits for the step's request.
-  const waitMs = isCancelled ? 1_000 : GRACE_MS + 1_000;
+  // The compensation also waits for the step's request.
+  const waitMs = GRACE_MS + 1_000;
   function start(): Stubborn {
     const member = new Stubborn();
     member.send('trip', fields);
