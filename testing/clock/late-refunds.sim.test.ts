@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { PermanentFailure } from '../../tasks/index.js';
+import { PermanentFailure, Snooze } from '../../tasks/index.js';
 import { delay, ONCE } from '../durable/trial.fixture.js';
 import { deployed } from './deploys.fixture.js';
 import { reasonOf, startedShop } from './shop.fixture.js';
@@ -165,3 +165,20 @@ test.each(['durable step', 'child', 'workflow step'])(
     expect(await endOf(run)).toBe('CANCELLED late-charge refund');
   },
 );
+
+test.each(['child', 'step'])('a %s that is cancelled while it snoozes is refunded after its request', async (kind) => {
+  const { scheduler, act, endOf, ledger } = await startedShop();
+  const charge = () => {
+    void delay(20_000).then(() => ledger.push('late-charge'));
+    throw new Snooze({ ms: 60_000 });
+  };
+  const [pay, options] = [scheduler.handle('pay', charge), { undo: act('refund') }];
+  const order =
+    kind === 'step'
+      ? scheduler.workflow('order').step('charge', [], charge, options)
+      : scheduler.durable('order', (_input: null, run) => run.call('charge', pay, null, options));
+  const run = await order.submit(null);
+  await scheduler.advance('2s');
+  await run.cancel();
+  expect(await endOf(run)).toBe('CANCELLED late-charge refund');
+});

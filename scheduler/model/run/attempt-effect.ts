@@ -29,9 +29,11 @@ export function reportsNoResponse(text: string): boolean {
 }
 
 /** Whether an attempt ended without a response, so that its request may still be on its way. */
-export function wasCutOff({ task, history }: RunRecord): boolean {
+export function wasCutOff({ task, history, snooze }: RunRecord): boolean {
   // A durable run waits for the requests of its own steps.
   if (task.durable === true) return false;
+  // A handler may snooze because its request got no response. An amendment counts as a snooze, but has not called it.
+  if (snooze !== undefined && snooze.isUnstarted !== true) return true;
   const lacksResponse = ({ outcome, detail, isCutOff }: Attempt): boolean =>
     CUT_OFF.includes(outcome) || (outcome === 'failed' && (isCutOff ?? reportsNoResponse(detail)));
   return history.some((attempt) => lacksResponse(attempt) && mayHaveHappened(attempt));
