@@ -191,7 +191,7 @@ const OBSTACLES = {
   fallback: `may have replaced a step whose failure the function has caught, as a backup card does, and the retry would run that step again. Reverse the replacement, and name it in \`repeat\` (--repeat). If both may have their effect, name the failed step instead`,
   childEffects: `was compensated, but its child has steps without an undo, or an unread signal, which that may not have reversed. Check them. If the whole child should run again with new keys, name the call in \`repeat\` (--repeat)`,
   durableStep: `would start a durable function again from the top. ${NEW_KEY}`,
-  signal: `${LATE}, or was refunded by its undoSignal. So it may be about work that was undone. ${SEND_AGAIN}`,
+  signal: `${LATE}, and a signal from that time may be about work that was undone. Check whether its payment was refunded. ${SEND_AGAIN}`,
   earlySignal: `came before work that was undone, and that may have reversed what a signal reports, such as a payment. To wait for a signal again, name it in repeat. If the others still apply, add "${SAME_SIGNALS}" to repeat`,
   omittedSignal: `did not fit in the archive. ${SEND_AGAIN}`,
   draw: `came after a call of run.uuid() or run.random(), or after the result of a harmless step, and so did work that was undone. If no service takes that value as the key of the undone work, add "${SAME_VALUES}" to repeat. ${NEW_KEY}`,
