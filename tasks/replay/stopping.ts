@@ -223,8 +223,9 @@ export function finalOutcome(durable: ReplayedFunction, stopped: Stopped | undef
   const { standing, hasReversed, hasChildReversed } = status.compensations;
   const unstarted = [...status.open.values()].filter(({ ended, earlier }) => !ended && earlier?.keepsEffects);
   const { retried, irreversible, unreached } = status.deliveries;
+  const mayHaveKept = standing.length > 0 || hasChildReversed || retried !== undefined || isFinal(status);
   const remaining =
-    (standing.length > 0 || hasChildReversed || retried !== undefined) && keepsEffects(durable, stopped, status)
+    mayHaveKept && keepsEffects(durable, stopped, status)
       ? (hasChildReversed ? CHILD_REVERSED : '') +
         keptEffectsNote([
           ...new Set([...[...standing, ...unstarted].map(labelOf), ...effects.remaining(true), ...irreversible]),

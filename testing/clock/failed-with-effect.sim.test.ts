@@ -79,3 +79,19 @@ test('a shipment that has lost a race and its response gets no backup when it is
   });
   expect(await endOf(await order.submit(null))).toMatch(/^FAILED ship( mail)?$/);
 });
+
+test.each(['is cancelled', 'fails'])(
+  'a run that %s between its shipment and its charge names the shipment',
+  async (how) => {
+    const { scheduler, act } = await startedShop();
+    const order = scheduler.durable('order', async (_input: null, run) => {
+      await run.step('ship', act('ship', 5_000), { undo: 'impossible' });
+      if (how === 'fails') fail('no card');
+      await run.step('charge', act('charge'), { undo: act('refund') });
+    });
+    const run = await order.submit(null);
+    await scheduler.advance('1s');
+    if (how === 'is cancelled') await run.cancel();
+    expect(await reasonOf(run)).toContain('not compensated, so any effect of step "ship" remains');
+  },
+);
