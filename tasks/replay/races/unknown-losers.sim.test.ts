@@ -26,11 +26,11 @@ async function remind(shop: Shop) {
   await shop.sleep(99_000);
 }
 
-async function execute(shop: Shop, one: Code): Promise<unknown> {
-  const inner = (part: Code) => execute(shop, part);
+async function execute(shop: Shop, one: Code, start: Order = remind): Promise<unknown> {
+  const inner = (part: Code) => execute(shop, part, start);
   if (one[0] === 'sequence') return [await inner(one[1]), await inner(one[2])];
   if (one[0] === 'all') return await Promise.all([inner(one[1]), inner(one[2])]);
-  if (one[0] === 'reminded') return await Promise.race([inner(one[1]), remind(shop)]);
+  if (one[0] === 'reminded') return await Promise.race([inner(one[1]), start(shop)]);
   if (one[0] === 'later') {
     const helper = inner(one[1]);
     return [await inner(one[2]), await helper];
@@ -59,6 +59,23 @@ test('a run does not succeed with the charge, shipment or payment of an unknown 
       };
       const hasEffect = /charge|ship|paid/.test(body.join());
       expect(await ledgerOf(order, { signals: signalsOf(body) })).toMatch(hasEffect ? /^FAILED/ : /^SUCCEEDED/);
+    }),
+  );
+});
+
+// Such a reminder can be paired with the wrong call. The loser may then be stopped, or a run without effects may fail.
+test('a run does not keep the charge or shipment of a loser whose reminders start in a callback', async () => {
+  await fc.assert(
+    fc.asyncProperty(code, fc.constantFrom(1_000, 50_000), async (body, restMs) => {
+      const order: Order = async (shop) => {
+        const work = () => execute(shop, body, () => unknown(() => remind(shop)));
+        await Promise.race([unknown(() => work().then(() => shop.sleep(restMs))), shop.sleep(500)]);
+        await mail(shop, 20_000);
+      };
+      const [state, ...effects] = (await ledgerOf(order, { signals: signalsOf(body) })).split(' ');
+      const count = (name: string) => effects.filter((one) => one === name).length;
+      const keepsEffect = count('ship') > 0 || count('charge') > count('refund');
+      expect(keepsEffect && state).not.toBe('SUCCEEDED');
     }),
   );
 });
