@@ -6,7 +6,7 @@ import {
   type LeftEffects,
   type StoredMessage,
 } from '../model/durable/protocol.js';
-import { mayHaveHappened, wasCutOff, wasGivenBack } from '../model/run/attempt-effect.js';
+import { hasSnoozed, mayHaveHappened, wasCutOff, wasGivenBack } from '../model/run/attempt-effect.js';
 import { mayHaveKeptEffects, looseEndsOf, reasonOf } from '../model/run/run.js';
 import { decode, type RunRecord } from '../model/run/records.js';
 import { hashOf } from '../model/user-key.js';
@@ -98,7 +98,8 @@ function markOfSuccess({ isKeptLonger }: RunRecord, left: LeftEffects | undefine
 }
 
 /** Undefined if they are not known, as for a plain handler that has started. */
-function leftEffectsOf({ leftEffects, continued, past, retryOf, snooze, history }: RunRecord): LeftEffects | undefined {
+function leftEffectsOf(run: RunRecord): LeftEffects | undefined {
+  const { leftEffects, continued, past, retryOf, history } = run;
   if (continued !== undefined)
     return {
       ...leftEffects,
@@ -107,7 +108,7 @@ function leftEffectsOf({ leftEffects, continued, past, retryOf, snooze, history 
       ...(past?.hasUndo !== false && { hasUndo: true }),
       labels: ['the steps before continueAsNew', ...(leftEffects?.labels ?? [])],
     };
-  const isUntouched = retryOf === undefined && (snooze === undefined || snooze.isUnstarted === true);
+  const isUntouched = retryOf === undefined && !hasSnoozed(run);
   if (leftEffects !== undefined || !isUntouched || history.some(mayHaveHappened)) return leftEffects;
   return { labels: [], ...(history.every(wasGivenBack) && { wasQueued: true }) };
 }

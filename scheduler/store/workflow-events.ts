@@ -3,7 +3,7 @@ import { estimatedBytes } from '../../runtime/codec/message-pack-size.js';
 import { plainEqual } from '../../runtime/schema/plain-value.js';
 import { t, type Infer } from '../../runtime/schema/schema.js';
 import { LIMITS } from '../model/limits.js';
-import { mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
+import { hasSnoozed, mayHaveHappened, wasCutOff } from '../model/run/attempt-effect.js';
 import { hasKeptEffects, reasonOf } from '../model/run/run.js';
 import { workflowEventKey } from './keys.js';
 import { put } from './operations.js';
@@ -108,7 +108,7 @@ function putEvent(runId: string, value: WorkflowEvent): Operation {
 }
 
 export function endOf(run: RunRecord): StepEnd {
-  const { state, result, resultTypes, history, snooze, isInSaga, undo } = run;
+  const { state, result, resultTypes, history, isInSaga, undo } = run;
   const marks = {
     ...(history.some(({ isStillRunning }) => isStillRunning) && { isStillRunning: true }),
     ...((hasKeptEffects(run) || (isInSaga === true && undo?.state === 'UNDO_FAILED')) && { keepsEffects: true }),
@@ -118,8 +118,7 @@ export function endOf(run: RunRecord): StepEnd {
     return { state, ...withinLength(expandedResult(typedResult(result, resultTypes))), reason: '', ...marks };
   const last = history.at(-1);
   const reason = last === undefined || state === 'CANCELLED' ? 'it was cancelled' : reasonOf(last);
-  // An amendment counts as a snooze, but has not called the handler.
-  const isUncertain = (snooze !== undefined && snooze.isUnstarted !== true) || history.some(mayHaveHappened);
+  const isUncertain = hasSnoozed(run) || history.some(mayHaveHappened);
   return { state, result: null, reason: shortened(reason), ...(isUncertain && { isUncertain }), ...marks };
 }
 

@@ -6,7 +6,7 @@ import { durableType } from '../routing/offer.js';
 import { hashOf } from '../user-key.js';
 import { shortened } from '../workflow/steps.js';
 import type { DurableWork } from './protocol.js';
-import { hasStarted, mayHaveHappened } from '../run/attempt-effect.js';
+import { hasSnoozed, hasStarted, mayHaveHappened } from '../run/attempt-effect.js';
 
 /*
  * A durable run is a run whose task has `durable`. Its waits are snoozes with a reason, so a waiting run is PENDING and
@@ -98,11 +98,11 @@ export function markedAsDurable(run: RunRecord): RunRecord {
 }
 
 /** Whether a plain handler may have used the key of a run that is not marked as durable. */
-export function hasCalledPlainHandler({ history, snooze, stepsBefore, retryOf }: RunRecord): boolean {
+export function hasCalledPlainHandler(run: RunRecord): boolean {
+  const { history, stepsBefore, retryOf } = run;
   // A step has `retryOf` if it may have had an effect in an earlier run of its workflow.
   if (stepsBefore !== undefined && retryOf !== undefined) return true;
-  if (snooze !== undefined && snooze.isUnstarted !== true) return true;
-  return history.some(mayHaveHappened);
+  return hasSnoozed(run) || history.some(mayHaveHappened);
 }
 
 /** Each attempt reports its own last step, so that a circuit breaker counts no step twice. */

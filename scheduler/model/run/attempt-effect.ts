@@ -29,14 +29,20 @@ export function reportsNoResponse(text: string): boolean {
 }
 
 /** Whether an attempt ended without a response, so that its request may still be on its way. */
-export function wasCutOff({ task, history, snooze }: RunRecord): boolean {
+export function wasCutOff(run: RunRecord): boolean {
+  const { task, history } = run;
   // A durable run waits for the requests of its own steps.
   if (task.durable === true) return false;
-  // A handler may snooze because its request got no response. An amendment counts as a snooze, but has not called it.
-  if (snooze !== undefined && snooze.isUnstarted !== true) return true;
+  // A handler may snooze because its request got no response.
+  if (hasSnoozed(run)) return true;
   const lacksResponse = ({ outcome, detail, isCutOff }: Attempt): boolean =>
     CUT_OFF.includes(outcome) || (outcome === 'failed' && (isCutOff ?? reportsNoResponse(detail)));
   return history.some((attempt) => lacksResponse(attempt) && mayHaveHappened(attempt));
+}
+
+/** Whether the handler has been called and has snoozed. An amendment is stored as a snooze too, but calls nothing. */
+export function hasSnoozed({ snooze }: RunRecord): boolean {
+  return snooze !== undefined && snooze.isUnstarted !== true;
 }
 
 export function wasGivenBack(attempt: Attempt): boolean {

@@ -11,7 +11,10 @@ interface Link {
   source: Promise<unknown> | undefined;
 }
 
-/** Puts a private field on a promise, which is several times as fast as a WeakMap. */
+/**
+ * Stores a link in a private field of the promise, because a WeakMap is too slow for every promise. The base class returns
+ * the promise from its constructor, so the field is added to that.
+ */
 class Linked extends (function (promise: object) {
   return promise;
 } as unknown as new (promise: object) => object) {

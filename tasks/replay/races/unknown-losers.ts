@@ -22,7 +22,7 @@ export class UnknownLosers {
     const { settledLoser, settledBranch } = this.races;
     const settled = settledLoser ?? settledBranch;
     if (settled === undefined) return;
-    // An adoption is a guess too, so it is trusted only for a deadline.
+    // `AsyncEntrants` can pair a function with the wrong call. So trust it only if that call was a sleep.
     const isDeadline = settled.hasAdopted && call.kind === 'sleep';
     const isKnown = !call.readers.isAwaited && (isDeadline || settled.origin !== undefined);
     if (!isKnown) this.#lastCalls.set(settled, call);
